@@ -30,8 +30,8 @@ export class Users {
   /** The definitions that those derive from. */
   #local = new Map<string, User>();
   #cluster: ReadonlyMap<string, User> = new Map();
-  /** Local users that a client has changed while the cluster's users were still unknown. null once they are known. */
-  #changedEarly: Set<string> | null = new Set();
+  /** Local users that a client has changed while no cluster defined the default user. */
+  readonly #changedEarly = new Set<string>();
   readonly #listeners = new Set<UsersListener>();
 
   /** `commands`: what can be allowed and forbidden, beside the rights of crema itself. */
@@ -59,9 +59,8 @@ export class Users {
     return byName(this.#local);
   }
 
-  /** Whether {@link setClusterUsers} has been called. */
-  get knowsCluster(): boolean {
-    return this.#changedEarly === null;
+  get count(): number {
+    return this.#byName.size;
   }
 
   find(name: string): User | undefined {
@@ -92,7 +91,7 @@ export class Users {
     const refusal = applyRules(draft, rules);
     if (refusal !== null) return refusal;
     this.#local.set(name, draft);
-    this.#changedEarly?.add(name);
+    if (name !== DEFAULT_USER && !this.#cluster.has(DEFAULT_USER)) this.#changedEarly.add(name);
     this.#update([name], () => false);
     return null;
   }
@@ -113,19 +112,24 @@ export class Users {
   /**
    * Replaces the cluster's users. A connection that was authenticated by one source does not continue under a different definition from
    * the other, with one exception: when a member's cluster takes over the default user, its clients stay, as after a password change.
+   *
+   * `isNewCluster`: this node has had no users of that cluster yet, so the cluster has authorised none of the present connections.
    */
-  setClusterUsers(users: readonly User[]): void {
+  setClusterUsers(users: readonly User[], isNewCluster: boolean): void {
     const before = this.#cluster;
-    const changedEarly = this.#changedEarly;
-    const names = [...before.keys(), ...users.map(({ name }) => name), ...(changedEarly ?? [])];
+    const names = [...before.keys(), ...users.map(({ name }) => name)];
     this.#cluster = new Map(users.map((user) => [user.name, user]));
-    this.#changedEarly = null;
-    // These changes were authorised by a default user that the cluster overrides.
-    if (this.#cluster.has(DEFAULT_USER))
-      for (const name of changedEarly ?? []) if (name !== DEFAULT_USER) this.#local.delete(name);
+    if (this.#cluster.has(DEFAULT_USER)) {
+      // These changes were authorised by a default user that the cluster overrides.
+      for (const name of isNewCluster ? this.#changedEarly : []) {
+        this.#local.delete(name);
+        names.push(name);
+      }
+      this.#changedEarly.clear();
+    }
     this.#update(names, (name) => {
-      if (this.#cluster.has(name) === before.has(name)) return false;
-      return name !== DEFAULT_USER || changedEarly !== null || before.has(name);
+      if (isNewCluster) return true;
+      return this.#cluster.has(name) !== before.has(name) && (name !== DEFAULT_USER || before.has(name));
     });
   }
 

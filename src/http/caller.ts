@@ -1,7 +1,7 @@
 /**
  * Who sends a request, and what they may do.
  */
-import { DEFAULT_USER, type User } from "../access/user.ts";
+import type { User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
 import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { ReadRights } from "../contracts/change-feed.ts";
@@ -13,19 +13,15 @@ export class Caller {
   readonly #users: Users;
   readonly #user: User;
   readonly #doubt: HttpFailure | null;
-  readonly #knewCluster: boolean;
+  /** Whether the credentials of the request still authenticate this user. */
+  readonly isCurrent: () => boolean;
 
   /** `doubt`: why it may be somebody else than `user`, and then only what is for everybody is served. */
-  constructor(users: Users, user: User, doubt: HttpFailure | null) {
+  constructor(users: Users, user: User, doubt: HttpFailure | null, isCurrent: () => boolean) {
     this.#users = users;
     this.#user = user;
     this.#doubt = doubt;
-    this.#knewCluster = users.knowsCluster;
-  }
-
-  /** The node has joined since it authenticated this caller, and the cluster overrides the default user. */
-  get predatesClusterUsers(): boolean {
-    return !this.#knewCluster && this.#users.isClusterUser(DEFAULT_USER);
+    this.isCurrent = isCurrent;
   }
 
   /** Also of a user that needs no password. */
@@ -40,8 +36,7 @@ export class Caller {
 
   /** Whether they may know more of this node than whether it is well. Rules may change while a request runs, and users go. */
   get mayKnow(): boolean {
-    const isThere = this.#users.find(this.#user.name) === this.#user && !this.predatesClusterUsers;
-    return isThere && this.#doubt === null && lackingRule(this.#user, "crema|status", "") === null;
+    return this.isCurrent() && this.#doubt === null && lackingRule(this.#user, "crema|status", "") === null;
   }
 
   /** Whether {@link check} would let them pass. */

@@ -37,26 +37,27 @@ export class HttpAccess {
     if (foreign !== null && !isForOtherPages) throw foreign;
     const user = this.#userOf(message);
     if (user === null) {
+      const [sent] = credentialsIn(message.headers.authorization ?? "");
+      this.#onStranger(this.#users.find(sent?.name ?? "")?.name ?? null, message);
       await this.#letWait(message.socket);
-      return new Caller(this.#users, this.#users.nobody, wrongPassword());
+      return new Caller(this.#users, this.#users.nobody, wrongPassword(), () => true);
     }
     // A page knows no password. Without one, only the name that it calls gives it away.
-    return new Caller(this.#users, user, user.isOpen ? this.#guard.unknownName(message) : null);
+    const doubt = user.isOpen ? this.#guard.unknownName(message) : null;
+    return new Caller(this.#users, user, doubt, () => this.#userOf(message) === user);
   }
 
   /** null: a stranger. */
   #userOf(message: IncomingMessage): User | null {
     const { authorization } = message.headers;
-    const { all, defaultUser, whoeverComes } = this.#users;
+    const { count, defaultUser, whoeverComes } = this.#users;
     // Where nobody has set up users, what clients send is meant for others, such as a proxy.
-    const isForAll = defaultUser.isOpen && all.length === 1;
+    const isForAll = defaultUser.isOpen && count === 1;
     if (authorization === undefined || isForAll) return whoeverComes;
-    const sent = credentialsIn(authorization);
-    for (const { name, password } of sent) {
+    for (const { name, password } of credentialsIn(authorization)) {
       const user = this.#users.authenticate(name, password);
       if (user !== null) return user;
     }
-    this.#onStranger(this.#users.find(sent[0]?.name ?? "")?.name ?? null, message);
     return null;
   }
 

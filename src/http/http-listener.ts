@@ -116,10 +116,9 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     caller.check(route.right, parameter);
     checkType(route, message);
     const body = await readBody(message, route.bodyBytesMax ?? Number.POSITIVE_INFINITY);
-    if (caller.predatesClusterUsers) {
-      caller = await parts.access.callerOf(message, route.isForOtherPages);
-      caller.check(route.right, parameter);
-    }
+    // Users may have changed while the body arrived.
+    if (!caller.isCurrent()) caller = await parts.access.callerOf(message, route.isForOtherPages);
+    caller.check(route.right, parameter);
     parts.turns.begins(method, route.path);
     const request = new HttpRequest({ id, message, response, parameter, query, body, caller });
     const answer = await run(parts, route, request);

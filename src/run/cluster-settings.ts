@@ -6,7 +6,9 @@
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
 import { hashPassword } from "../access/passwords.ts";
 import type { Users } from "../access/users.ts";
-import type { NodeId } from "../base/ids.ts";
+import { CremaError } from "../base/errors.ts";
+import type { ClusterId, NodeId } from "../base/ids.ts";
+import { awaitsRestoredSettings, RESTORING } from "../cluster/settings/restore-state.ts";
 import {
   NO_SHARED_SETTINGS,
   type SettingChange,
@@ -51,7 +53,7 @@ export interface ClusterSettingsDeps {
 }
 
 export class ClusterSettings implements SettingsApi {
-  /** Resolves when the node has the cluster's settings, or has looked for a cluster for {@link HOLD_MS} without finding one. */
+  /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
   readonly known: Promise<void>;
   #becomeKnown = (): void => {};
   readonly #deps: ClusterSettingsDeps;
@@ -61,6 +63,8 @@ export class ClusterSettings implements SettingsApi {
   #users: Users | null = null;
   /** What is in effect; null before the node has joined. */
   #applied: SharedSettings | null = null;
+  /** The cluster that those settings belong to. */
+  #clusterId: ClusterId | null = null;
 
   constructor(deps: ClusterSettingsDeps) {
     const { tuning, keyspaceEvents, log } = deps;
@@ -96,7 +100,9 @@ export class ClusterSettings implements SettingsApi {
     const { map, isListed } = this.#deps.current().control;
     if (map === null || !isListed) return;
     const { shared = NO_SHARED_SETTINGS } = map;
-    const before = this.#applied;
+    if (awaitsRestoredSettings(shared)) return;
+    const before = map.clusterId === this.#clusterId ? this.#applied : null;
+    this.#clusterId = map.clusterId;
     this.#applied = shared;
     this.#becomeKnown();
     this.#config.apply(shared.config);
@@ -112,6 +118,7 @@ export class ClusterSettings implements SettingsApi {
           );
         return user;
       }),
+      before === null,
     );
   }
 
@@ -226,7 +233,12 @@ export class ClusterSettings implements SettingsApi {
   ): Promise<readonly NodeId[]> {
     const { control, options } = this.#deps.current();
     return this.#deps.orders.follow(by, order, () =>
-      control.settings.change(compute, options.requestTimeoutMs),
+      control.settings.change((settings) => {
+        // The backup's users decide who may make this change, and the restore would keep its result.
+        if (awaitsRestoredSettings(settings))
+          throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
+        return compute(settings);
+      }, options.requestTimeoutMs),
     );
   }
 }

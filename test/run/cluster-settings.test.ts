@@ -1,5 +1,5 @@
 /** Users and configuration that belong to the cluster, on real nodes in this process, through every interface. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -138,8 +138,8 @@ describe("cluster users", () => {
 });
 
 describe("a node that joins a cluster with users", () => {
-  async function closedCluster() {
-    const node = await open();
+  async function closedCluster(options = {}) {
+    const node = await open(options);
     await node.users.set("admin", ADMIN);
     await node.users.set("default", ["off"]);
     return node;
@@ -183,6 +183,40 @@ describe("a node that joins a cluster with users", () => {
     expect(await errorOf((await connect(respPort)).send("AUTH", "backdoor", "root"))).toMatch(/^WRONGPASS/);
     const response = await new Promise((resolve) => slowPut.on("response", resolve).end("value"));
     expect(response.resume().statusCode).toBe(401);
+  });
+
+  it("withdraws what it granted in the cluster that it gave up", async () => {
+    const [cluster, node] = [await closedCluster(), await open()];
+    const early = await connect(node);
+    expect(await early.send("ACL", "SETUSER", "backdoor", ...ADMIN)).toBe("OK");
+    await node.join([cluster.clusterAddress]);
+    await closed(early);
+    expect(await errorOf((await connect(node)).send("AUTH", "backdoor", "root"))).toMatch(/^WRONGPASS/);
+  });
+
+  it("grants nothing lasting before it has read the users of its backup", async () => {
+    const [backupTo, restoreFrom] = [await testFolder(), join(await testFolder(), "late")];
+    await (await closedCluster({ backupTo })).close();
+    const [respPort, port] = await freePorts(2);
+    const events = [];
+    const opened = open(
+      { respPort, httpPort: port, restoreFrom },
+      { onEvent: ({ type }) => events.push(type) },
+    );
+    await waitUntil("the cluster is founded", 30_000, () => events.includes("founded"));
+    const early = await connect(respPort);
+    expect(await early.send("ACL", "SETUSER", "backdoor", ...ADMIN)).toBe("OK");
+    for (const [path, body] of [
+      ["/users/set", { name: "default", rules: ["on", "nopass"] }],
+      ["/config", { "max-entries": 1 }],
+    ])
+      expect.soft((await http({ httpAddress: { port } }, path, body)).body.code).toBe("CREMA_NOT_READY");
+
+    symlinkSync(backupTo, restoreFrom);
+    const node = await opened;
+    await closed(early);
+    expect(await errorOf((await connect(node)).send("AUTH", "backdoor", "root"))).toMatch(/^WRONGPASS/);
+    await connect(node, "admin", "root");
   });
 });
 

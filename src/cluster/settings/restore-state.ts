@@ -17,3 +17,8 @@ export function pendingRestore(): SharedSettings {
 export function isRestoring(map: ClusterMap | null): boolean {
   return map?.shared?.restore.has(PENDING) === true;
 }
+
+/** Whether the users and configuration of the backup are still missing. The first attempt adds them when it reserves its revisions. */
+export function awaitsRestoredSettings({ restore }: SharedSettings): boolean {
+  return restore.get(PENDING) === "0";
+}

@@ -19,6 +19,12 @@ export interface RuleRefusal {
 /** Called after users have changed. Connections of the users in `signedOut` must end; others have their new rules already. */
 export type UsersListener = (signedOut: readonly User[]) => void;
 
+/** A socket or an HTTP response. */
+export interface GuardedTransport {
+  readonly destroyed: boolean;
+  once(event: "close", listener: () => void): unknown;
+}
+
 export class Users {
   readonly rights: Rights;
   /** Never another object, for connections keep it. */
@@ -75,6 +81,24 @@ export class Users {
   onChange(listener: UsersListener): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
+  }
+
+  /**
+   * Guards a long-lived request. Runs `check` now, where it may throw, and after every change of users until `transport` closes. The first
+   * error of a later run goes to `revoke`.
+   */
+  guard(transport: GuardedTransport, check: () => void, revoke: (error: Error) => void): void {
+    check();
+    if (transport.destroyed) return;
+    const stop = this.onChange(() => {
+      try {
+        check();
+      } catch (error) {
+        stop();
+        revoke(error as Error);
+      }
+    });
+    transport.once("close", stop);
   }
 
   /** Who comes in with `name` and `password`; null for nobody. Takes as long for a name that is none as for a wrong password. */

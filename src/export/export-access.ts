@@ -26,11 +26,12 @@ export class ExportAccess {
   /** For the collector, and for a subscriber with the token. */
   async configured(): Promise<Grant> {
     await this.#usersKnown;
-    if (this.#tokenUser === "") return { rights: null, check: () => {} };
+    if (this.#tokenUser === "") return { rights: null, guard: () => {} };
     const user = this.#users.find(binaryFromText(this.#tokenUser));
     if (user === undefined)
       throw new ExportRefused("NOT_ALLOWED", `user ${this.#tokenUser} of --changes-user does not exist`);
-    return this.#grantOf(user);
+    // The token is the credential. The user only lends its rules, so it may be one that cannot log in.
+    return this.#grantOf(user, () => this.#users.find(user.name) === user);
   }
 
   async admit({ user: name = DEFAULT_USER, password = "", token }: Credentials): Promise<Grant> {
@@ -42,11 +43,15 @@ export class ExportAccess {
       return this.configured();
     await this.#usersKnown;
     const isWellFormed = token === undefined && typeof name === "string" && typeof password === "string";
-    const user = isWellFormed
-      ? this.#users.authenticate(binaryFromText(name), binaryFromText(password))
-      : null;
-    // With a token set, a user who needs no password must not be a way around it.
-    if (user !== null && !(user.isOpen && this.#token !== "")) return this.#grantOf(user);
+    const authenticate = (): User | null => {
+      const user = isWellFormed
+        ? this.#users.authenticate(binaryFromText(name), binaryFromText(password))
+        : null;
+      // With a token set, a user who needs no password must not be a way around it.
+      return user?.isOpen === true && this.#token !== "" ? null : user;
+    };
+    const user = authenticate();
+    if (user !== null) return this.#grantOf(user, () => authenticate() === user);
     await sleep(wrongPasswordDelayMs(0));
     throw new ExportRefused(
       "NOT_AUTHENTICATED",
@@ -54,13 +59,14 @@ export class ExportAccess {
     );
   }
 
-  #grantOf(user: User): Grant {
+  #grantOf(user: User, isCurrent: () => boolean): Grant {
+    const check = (slowsWriters: boolean): void => {
+      const refusal = isCurrent() ? changeRefusal(user, slowsWriters) : "authentication required";
+      if (refusal !== null) throw new ExportRefused("NOT_ALLOWED", refusal);
+    };
     return {
       rights: readRightsOf(user),
-      check: (slowsWriters) => {
-        const refusal = changeRefusal(this.#users, user, slowsWriters);
-        if (refusal !== null) throw new ExportRefused("NOT_ALLOWED", refusal);
-      },
+      guard: (socket, slowsWriters, revoke) => this.#users.guard(socket, () => check(slowsWriters), revoke),
     };
   }
 }

@@ -31,8 +31,8 @@ export class ExportRefused extends Error {
 export interface Grant {
   /** null: everything. */
   readonly rights: ReadRights | null;
-  /** Throws {@link ExportRefused} once the receiver may no longer follow. */
-  check(slowsWriters: boolean): void;
+  /** Throws {@link ExportRefused} if the receiver may not follow, and passes it to `revoke` if that happens before `socket` closes. */
+  guard(socket: Socket, slowsWriters: boolean, revoke: (error: Error) => void): void;
 }
 
 export interface Credentials {
@@ -70,17 +70,17 @@ export async function serveExport(socket: Socket, deps: ConnectionDeps): Promise
     if (compression !== "none" && compression !== "lz4")
       throw new ExportRefused("BAD_REQUEST", "compression must be 'none' or 'lz4'");
     const slowsWriters = options.slowWriters === true;
-    grant.check(slowsWriters);
+    grant.guard(socket, slowsWriters, (error) => closed.abort(error));
     const feed = open(deps, { ...options, signal: closed.signal }, grant);
     deps.onStarted();
     for await (const batch of feed) {
-      grant.check(slowsWriters);
+      closed.signal.throwIfAborted();
       const frame = jsonFrame(batch);
       if (!socket.write(compression === "lz4" ? compressFrame(frame) : frame))
         await drained(socket, closed.signal, slowsWriters);
     }
   } catch (error) {
-    if (!socket.destroyed) failure ??= refuse(socket, error as Error);
+    if (!socket.destroyed) failure ??= refuse(socket, closed.signal.reason ?? error);
   }
   return failure ?? new Error("the receiver closed the connection");
 }

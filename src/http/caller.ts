@@ -2,7 +2,7 @@
  * Who sends a request, and what they may do.
  */
 import type { User } from "../access/user.ts";
-import type { Users } from "../access/users.ts";
+import type { GuardedTransport, Users } from "../access/users.ts";
 import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { ReadRights } from "../contracts/change-feed.ts";
 import { changeRefusal } from "../server/change-rights.ts";
@@ -56,8 +56,17 @@ export class Caller {
 
   /** Throws `HttpFailure` unless they may follow the change stream, still. */
   checkChanges(slowsWriters: boolean): void {
-    const refusal = changeRefusal(this.#users, this.#user, slowsWriters);
+    const refusal = changeRefusal(this.#user, slowsWriters);
     if (refusal !== null) throw new HttpFailure(403, "NOT_ALLOWED", refusal);
+  }
+
+  /** Calls `revoke` once the credentials are no longer valid or `check` throws. @see Users.guard */
+  guard(response: GuardedTransport, check: () => void, revoke: (error: Error) => void): void {
+    const checkAll = (): void => {
+      if (!this.isCurrent()) throw new HttpFailure(403, "NOT_ALLOWED", "authentication required");
+      check();
+    };
+    this.#users.guard(response, checkAll, revoke);
   }
 
   /** Why {@link check} would refuse a signed-in user; null if it would not. */

@@ -1,10 +1,8 @@
 /** Who may follow the change stream over HTTP and the TCP export. */
 import type { User } from "../access/user.ts";
-import type { Users } from "../access/users.ts";
 
 /** Why `user` may not follow the change stream, or no longer; null if they may. Slowing the writers affects all users. */
-export function changeRefusal(users: Users, user: User, slowsWriters: boolean): string | null {
-  if (users.find(user.name) !== user) return "authentication required";
+export function changeRefusal(user: User, slowsWriters: boolean): string | null {
   const lacking = !user.mayRun("sync")
     ? "sync"
     : slowsWriters && !user.mayRun("crema", "manage")

@@ -83,7 +83,7 @@ export class Client {
   /** The call that it waits for until somebody writes; null: none. */
   waiting: WaitingCall | null = null;
   /** The request that began {@link waiting}. */
-  waitingRequest: Pick<Request, "spec" | "args"> | null = null;
+  waitingRequest: Request | null = null;
   /** Those who have unblocked it, and wait until its shard has heard of that. */
   readonly whenWaitEnds: (() => void)[] = [];
   /** What CLIENT UNBLOCK has it told if nothing came for it; null: that its time is over. */

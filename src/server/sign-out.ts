@@ -1,18 +1,46 @@
-/** Ends the Redis connections that a change of users no longer allows, wherever the change came from. */
+/** Ends what a change of users no longer allows on Redis connections, wherever the change came from. */
 import type { User } from "../access/user.ts";
+import { refusalOfAccess } from "./access-check.ts";
 import type { Client } from "./client.ts";
 
-/** Ends the connections of `signedOut`, and those that subscribe to a channel which their user may no longer read. */
+const SUBSCRIBE_COMMANDS = {
+  channel: "subscribe",
+  pattern: "psubscribe",
+  "shard-channel": "ssubscribe",
+} as const;
+
+/** Closes the connections of `signedOut` and those with a stream that is now forbidden, and fails forbidden blocked commands. */
 export function enforceUsers(clients: Iterable<Client>, signedOut: readonly User[]): void {
   for (const client of clients) {
-    const { subscriber, user } = client;
-    const isSignedOut = signedOut.includes(user);
-    const mayListen =
-      user.isUnrestricted ||
-      subscriber?.hearsOnly((name, isPattern) => user.mayHear(name, isPattern)) !== false;
-    if (!isSignedOut && mayListen) continue;
+    const isSignedOut = signedOut.includes(client.user);
+    if (!isSignedOut && mayKeepStreams(client)) {
+      unblockIfForbidden(client);
+      continue;
+    }
     if (isSignedOut) client.user = client.services.users.nobody;
     if (client.isChangingUsers) client.connection.closeAfterReplies();
     else client.connection.destroy();
   }
+}
+
+/** These send data without further requests, so no later access check would stop them. */
+function mayKeepStreams(client: Client): boolean {
+  const { user, replica, tracking, subscriber, services } = client;
+  const mayRun = (command: string, argument?: string): boolean => user.isOn && user.mayRun(command, argument);
+  if (user.isOn && user.isUnrestricted) return true;
+  if (replica !== null && !(mayRun(replica.command) && user.mayReadAll)) return false;
+  if (services.monitors.has(client) && !mayRun("monitor")) return false;
+  if (tracking !== null && !mayRun("client", "tracking")) return false;
+  return (
+    subscriber?.hearsOnly(
+      (name, kind) => mayRun(SUBSCRIBE_COMMANDS[kind], name) && user.mayHear(name, kind === "pattern"),
+    ) ?? true
+  );
+}
+
+function unblockIfForbidden(client: Client): void {
+  const refusal = client.waitingRequest && refusalOfAccess(client.waitingRequest);
+  if (refusal === null) return;
+  client.unblockedWith = refusal;
+  client.waiting?.stop();
 }

@@ -57,7 +57,9 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       path: "/backup/cut",
       right: "crema|backup",
       streams: true,
-      async run({ caller, response }) {
+      async run(request) {
+        const { caller, response } = request;
+        guardBackup(request);
         requireCuts(services, "a consistent backup needs");
         const sink = new ResponseSink(response, () => {});
         sink.end(
@@ -99,6 +101,14 @@ function cutRights(caller: Caller): { readsSettings: boolean; writesSettings: bo
   };
 }
 
+function guardBackup({ caller, response }: HttpRequest): void {
+  caller.guard(
+    response,
+    () => caller.check("crema|backup", ""),
+    () => response.destroy(),
+  );
+}
+
 function requireCuts({ shardApi }: HttpServices, subject: string): void {
   if (!shardApi.allows(SINCE.changeStream))
     throw badRequest(`${subject} a cluster whose members all run ${firstRelease(SINCE.changeStream)}`);
@@ -134,6 +144,7 @@ async function restoreExtra(
 async function streamShard(services: HttpServices, request: HttpRequest): Promise<null> {
   const { logger } = services;
   const shard = shardOf(request, shardsOf({ shardCount: sectionCount(services) }));
+  guardBackup(request);
   const reader = new AbortController();
   const sink = new ResponseSink(request.response, () => reader.abort());
   try {

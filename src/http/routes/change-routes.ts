@@ -32,17 +32,22 @@ export function changeRoutes({ admin, changeFeeds, logger }: HttpServices): read
     const { response, caller } = request;
     const options = optionsOf(request);
     const slowsWriters = options.slowWriters === true;
-    const check = (): void => caller.checkChanges(slowsWriters);
-    check();
-    const feed = open(request, options);
+    const ended = new AbortController();
+    caller.guard(
+      response,
+      () => caller.checkChanges(slowsWriters),
+      (error) => ended.abort(error),
+    );
+    const feed = open(request, { ...options, signal: ended.signal });
     changeFeeds.add(response);
     response.on("close", () => {
       changeFeeds.delete(response);
-      feed.close();
+      ended.abort();
     });
     response.on("error", (error) => logger.debug({ error }, "change feed failed"));
-    send(feed, response, slowsWriters, check).catch((error: unknown) => {
+    send(feed, response, slowsWriters, ended.signal).catch((failure: unknown) => {
       if (response.destroyed) return;
+      const error: unknown = ended.signal.reason ?? failure;
       const answer = failureAnswer(error);
       if (answer === null) logger.error({ error }, "change feed failed");
       response.end(`${JSON.stringify({ error: (answer ?? INTERNAL_FAILURE).body })}\n`);
@@ -71,10 +76,8 @@ async function send(
   feed: ChangeFeed,
   response: ServerResponse,
   slowsWriters: boolean,
-  check: () => void,
+  ended: AbortSignal,
 ): Promise<void> {
-  const gone = new AbortController();
-  response.on("close", () => gone.abort());
   response.writeHead(200, {
     "content-type": "application/x-ndjson; charset=utf-8",
     "cache-control": "no-store",
@@ -82,8 +85,8 @@ async function send(
   });
   response.flushHeaders();
   for await (const batch of feed) {
-    check();
+    ended.throwIfAborted();
     const line = `${JSON.stringify(batch)}\n`;
-    if (!response.write(line)) await drained(response, gone.signal, slowsWriters);
+    if (!response.write(line)) await drained(response, ended, slowsWriters);
   }
 }

@@ -51,10 +51,8 @@ export class Subscriber implements Listener {
   }
 
   /** Whether `mayHear` allows everything that it listens to. */
-  hearsOnly(mayHear: (name: string, isPattern: boolean) => boolean): boolean {
-    return TOPIC_KINDS.every((kind) =>
-      [...this.#names[kind]].every((name) => mayHear(name, kind === "pattern")),
-    );
+  hearsOnly(mayHear: (name: string, kind: Topic["kind"]) => boolean): boolean {
+    return TOPIC_KINDS.every((kind) => [...this.#names[kind]].every((name) => mayHear(name, kind)));
   }
 
   hear(message: Message, pattern: string | null): void {

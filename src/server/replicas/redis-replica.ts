@@ -99,6 +99,11 @@ export class RedisReplica {
     this.#timer = setInterval(() => this.#look(), LOOK_EVERY_MS);
   }
 
+  /** The command that began the replication. */
+  get command(): "sync" | "psync" {
+    return this.#parts.request.isPartial ? "psync" : "sync";
+  }
+
   acknowledged(offset: number): void {
     this.offset = Math.max(this.offset, offset);
     this.heardAtMs = performance.now();

@@ -2,7 +2,7 @@
  * One leader among all candidates of a name. Who is elected holds a lock, and remains leader until it resigns, dies or is cut off; then whoever has
  * waited longest is next.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError, type CremaErrorCode } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { checkedLockTtl, Lock, termsOf } from "./lock.ts";
@@ -27,6 +27,11 @@ export interface ElectionEvents {
   readonly elected: Leadership;
   /** This candidate has lost the leadership. It remains a candidate unless it has resigned. */
   readonly deposed: Leadership;
+  /**
+   * The cluster refuses this candidate. CREMA_NOT_ALLOWED ends the candidacy, and is an unhandled rejection without a
+   * listener. After CREMA_NOT_AUTHENTICATED or CREMA_CERTIFICATE_INVALID it continues once the client can log in again.
+   */
+  readonly error: CremaError;
 }
 
 type Listener<Event> = (event: Event) => void;
@@ -35,6 +40,10 @@ const OPTIONS: Readonly<Record<keyof ElectionOptions, true>> = Object.freeze({ t
 const TTL_MS = 10_000;
 /** Who could not stand because nobody leads the shard tries again after so long. */
 const AGAIN_MS = 200;
+const LOGIN_FAILURES: ReadonlySet<CremaErrorCode> = new Set([
+  "CREMA_NOT_AUTHENTICATED",
+  "CREMA_CERTIFICATE_INVALID",
+]);
 
 /**
  * A candidacy, returned by {@link CremaCache.elect}. A leader remains until it resigns, dies or is partitioned; the
@@ -50,6 +59,7 @@ export class Election {
   readonly #listeners: { readonly [Type in keyof ElectionEvents]: Set<Listener<ElectionEvents[Type]>> } = {
     elected: new Set(),
     deposed: new Set(),
+    error: new Set(),
   };
   readonly #ended: Promise<void>;
   #term: { readonly lock: Lock; readonly leadership: Leadership } | null = null;
@@ -88,6 +98,7 @@ export class Election {
 
   async #stand(): Promise<void> {
     const { signal } = this.#resigned;
+    let lastCode: CremaErrorCode | null = null;
     while (!signal.aborted) {
       const source = this.#source();
       const { locks } = source.router;
@@ -95,8 +106,15 @@ export class Election {
         await this.#lead(
           await Lock.acquire(source, this.#lockName, "exclusive", { ttlMs: this.#ttlMs, signal }),
         );
+        lastCode = null;
       } catch (error) {
         if (!(error instanceof CremaError)) throw error;
+        if (error.code === "CREMA_NOT_ALLOWED") {
+          if (this.#listeners.error.size === 0) throw error;
+          return this.#tell("error", error);
+        }
+        if (LOGIN_FAILURES.has(error.code) && error.code !== lastCode) this.#tell("error", error);
+        lastCode = error.code;
         if (!signal.aborted) await locks.pause(AGAIN_MS);
       }
       if (!locks.isClosed) continue;

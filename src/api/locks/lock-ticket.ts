@@ -101,7 +101,7 @@ export class LockTicket implements Grant, TicketListener {
     this.granted(0, false);
   }
 
-  /** Only a failure of the first request is the caller's. A ticket that is queued outlasts outages. */
+  /** Only a failure of the first request, or a denial, is the caller's. A ticket that is queued outlasts outages. */
   async #acquire(wait: LockWait): Promise<boolean> {
     for (;;) {
       try {
@@ -116,6 +116,7 @@ export class LockTicket implements Grant, TicketListener {
       } catch (error) {
         if (!(error instanceof CremaError) || wait.reason !== null || this.#place === 0 || !wait.waits)
           throw error;
+        if (error.code === "CREMA_NOT_ALLOWED") throw error;
         await wait.pause(RETRY_MS);
       }
     }

@@ -98,7 +98,10 @@ export function denialOfQuery(user: UserRights, query: Query): Denial {
 export function denialOfLock(user: UserRights, name: string): Denial {
   const semaphore = /^\{semaphore:(.*)\}:$/s.exec(name)?.[1];
   if (semaphore === undefined && !name.startsWith(lockName(""))) return notAvailable("this kind of lock");
-  return needsKey(user, "set", semaphore === undefined ? name : lockName(semaphore), "write");
+  const denialOf = (key: string): Denial => needsKey(user, "set", key, "write");
+  if (semaphore !== undefined) return denialOf(lockName(semaphore));
+  // An election is the lock `election:N`, so a rule for that lock allows it too.
+  return denialOf(name) && denialOf(name.replace(/^lock:election:/, "lock:"));
 }
 
 /** `command` may be a right such as `crema|manage`. */
@@ -158,7 +161,7 @@ function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {
 }
 
 /** A collection command needs the same rules as on the Redis port. */
-function denialOfCall(user: UserRights, { args }: CommandInvocation): Denial {
+export function denialOfCall(user: UserRights, { args }: CommandInvocation): Denial {
   const command = checkedCommand(SHARD_COMMANDS, args);
   if (command instanceof ErrorReply) return notAvailable("this command");
   const spec = scriptCommand(command.name)?.spec;

@@ -16,7 +16,14 @@ import type { Login } from "../../transport/logins.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import type { Identity } from "../../wire/handshake-codec.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
-import { type Denial, denialOfLock, denialOfOp, denialOfQuery, denialText } from "./request-rights.ts";
+import {
+  type Denial,
+  denialOfCall,
+  denialOfLock,
+  denialOfOp,
+  denialOfQuery,
+  denialText,
+} from "./request-rights.ts";
 
 const FOREIGN = "the request names state of another client";
 const LOOKUP_TIMEOUT_MS = 2_000;
@@ -28,7 +35,7 @@ type Interception = (sink: AttemptSink) => void;
 
 export interface UserRequestsDeps {
   readonly shards: Replicas;
-  readonly router: Pick<Router, "read" | "shardMap">;
+  readonly router: Pick<Router, "read" | "write" | "shardMap">;
 }
 
 export class UserRequests implements RequestTarget {
@@ -39,6 +46,8 @@ export class UserRequests implements RequestTarget {
   readonly #isOwn = new Map<string, boolean>();
   /** Shards that are being asked for the owner of a session. */
   readonly #asked = new Set<ShardId>();
+  /** By shard, the state of blocked calls that the client began on an earlier connection, and so perhaps under other rules. */
+  readonly #earlierWaits = new Map<ShardId, "allowed" | "ending">();
 
   constructor(node: UserRequestsDeps, login: Login, client: Identity) {
     this.#node = node;
@@ -60,26 +69,59 @@ export class UserRequests implements RequestTarget {
   }
 
   read(shard: ShardId, query: Query, sink: AttemptSink): void {
-    const denial = this.#denialOfRead(query);
-    if (denial === null) this.#node.shards.read(shard, query, sink);
-    else this.#deny(shard, denial)(sink);
+    const intercept = this.#checkRead(shard, query);
+    if (intercept === null) this.#node.shards.read(shard, query, sink);
+    else intercept(sink);
   }
 
   readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
-    if (queries.every((query) => this.#denialOfRead(query) === null))
+    if (queries.every((query) => this.#checkRead(shard, query) === null))
       this.#node.shards.readBatch(shard, queries, sink);
     else for (const query of queries) this.read(shard, query, sink.split());
   }
 
   answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
-    const denial = this.#denialOfRead(query);
-    if (denial === null) this.#node.shards.answerHere(shard, query, floor, sink);
-    else this.#deny(shard, denial)(sink);
+    const intercept = this.#checkRead(shard, query);
+    if (intercept === null) this.#node.shards.answerHere(shard, query, floor, sink);
+    else intercept(sink);
   }
 
-  #denialOfRead(query: Query): Denial {
-    if ("owner" in query && query.owner !== this.#client.boot) return FOREIGN;
-    return denialOfQuery(this.#login.user, query);
+  #checkRead(shard: ShardId, query: Query): Interception | null {
+    const isForeign = "owner" in query && query.owner !== this.#client.boot;
+    const denial = isForeign ? FOREIGN : denialOfQuery(this.#login.user, query);
+    if (denial !== null) return this.#deny(shard, denial);
+    if (query.type === "wait-news") return this.#checkEarlierWaits(shard);
+    if (query.type !== "lock-news" || this.#denialOfTicket(shard, query.probe) === null) return null;
+    // Token 0 reports the ticket as dropped. The client requests it again, and is refused.
+    return this.#replyAsLeader(shard, [[query.probe, 0, 0]]);
+  }
+
+  #denialOfTicket(shard: ShardId, id: number): Denial {
+    const ticket = this.#node.shards.machine(shard)?.cache.locks.find({ owner: this.#client.boot, id });
+    return ticket === undefined ? null : denialOfLock(this.#login.user, ticket.lock.name);
+  }
+
+  /** Ends blocked calls that are now forbidden, and puts back what they took. The client then begins them again, and is refused. */
+  #checkEarlierWaits(shard: ShardId): Interception | null {
+    const { shards, router } = this.#node;
+    const { boot: owner } = this.#client;
+    if (this.#earlierWaits.get(shard) === "allowed") return null;
+    const tickets = (shards.machine(shard)?.cache.waits.records() ?? [])
+      .filter((wait) => wait.owner === owner && denialOfCall(this.#login.user, wait) !== null)
+      .map(({ ticket }) => ticket);
+    if (tickets.length === 0) {
+      if (shards.group(shard)?.isReadyLeader === true) this.#earlierWaits.set(shard, "allowed");
+      return null;
+    }
+    return (sink) => {
+      sink.dropped("unknown");
+      if (this.#earlierWaits.has(shard)) return;
+      this.#earlierWaits.set(shard, "ending");
+      // The client's next attempt checks again, also after a failure.
+      const done = (): void => void this.#earlierWaits.delete(shard);
+      const end = { type: "end-waits", owner, tickets, givesBack: true } as const;
+      router.write(shard, end, LOOKUP_TIMEOUT_MS, { reply: done, fail: done });
+    };
   }
 
   /** null: the operation may enter the log. */
@@ -90,6 +132,8 @@ export class UserRequests implements RequestTarget {
     // A session of another client looks like an expired one. After a forced recovery it may be one whose id was given out again.
     if (!this.#ownsHere(shard, session)) return this.#replyAsLeader(shard, FAULTS["session-expired"]);
     switch (command.type) {
+      case "end-waits":
+        return this.#checkEarlierWaits(shard);
       case "close-session":
         return this.#ownsHere(shard, command.id) ? null : this.#replyAsLeader(shard, 0);
       case "decide":
@@ -110,10 +154,8 @@ export class UserRequests implements RequestTarget {
     switch (command.type) {
       case "open-session":
         return command.node === node && command.boot === boot ? null : FOREIGN;
-      case "renew-lock": {
-        const ticket = this.#node.shards.machine(shard)?.cache.locks.find(command);
-        return ticket === undefined ? null : denialOfLock(this.#login.user, ticket.lock.name);
-      }
+      case "renew-lock":
+        return this.#denialOfTicket(shard, command.id);
       case "prepare":
       case "end":
         return this.#denialOfShards([command.id.shard]);

@@ -42,7 +42,8 @@ const FULL = [
   `),
   // These create certificates with openssl.
   ...entries(`
-    changes/feed/change-reader client/user-limits client/user-logins client/withdrawn-rights export/export net/secret/link-proof read-replica/reads
+    changes/feed/change-reader client/user-limits client/user-logins client/same-rights client/withdrawn-rights
+    export/export net/secret/link-proof read-replica/reads
   `),
   // Too slow for the tier that they would otherwise have.
   ...entries(`

@@ -45,7 +45,9 @@ export function readConfigFile(path: string): FlagValues {
     if (flag !== undefined) return readField(flag, value, format, `${place}: "${name}"`);
     const isSection = typeof value === "object" && value !== null && !Array.isArray(value);
     const advice = isSection ? "; settings belong at the top level" : didYouMean(name, FILE_FLAGS);
-    throw new UsageError(`${place}: unknown field "${name}"${advice}`);
+    // After a wrong separator, the name includes the value, which may be a secret.
+    const shown = name.replace(/[\s=:].*/s, "...");
+    throw new UsageError(`${place}: unknown field "${shown}"${advice}`);
   });
   return Object.assign({}, ...values);
 }

@@ -91,11 +91,11 @@ export function placeOf(text: string, offset: number): string {
   return `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
 }
 
+/** Never quotes the file, which may hold secrets. */
 function causeOf(text: string, { offset }: ParseError, name: string): string {
   const found = text.slice(offset).match(/^\s*(\S)/)?.[1];
   if (found === undefined) return "unexpected end of file";
   if ("\u201c\u201d\u201e\u00ab\u00bb'\u2018\u2019`".includes(found))
     return `strings need straight double quotes ("), not ${found}`;
-  const cause = name.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase();
-  return `${cause} at ${JSON.stringify(text.slice(offset, offset + 20).split("\n")[0])}`;
+  return name.replace(/(?<=[a-z])(?=[A-Z])/g, " ").toLowerCase();
 }

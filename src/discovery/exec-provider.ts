@@ -6,6 +6,7 @@ import { LIST_BYTES_MAX, readAddressList } from "./address-list.ts";
 
 const ERROR_CHARACTERS_MAX = 300;
 const HAS_PROCESS_GROUPS = process.platform !== "win32";
+const SECRET_VARIABLE = /^CREMA_\w*(SECRET|PASSWORD|TOKEN)$/i;
 
 export function execProvider(program: string, args: readonly string[]): SeedProvider {
   return {
@@ -16,7 +17,7 @@ export function execProvider(program: string, args: readonly string[]): SeedProv
 }
 
 function outputOf(program: string, args: readonly string[], signal: AbortSignal): Promise<Uint8Array> {
-  const { CREMA_SECRET: _secret, CREMA_PASSWORD: _password, ...env } = process.env;
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !SECRET_VARIABLE.test(name)));
   // In a process group of its own, so that the children of a script end with it.
   const child = spawn(program, args, {
     env,

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
+import { environmentName, SECRET_FLAGS } from "../../cli/daemon/flags.ts";
 import { CremaClient } from "../../src/client-index.ts";
 import { readAddressList } from "../../src/discovery/address-list.ts";
 import { execProvider } from "../../src/discovery/exec-provider.ts";
@@ -76,9 +77,12 @@ describe("a command", () => {
   const script = (text) => execProvider("sh", ["-c", text]);
 
   it("runs without a shell and without the node's secrets", async () => {
-    vi.stubEnv("CREMA_SECRET", "private");
+    const names = [...SECRET_FLAGS, "source-password"].map(environmentName);
+    for (const name of names) vi.stubEnv(name, "private");
+    vi.stubEnv("CREMA_ZONE", "a");
+    const secrets = names.map((name) => `$${name}`).join("");
     onTestFinished(() => vi.unstubAllEnvs());
-    expect(await list(script("echo a$CREMA_SECRET; echo noise >&2"))).toEqual(["a:7"]);
+    expect(await list(script(`echo $CREMA_ZONE${secrets}; echo noise >&2`))).toEqual(["a:7"]);
     await expect(list(execProvider("echo", ["$HOME"]))).rejects.toThrow('"$HOME" is not host');
   });
 

@@ -2,13 +2,13 @@
  * What one node tells a maintainer, as files that people can read, and why some are missing.
  */
 import {
-  type ClusterStatus,
   describeEvent,
   formatAddress,
   type MemberStatus,
   type NodeEvent,
   parseAddress,
 } from "../../src/index.ts";
+import { archivedProcess, archivedStatus } from "../debug-fields.ts";
 import { eventLevel } from "../event-level.ts";
 import { workersWith } from "../workers/machine-status.ts";
 import type { Credentials } from "./credentials.ts";
@@ -65,7 +65,7 @@ export async function examineNode(
   if (address === null) return { files: [], missing: ["its HTTP port is disabled or unknown"] };
   const endpoint = { address, authorization, trust };
   const [status, facts, metrics] = await Promise.all([
-    ask<ClusterStatus>(endpoint, "/status", JSON.parse),
+    ask(endpoint, "/status", (text) => archivedStatus(JSON.parse(text))),
     ask(endpoint, "/debug", readFacts),
     ask(endpoint, "/metrics", String),
   ]);
@@ -135,7 +135,7 @@ function filesOf({
   }));
   const lines = [...log, ...told.filter(({ level }) => level !== "debug")];
   const files = [
-    jsonFile("process.json", facts),
+    jsonFile("process.json", archivedProcess(facts)),
     textFile("log.txt", lines.sort(byTime).map(logLine)),
     // A hundred lines when one node dies: among the others they would hide what matters.
     textFile("details.txt", told.filter(({ level }) => level === "debug").map(logLine)),

@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { isStandardOutput, openTarget } from "../backup/backup-target.ts";
 import { bytesText } from "../backup/transfer-view.ts";
+import { archivedStatus } from "../debug-fields.ts";
 import { counted } from "../sim/figures.ts";
 import { coloursFor } from "../terminal/colours.ts";
 import { UsageError } from "../usage-error.ts";
@@ -32,7 +33,7 @@ export const debugCommand: OperatorCommand = {
       : [stdout, colours];
     const file = await openTarget(out, force !== undefined, "archive");
     try {
-      const status = await cluster.status();
+      const status = archivedStatus(await cluster.status());
       const nodes: ExaminedNode[] = [];
       const archive = debugArchive(folderOf(out), { status, cluster }, (node) => nodes.push(node));
       await pipeline(archive, createGzip(), async (packed: AsyncIterable<Uint8Array>) => {

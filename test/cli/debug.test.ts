@@ -75,6 +75,7 @@ const EVENTS = [
 const FACTS = {
   nodeId: NODE_A,
   release: "0.2.0",
+  largestKey: "user:ann:cart",
   log: [
     { time: "2026-12-24T06:00:02.000Z", level: "info", message: "before" },
     { time: "2026-12-24T06:00:05.000Z", level: "error", message: "after" },
@@ -91,6 +92,7 @@ async function run(
 ): Promise<{ readonly code: number; readonly output: string }> {
   const status = exampleStatus({
     members: [exampleMember(0), ...others.map((other) => exampleMember(1, other))],
+    suggestedRules: [{ pattern: "user:ann:", operations: 150 }],
   });
   const port = await door({ "/status": json(status), "/debug": json(FACTS), "/metrics": METRICS });
   const { command, given } = await readCommandLine(["debug", ...argv]);
@@ -117,6 +119,11 @@ function unpacked(): Readonly<Record<string, string>> {
 }
 
 describe("crema debug", () => {
+  it("leaves out suggested placement rules, and fields that it does not know", async () => {
+    await run([{ httpPort: 0, hottestKey: "user:ann:cart" }], "--out", path);
+    expect(Object.entries(unpacked()).filter(([, text]) => text.includes("user:ann"))).toEqual([]);
+  });
+
   it("writes what the nodes tell as files that people can read", async () => {
     const { code, output } = await run([], "--out", path);
     expect([code, output]).toEqual([

@@ -39,7 +39,7 @@ export function replicaInterfaces(
   replica: ReadReplica,
   nodeId: NodeId,
   orders: ReplicaAdmin,
-): Omit<ServersDeps, "world" | "options" | "durable"> {
+): Omit<ServersDeps, "world" | "options" | "durable" | "settings"> {
   const messages = refusing<ServersDeps["messages"]>({ names: () => new Set(), count: () => 0 });
   const admin = refusing<AdminApi>({
     nodeId,
@@ -89,7 +89,6 @@ export function replicaInterfaces(
     keyspaceEvents: refusing<ServersDeps["keyspaceEvents"]>({ flags: "" }),
     keyspaces: refusing({}),
     lock: membersOnly,
-    settings: { attach: () => {}, known: Promise.resolve() },
   };
 }
 

@@ -1,5 +1,6 @@
 /** A read replica that runs on this machine, with its sockets, files and servers: what `CremaReplica` asks. */
 
+import type { Users } from "../access/users.ts";
 import { formatAddress, isLoopbackHost } from "../base/address.ts";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
@@ -93,6 +94,7 @@ export class RunningReplica {
       });
       await running.servers.open({
         ...interfaces,
+        settings: { known: Promise.resolve(), attach: (users) => warnIfOpen(users, world) },
         world,
         options: { ...options, fsync: "interval:100" },
         durable: files !== null,
@@ -191,6 +193,15 @@ export class RunningReplica {
       throw refused(error.message);
     }
   }
+}
+
+/** A replica cannot tell whether its source requires passwords: each node has its own users besides the cluster's. */
+function warnIfOpen(users: Users | null, { log }: World): void {
+  if (users?.defaultUser.isOpen !== true) return;
+  log(
+    "warn",
+    "this replica is open to clients without a password, even if its source is not: the source's users do not apply here; set --password-file or --acl-file",
+  );
 }
 
 /** With a user, the secret is not presented to the source. It then only protects the replica's own ports. */

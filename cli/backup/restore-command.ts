@@ -141,6 +141,11 @@ export const restoreCommand: OperatorCommand = {
       screen.print(
         `this is the state of cluster ${archived.clusterId} as of ${new Date(archived.asOfMs).toISOString()}`,
       );
+    const { createdUsers = [], replacedUsers = [] } = run.shared ?? {};
+    if (createdUsers.length > 0)
+      screen.print(`created users, which may have been deleted since the backup: ${createdUsers.join(", ")}`);
+    if (replacedUsers.length > 0)
+      screen.print(`reset users to the passwords and rules of the backup: ${replacedUsers.join(", ")}`);
     if (run.shared?.keptUser != null)
       screen.print(
         `user ${run.shared.keptUser} was not restored, because you are signed in as it; add --merge --users all to restore it`,

@@ -66,7 +66,14 @@ export interface PutBackAnswer {
   readonly libraries?: number;
   /** Records of eventual keyspaces. */
   readonly eventual?: number;
-  readonly shared?: { readonly users: number; readonly settings: number; readonly keptUser: string | null };
+  readonly shared?: {
+    readonly users: number;
+    /** Both are absent in a response of release 0.3.0. */
+    readonly createdUsers?: readonly string[];
+    readonly replacedUsers?: readonly string[];
+    readonly settings: number;
+    readonly keptUser: string | null;
+  };
 }
 
 /** `escaped`: control characters in answers are made visible, so a name cannot add lines or colours to a view. `exact`: for `--json`. */

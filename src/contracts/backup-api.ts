@@ -20,6 +20,9 @@ export interface SettingsRestoreOptions {
 
 export interface RestoredSettings {
   readonly users: number;
+  /** The names of those users, as text. */
+  readonly createdUsers: readonly string[];
+  readonly replacedUsers: readonly string[];
   readonly settings: number;
   /** The `keptUser`, if the backup has other rules for it. */
   readonly keptUser: string | null;

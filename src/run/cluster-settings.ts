@@ -29,6 +29,7 @@ import type { ClusterNode } from "../node/cluster-node.ts";
 import type { OwnSettings } from "../node/status/setting-differences.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
+import { textFromBinary } from "../wire/binary-text.ts";
 import { ClusterConfig } from "./cluster-config.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { OrderLog } from "./order-log.ts";
@@ -193,7 +194,9 @@ export class ClusterSettings implements SettingsApi {
   ): Promise<RestoredSettings> {
     const isKept = ({ kind, name }: SettingChange): boolean => kind === "user" && name === keptUser;
     let different: readonly SettingChange[] = [];
+    let existing = NO_SHARED_SETTINGS.user;
     await this.#changeUsers(by, "restore cluster users and settings", (_, settings) => {
+      existing = settings.user;
       different = entries.filter(({ kind, name, value }) => {
         const present = settings[kind].get(name);
         return (
@@ -202,11 +205,14 @@ export class ClusterSettings implements SettingsApi {
       });
       return different.filter((entry) => !isKept(entry));
     });
-    const count = (kind: string) => different.filter((each) => each.kind === kind && !isKept(each)).length;
+    const names = different.filter((each) => each.kind === "user" && !isKept(each)).map(({ name }) => name);
+    const kept = different.find(isKept);
     return {
-      users: count("user"),
-      settings: count("config"),
-      keptUser: different.some(isKept) ? keptUser : null,
+      users: names.length,
+      createdUsers: names.filter((name) => !existing.has(name)).map(textFromBinary),
+      replacedUsers: names.filter((name) => existing.has(name)).map(textFromBinary),
+      settings: different.filter(({ kind }) => kind === "config").length,
+      keptUser: kept === undefined ? null : textFromBinary(kept.name),
     };
   }
 

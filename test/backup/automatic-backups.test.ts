@@ -76,7 +76,9 @@ it("a stopped cluster returns with everything, from its backup location and from
   await second.node.close();
 
   const [restored, filled] = [await start({ restoreFrom: folder, backupKeyFile }), await start()];
-  expect((await filled.run("restore", file)).output).toMatch(/2 eventual records, 1 user/);
+  expect((await filled.run("restore", file)).output).toMatch(
+    /2 eventual records, 1 user.*created users.*: alice\n/s,
+  );
   for (const { node, redis } of [restored, filled]) {
     expect((await redis.keys("*")).sort()).toEqual(["list", "set", "ttl"]);
     expect(await redis.lrange("list", 0, -1)).toEqual(members.slice(1));

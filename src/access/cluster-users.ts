@@ -44,13 +44,16 @@ export function changedRules(
   return String(user).slice(`user ${name} `.length);
 }
 
-/** Whether a user of `stored`, or a local one that it does not hide, can sign in and change users. */
-export function hasAdministrator(users: Users, stored: StoredUsers): boolean {
+/** Whether a user could sign in and change users once the cluster has the `changed` rules. null deletes a cluster user. */
+export function hasAdministrator(users: Users, changed: ReadonlyMap<string, string | null>): boolean {
   const isAdministrator = (user: User): boolean =>
     user.isOn && (user.isOpen || user.passwordHashes.length > 0) && user.mayRun("acl", "setuser");
   return (
-    users.local.some((user) => !stored.has(user.name) && isAdministrator(user)) ||
-    [...stored].some(([name, rules]) => isAdministrator(readUser(name, rules, users.rights).user))
+    users.all.some((user) => !changed.has(user.name) && isAdministrator(user)) ||
+    users.local.some((user) => changed.get(user.name) === null && isAdministrator(user)) ||
+    [...changed].some(
+      ([name, rules]) => rules !== null && isAdministrator(readUser(name, rules, users.rights).user),
+    )
   );
 }
 

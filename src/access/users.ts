@@ -73,6 +73,11 @@ export class Users {
     return this.#byName.get(name);
   }
 
+  /** The object that {@link setClusterUsers} was given. Passing it again marks the user as unchanged. */
+  clusterDefinition(name: string): User | undefined {
+    return this.#cluster.get(name);
+  }
+
   isClusterUser(name: string): boolean {
     return this.#cluster.has(name);
   }
@@ -141,8 +146,10 @@ export class Users {
    */
   setClusterUsers(users: readonly User[], isNewCluster: boolean): void {
     const before = this.#cluster;
-    const names = [...before.keys(), ...users.map(({ name }) => name)];
     this.#cluster = new Map(users.map((user) => [user.name, user]));
+    const names = [...before.keys(), ...this.#cluster.keys()].filter(
+      (name) => before.get(name) !== this.#cluster.get(name),
+    );
     if (this.#cluster.has(DEFAULT_USER)) {
       // These changes were authorised by a default user that the cluster overrides.
       for (const name of isNewCluster ? this.#changedEarly : []) {

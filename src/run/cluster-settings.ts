@@ -13,7 +13,6 @@ import {
   NO_SHARED_SETTINGS,
   type SettingChange,
   type SharedSettings,
-  withChanges,
 } from "../cluster/settings/shared-settings.ts";
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
 import type { RestoredSettings, SettingsRestoreOptions } from "../contracts/backup-api.ts";
@@ -108,10 +107,12 @@ export class ClusterSettings implements SettingsApi {
     this.#becomeKnown();
     this.#config.apply(shared.config);
     if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
-    const { rights } = this.#users;
-    this.#users.setClusterUsers(
+    const users = this.#users;
+    users.setClusterUsers(
       [...shared.user].map(([name, rules]) => {
-        const { user, refusal } = readUser(name, rules, rights);
+        const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
+        if (unchanged !== undefined) return unchanged;
+        const { user, refusal } = readUser(name, rules, users.rights);
         if (refusal !== null)
           this.#deps.log(
             "error",
@@ -224,7 +225,10 @@ export class ClusterSettings implements SettingsApi {
     const users = this.#users ?? (await import("./access.ts")).unconfiguredUsers();
     return this.#change(by, order, (settings) => {
       const changes = compute(users, settings);
-      if (by !== BY_PROGRAM && !hasAdministrator(users, withChanges(settings, changes).user))
+      const changed = new Map(
+        changes.filter(({ kind }) => kind === "user").map(({ name, value }) => [name, value]),
+      );
+      if (by !== BY_PROGRAM && !hasAdministrator(users, changed))
         throw new RangeError(
           "no user could manage users after this change: first create one with a password and +acl|setuser",
         );

@@ -2,7 +2,8 @@
 import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { User } from "../../src/access/user.ts";
 import { CremaNode } from "../../src/index.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
@@ -120,6 +121,19 @@ describe("cluster users", () => {
     expect((await node.users.delete("app")).stillLocalOn).toEqual([node.nodeId]);
     await closed(asCluster);
     await connect(node, "app", "local");
+  });
+
+  it("are not parsed or compared again when another one changes", async () => {
+    const node = await open();
+    for (const name of ["one", "other"]) await node.users.set(name, APP);
+    await node.users.set("root", ADMIN);
+    await node.users.set("default", ["off"]);
+    const spies = [vi.spyOn(User.prototype, "apply"), vi.spyOn(User.prototype, "equals")];
+    onTestFinished(() => vi.restoreAllMocks());
+    expect((await http(node, "/users/set", { name: "one", rules: ["off"] }, "root:root")).status).toBe(200);
+    expect(new Set(spies.flatMap(({ mock }) => mock.contexts.map(({ name }) => name)))).toEqual(
+      new Set(["one"]),
+    );
   });
 
   it("refuse invalid changes whole, without showing what may be a password", async () => {

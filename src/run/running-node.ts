@@ -272,7 +272,8 @@ export class RunningNode {
     };
     node.figures.tell = (question) => this.servers.figures(question);
     node.clients.ofProcess = (user, type) => this.servers.namedClients(user, type);
-    node.links.logins = () => (node.control.isListed ? this.servers.logins : null);
+    node.links.logins = () =>
+      node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => this.settings.mapChanged();
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));

@@ -1,7 +1,10 @@
 /** Calls of a `CremaClient` that wait or repeat report a refusal, instead of retrying it for ever. */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import type { CremaClient } from "../../src/crema-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { freePorts } from "../support/free-ports.ts";
 import { LoginCluster } from "./login-cluster.ts";
 
 const cluster = new LoginCluster();
@@ -28,6 +31,23 @@ const shard = () => cluster.nodes[0].node.shards.machine(0).cache;
 async function drain(items) {
   for await (const _ of items);
 }
+
+it("a login waits for the users of a backup, instead of being refused as wrong", async () => {
+  const [port] = await freePorts(1);
+  const restoreFrom = join(cluster.folder, "late");
+  const restoring = new LoginCluster();
+  onTestFinished(() => restoring.close());
+  const opened = restoring.add({ port, shards: 1, restoreFrom });
+  await waitUntil("the restore fails", 30_000, () =>
+    restoring.lines.some((line) => line.includes("restore")),
+  );
+  const code = await codeOf(
+    restoring.connect("saved", { nodes: [`127.0.0.1:${port}`], connectTimeoutMs: 500 }),
+  );
+  mkdirSync(restoreFrom);
+  await opened;
+  expect(code).toBe("CREMA_UNREACHABLE");
+});
 
 describe("a candidate", () => {
   it.each(["~lock:shop:*", "~lock:election:shop:*"])("with %s is elected only within it", async (rule) => {

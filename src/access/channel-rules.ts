@@ -1,6 +1,7 @@
 /** Which channels a user may publish to and hear: glob patterns like `&news:*`. */
 import { Glob } from "../base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
+import { hasSpace } from "./rule-text.ts";
 
 /** In the beginning no channel is allowed. */
 export class ChannelRules {
@@ -37,7 +38,7 @@ export class ChannelRules {
   /** Obeys one rule that begins with &. */
   add(rule: string): RuleError | null {
     if (this.allowsAll) return RULE_ERRORS.afterAllChannels;
-    if (/\s/.test(rule)) return RULE_ERRORS.syntax;
+    if (hasSpace(rule)) return RULE_ERRORS.syntax;
     if (!this.#globs.has(rule)) this.#globs = new Map([...this.#globs, [rule, new Glob(rule.slice(1))]]);
     return null;
   }

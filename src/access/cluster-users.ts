@@ -1,5 +1,6 @@
 /** Converts the cluster's users from and to the text in which the system group keeps them, and checks changes to them. */
 import type { Rights } from "./rights.ts";
+import { isUserName } from "./rule-text.ts";
 import { DEFAULT_USER, User } from "./user.ts";
 import { applyRules, type RuleRefusal, type Users } from "./users.ts";
 
@@ -29,7 +30,7 @@ export function changedRules(
   name: string,
   rules: readonly string[],
 ): string {
-  if (name === "" || name.length > NAME_BYTES_MAX || /[\s\0]/.test(name))
+  if (name === "" || name.length > NAME_BYTES_MAX || !isUserName(name))
     throw new RangeError(`a user name has 1 to ${NAME_BYTES_MAX} bytes, and no spaces or null characters`);
   const known = stored.get(name);
   const user = known === undefined ? fromLocal(users, name) : readUser(name, known, users.rights).user;

@@ -3,9 +3,9 @@
  */
 
 import { type Category, findCategory } from "../base/categories.ts";
-import { credentialLines } from "../wire/credential-lines.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
+import { survivesSaving } from "./stored-rules.ts";
 
 export class CommandRules {
   readonly #rights: Rights;
@@ -70,7 +70,7 @@ export class CommandRules {
   /** Obeys one rule that begins with + or -. */
   add(rule: string): RuleError | null {
     const isAllowed = rule.startsWith("+");
-    const name = rule.slice(1).toLowerCase();
+    const name = rule.slice(1).replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
     if (name === "@all") {
       if (isAllowed) this.allowAll();
       else this.allowNone();
@@ -130,9 +130,9 @@ export class CommandRules {
     if (cut === name.length - 1) return RULE_ERRORS.syntax;
     if (this.#rights.hasSubcommands(command)) return RULE_ERRORS.unknown;
     // Users are stored as lines of text, in which such an argument would become other rules.
-    if (/[ \t]/.test(name) || credentialLines(Buffer.from(name, "latin1"))[0]?.text !== name)
-      return RULE_ERRORS.syntax;
-    this.#firstArguments.add(name);
+    if (!survivesSaving(name)) return RULE_ERRORS.syntax;
+    // Stored users and the rights of scripts compare arguments in Latin-1 lower case.
+    this.#firstArguments.add(name.toLowerCase());
     return null;
   }
 

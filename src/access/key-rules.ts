@@ -2,6 +2,7 @@
 import type { KeyAccess } from "../base/categories.ts";
 import { Glob } from "../base/glob.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
+import { hasSpace } from "./rule-text.ts";
 
 interface KeyRule {
   readonly pattern: string;
@@ -55,7 +56,7 @@ export class KeyRules {
   add(rule: string): RuleError | null {
     if (this.allowsAll) return RULE_ERRORS.afterAllKeys;
     const [whole, access = "RW", pattern = ""] = /^(?:%(R|W|RW|WR))?~(.*)$/is.exec(rule) ?? [];
-    if (whole === undefined || /\s/.test(pattern)) return RULE_ERRORS.syntax;
+    if (whole === undefined || hasSpace(pattern)) return RULE_ERRORS.syntax;
     const older = this.#rules.find((each) => each.pattern === pattern);
     const added: KeyRule = {
       pattern,

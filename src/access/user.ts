@@ -164,7 +164,8 @@ export class User {
       ...this.flags,
       ...this.passwordHashes.map((hash) => `#${hash}`),
       this.keyRules,
-      channelRules === "&*" ? channelRules : `resetchannels ${channelRules}`.trim(),
+      channelRules === "&*" ? "" : "resetchannels",
+      channelRules,
       this.commandRules,
     ]
       .filter((part) => part !== "")

@@ -6,6 +6,7 @@ import type { GuardedTransport, Users } from "../access/users.ts";
 import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { ReadRights } from "../contracts/change-feed.ts";
 import { changeRefusal } from "../server/change-rights.ts";
+import { textFromBinary } from "../wire/binary-text.ts";
 import { HttpFailure } from "./http-failure.ts";
 import { lackingRule, type RouteRight } from "./route-right.ts";
 
@@ -31,7 +32,7 @@ export class Caller {
 
   /** null for whoever needs no password. */
   get name(): string | null {
-    return this.#user.isOpen ? null : this.#user.name;
+    return this.#user.isOpen ? null : textFromBinary(this.#user.name);
   }
 
   /** Whether they may know more of this node than whether it is well. Rules may change while a request runs, and users go. */
@@ -94,6 +95,6 @@ function notAllowed(name: string, rule: string): HttpFailure {
   return new HttpFailure(
     403,
     "NOT_ALLOWED",
-    `permission denied for user ${name}: the ACL rule ${rule} is required`,
+    `permission denied for user ${textFromBinary(name)}: the ACL rule ${rule} is required`,
   );
 }

@@ -5,7 +5,9 @@
 
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
 import { hashPassword } from "../access/passwords.ts";
+import { needsUtf8Rules } from "../access/stored-rules.ts";
 import type { Users } from "../access/users.ts";
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId, NodeId } from "../base/ids.ts";
 import { awaitsRestoredSettings, RESTORING } from "../cluster/settings/restore-state.ts";
@@ -116,7 +118,9 @@ export class ClusterSettings implements SettingsApi {
         if (refusal !== null)
           this.#deps.log(
             "error",
-            `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`,
+            textFromBinary(
+              `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`,
+            ),
           );
         return user;
       }),
@@ -154,7 +158,7 @@ export class ClusterSettings implements SettingsApi {
   async setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange> {
     const unconfirmed = await this.#changeUsers(
       by,
-      `set cluster user ${JSON.stringify(name)}`,
+      `set cluster user ${JSON.stringify(textFromBinary(name))}`,
       (users, { user }) => [{ kind: "user", name, value: changedRules(users, user, name, rules) }],
     );
     return { unconfirmed };
@@ -164,7 +168,7 @@ export class ClusterSettings implements SettingsApi {
     let deleted: readonly string[] = [];
     const unconfirmed = await this.#changeUsers(
       by,
-      `delete cluster users ${JSON.stringify(names)}`,
+      `delete cluster users ${JSON.stringify(names.map(textFromBinary))}`,
       (_, { user }) => {
         deleted = [...new Set(names)].filter((name) => user.has(name));
         return deleted.map((name) => ({ kind: "user", name, value: null }));
@@ -228,6 +232,7 @@ export class ClusterSettings implements SettingsApi {
       const changed = new Map(
         changes.filter(({ kind }) => kind === "user").map(({ name, value }) => [name, value]),
       );
+      if (!this.#deps.current().router.allows(SINCE.utf8Rules)) refuseUtf8Rules(changed.values());
       if (by !== BY_PROGRAM && !hasAdministrator(users, changed))
         throw new RangeError(
           "no user could manage users after this change: first create one with a password and +acl|setuser",
@@ -251,6 +256,15 @@ export class ClusterSettings implements SettingsApi {
       }, options.requestTimeoutMs),
     );
   }
+}
+
+/** An older member would disable a user with such a rule. */
+function refuseUtf8Rules(ofUsers: Iterable<string | null>): void {
+  const rule = [...ofUsers].flatMap((rules) => rules?.split(" ") ?? []).find(needsUtf8Rules);
+  if (rule !== undefined)
+    throw new RangeError(
+      `the rule '${rule}' needs cluster version ${SINCE.utf8Rules}: upgrade all nodes and run 'crema upgrade'`,
+    );
 }
 
 function sameEntries(left: ReadonlyMap<string, string>, right: ReadonlyMap<string, string>): boolean {

@@ -1,5 +1,6 @@
 /** Who may follow the change stream over HTTP and the TCP export. */
 import type { User } from "../access/user.ts";
+import { textFromBinary } from "../wire/binary-text.ts";
 
 /** Why `user` may not follow the change stream, or no longer; null if they may. Slowing the writers affects all users. */
 export function changeRefusal(user: User, slowsWriters: boolean): string | null {
@@ -8,5 +9,7 @@ export function changeRefusal(user: User, slowsWriters: boolean): string | null 
     : slowsWriters && !user.mayRun("crema", "manage")
       ? "crema|manage"
       : null;
-  return lacking && `permission denied for user ${user.name}: the ACL rule +${lacking} is required`;
+  return (
+    lacking && `permission denied for user ${textFromBinary(user.name)}: the ACL rule +${lacking} is required`
+  );
 }

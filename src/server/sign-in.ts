@@ -2,6 +2,8 @@
  * AUTH, and HELLO with AUTH: a client says who it is. The answer to a wrong password comes a little late, and later with each one of the same
  * connection. Nobody else waits for it, nor does the node.
  */
+
+import { textFromBinary } from "../wire/binary-text.ts";
 import type { Request } from "./request.ts";
 
 export const WRONG_PASSWORD = "WRONGPASS invalid username-password pair or user is disabled.";
@@ -38,5 +40,5 @@ export function needsNoPassword(request: Request): boolean {
 
 /** For the log. `user`: null when there is none of that name, which is not shown, for it may be a password in the wrong place. */
 export function strangerText(user: string | null, request: string): string {
-  return `${user === null ? "unknown user" : `wrong password for user ${user}`} in ${request}`;
+  return `${user === null ? "unknown user" : `wrong password for user ${textFromBinary(user)}`} in ${request}`;
 }

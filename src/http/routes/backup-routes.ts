@@ -19,6 +19,7 @@ import {
   encodeBackupFailed,
 } from "../../wire/backup/backup-codec.ts";
 import { decodeBackupLibraries } from "../../wire/backup/backup-libraries.ts";
+import { textFromBinary } from "../../wire/binary-text.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { BackupSection, sectionCount } from "../backup-section.ts";
 import { type PutBackOptions, putBack } from "../block-restore.ts";
@@ -137,7 +138,7 @@ async function restoreExtra(
     };
   } catch (error) {
     if (error instanceof WireError) throw badRequest(`the backup block is damaged: ${error.message}`);
-    throw error instanceof RangeError ? badRequest(error.message) : error;
+    throw error instanceof RangeError ? badRequest(textFromBinary(error.message)) : error;
   }
 }
 

@@ -6,6 +6,7 @@ import type { NodeOptions } from "../../config/options.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { SettingDifference } from "../../contracts/status.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import { textFromBinary } from "../../wire/binary-text.ts";
 import { WireError } from "../../wire/wire-error.ts";
 
 const METHOD_SETTINGS = "node.settings";
@@ -92,7 +93,7 @@ export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readon
     for (const [name, labels] of variants) {
       const digest = digests.get(name);
       if (digest !== undefined && !labels.has(digest)) labels.set(digest, `definition ${labels.size + 1}`);
-      add(`user ${name}`, labels.get(digest ?? "") ?? "absent", node);
+      add(`user ${textFromBinary(name)}`, labels.get(digest ?? "") ?? "absent", node);
     }
   }
   return [...byName]

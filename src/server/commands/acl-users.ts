@@ -1,4 +1,6 @@
 /** What ACL tells and changes about single users, and about all in the file. */
+
+import { isUserName } from "../../access/rule-text.ts";
 import { DEFAULT_USER } from "../../access/user.ts";
 import { bulkForm, integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
@@ -11,7 +13,7 @@ const NO_FILE =
 export function setUser(request: Request): void {
   const [, , name = "", ...rules] = request.args;
   const { admin, users } = request.client.services;
-  if (/[\s\0]/.test(name)) request.refuse("ERR Usernames can't contain spaces or null characters");
+  if (!isUserName(name)) request.refuse("ERR Usernames can't contain spaces or null characters");
   else if (admin.settings.sharesCommands)
     changeCluster(
       request,

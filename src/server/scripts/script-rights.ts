@@ -1,4 +1,6 @@
 /** Encodes what a user may do in a script, for the log entry that runs it. */
+
+import { needsUtf8Rules } from "../../access/stored-rules.ts";
 import type { User } from "../../access/user.ts";
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { scriptCommand, scriptCommandNames } from "../../scripts/script-commands.ts";
@@ -14,7 +16,8 @@ const encoded = new WeakMap<User, { readonly source: string; readonly text: stri
 export function rightsInScripts(user: User, gate: VersionGate): string {
   if (user.isUnrestricted) return "";
   const isExact = gate.allows(SINCE.exactScriptRights);
-  const { keyRules, channelRules } = user;
+  const keyRules = readableRules(user.keyRules, gate);
+  const channelRules = readableRules(user.channelRules, gate);
   const source = `${isExact} ${keyRules} ${channelRules} ${user.commandRules}`;
   const known = encoded.get(user);
   if (known?.source === source) return known.text;
@@ -27,4 +30,13 @@ export function rightsInScripts(user: User, gate: VersionGate): string {
   const text = describeRights({ keyRules, channelRules, forbidden, exceptions });
   encoded.set(user, { source, text });
   return text;
+}
+
+/** Omits the patterns that an older replica would ignore, so that all replicas decide alike. */
+function readableRules(rules: string, gate: VersionGate): string {
+  if (gate.allows(SINCE.utf8Rules)) return rules;
+  return rules
+    .split(" ")
+    .filter((rule) => !needsUtf8Rules(rule))
+    .join(" ");
 }

@@ -19,6 +19,12 @@ export interface RuleRefusal {
 /** Called after users have changed. Connections of the users in `signedOut` must end; others have their new rules already. */
 export type UsersListener = (signedOut: readonly User[]) => void;
 
+/**
+ * `new-cluster`: this node has had no users of that cluster yet, so the cluster has authorised none of the present connections.
+ * `own-change`: the rules of the default user were just set through this node.
+ */
+export type UsersOrigin = "new-cluster" | "own-change" | "other-change";
+
 /** A socket or an HTTP response. */
 export interface GuardedTransport {
   readonly destroyed: boolean;
@@ -141,10 +147,11 @@ export class Users {
   /**
    * Replaces the cluster's users. A connection that was authenticated by one source does not continue under a different definition from
    * the other, with one exception: when a member's cluster takes over the default user, its clients stay, as after a password change.
-   *
-   * `isNewCluster`: this node has had no users of that cluster yet, so the cluster has authorised none of the present connections.
+   * Anonymous clients stay only after an `own-change`: any other member may have admitted them after the change, while it was behind.
    */
-  setClusterUsers(users: readonly User[], isNewCluster: boolean): void {
+  setClusterUsers(users: readonly User[], origin: UsersOrigin): void {
+    const isNewCluster = origin === "new-cluster";
+    const wasOpen = this.defaultUser.isOpen;
     const before = this.#cluster;
     this.#cluster = new Map(users.map((user) => [user.name, user]));
     const names = [...before.keys(), ...this.#cluster.keys()].filter(
@@ -159,7 +166,8 @@ export class Users {
       this.#changedEarly.clear();
     }
     this.#update(names, (name) => {
-      if (isNewCluster) return true;
+      const closesDefault = name === DEFAULT_USER && wasOpen && this.#cluster.get(name)?.isOpen === false;
+      if (isNewCluster || (closesDefault && origin !== "own-change")) return true;
       return this.#cluster.has(name) !== before.has(name) && (name !== DEFAULT_USER || before.has(name));
     });
   }

@@ -6,6 +6,7 @@
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
 import { hashPassword } from "../access/passwords.ts";
 import { needsUtf8Rules } from "../access/stored-rules.ts";
+import { DEFAULT_USER } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
@@ -67,6 +68,8 @@ export class ClusterSettings implements SettingsApi {
   #applied: SharedSettings | null = null;
   /** The cluster that those settings belong to. */
   #clusterId: ClusterId | null = null;
+  /** The rules that this node has proposed for the default user, until the next change of users arrives. */
+  #proposedDefault: string | null = null;
 
   constructor(deps: ClusterSettingsDeps) {
     const { tuning, keyspaceEvents, log } = deps;
@@ -110,6 +113,8 @@ export class ClusterSettings implements SettingsApi {
     this.#config.apply(shared.config);
     if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
     const users = this.#users;
+    const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
+    this.#proposedDefault = null;
     users.setClusterUsers(
       [...shared.user].map(([name, rules]) => {
         const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
@@ -124,7 +129,7 @@ export class ClusterSettings implements SettingsApi {
           );
         return user;
       }),
-      before === null,
+      before === null ? "new-cluster" : isOwn ? "own-change" : "other-change",
     );
   }
 
@@ -237,6 +242,7 @@ export class ClusterSettings implements SettingsApi {
         throw new RangeError(
           "no user could manage users after this change: first create one with a password and +acl|setuser",
         );
+      this.#proposedDefault = changed.get(DEFAULT_USER) ?? this.#proposedDefault;
       return changes;
     });
   }

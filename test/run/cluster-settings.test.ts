@@ -90,6 +90,16 @@ describe("cluster users", () => {
     await closed(subscriber);
   });
 
+  it("close anonymous connections on the other members, which may learn of a closed default late", async () => {
+    const first = await open();
+    const [here, there] = [await connect(first), await connect(await joinTo(first))];
+    await first.users.set("default", ["on", "nopass", "-flushall"]);
+    expect(await there.send("PING")).toBe("PONG");
+    await first.users.set("default", ["off"]);
+    await closed(there);
+    expect(await here.send("PING")).toBe("PONG");
+  });
+
   it("survive a restart of the whole cluster", async () => {
     const options = { dataDir: await testFolder() };
     const before = await open(options);

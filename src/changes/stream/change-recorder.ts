@@ -176,6 +176,10 @@ export class ChangeRecorder implements ShardObserver {
     this.#beginTagged({ role: "part", id, participants: [] });
   }
 
+  partEnded(): void {
+    this.commandEnded();
+  }
+
   #writeSplit(): void {
     const { placement } = this.#state.fence as KeyFence;
     const formerCount = this.#splitCount || (placement.foundingShards as number);

@@ -106,6 +106,10 @@ export class ObserverList implements Required<ShardObserver> {
     for (const observer of this.#all) observer.beginPart?.(id);
   }
 
+  partEnded(): void {
+    for (const observer of this.#all) observer.partEnded?.();
+  }
+
   keyspaceWrapped(keyspace: Keyspace, wrapper: Keyspace): void {
     for (const observer of this.#all) observer.keyspaceWrapped?.(keyspace, wrapper);
   }

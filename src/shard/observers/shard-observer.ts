@@ -59,6 +59,8 @@ export interface ShardObserver {
   beginCommit?(session: number, sequence: number, participants: readonly ShardId[]): void;
   /** The command that begins is a prepared part. */
   beginPart?(id: TransactionId): void;
+  /** A part has ended, or a command that waited for its locks is about to run, within one command of the entry. */
+  partEnded?(): void;
 
   /** `wrapper` replaces `keyspace`, with the same keys. */
   keyspaceWrapped?(keyspace: Keyspace, wrapper: Keyspace): void;

@@ -286,7 +286,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #serve(claim: KeyLock, index: number): void {
     const { session, sequence, command } = claim;
     this.#shard.entryMeter.beginCommand();
-    this.#shard.observers.commandEnded();
+    this.#shard.observers.partEnded();
     if (claim.reply.isSettled) {
       this.claims.release(claim);
     } else if (!this.#steps.waiter(this.#shard.revision)) {
@@ -354,7 +354,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #doPart(part: Part, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
     const replies = runCommittedPart(this.#shard, part, index);
-    this.#shard.observers.commandEnded();
+    this.#shard.observers.partEnded();
     return replies;
   }
 

@@ -80,7 +80,7 @@ describe("the meter", () => {
 
   it("charges a script for what a dump expands to", () => {
     const dump = sealed(`${repeatedList("a".repeat(1e6), 10, false)}damage`);
-    const loop = "for i = 1, 20 do redis.pcall('restore', 'k', 0, ARGV[1]) end";
+    const loop = "for i = 1, 60 do redis.pcall('restore', 'k', 0, ARGV[1]) end";
     expect(JSON.stringify(new ScriptReplica(true, runner).eval(loop, dump))).toMatch(/all its steps/);
   });
 

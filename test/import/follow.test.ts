@@ -357,6 +357,21 @@ describe.each(SERVERS)("following %s", (program) => {
 
     await one.redis.flushall();
     await Promise.all([one.redis.set("{b}new", 1, "EX", 1_000), two.redis.rpush("{a}log", 2)]);
+    // A primary refuses its vote to a node that gossip has not yet shown it as a replica.
+    for (const { redis } of [one, two]) await expect.poll(() => redis.cluster("NODES")).toContain(" slave ");
+    // It also refuses while the primaries have equal epochs, or the replica has not seen them change.
+    const epochsAt = async ({ redis }) =>
+      (await redis.cluster("NODES"))
+        .split("\n")
+        .filter((line) => line.includes("master "))
+        .sort()
+        .map((line) => line.split(" ")[6]);
+    await expect
+      .poll(async () => {
+        const views = await Promise.all([one, two, standby].map(epochsAt));
+        return new Set(views[0]).size === 2 && new Set(views.map(String)).size === 1;
+      })
+      .toBe(true);
     await standby.redis.cluster("FAILOVER");
     await expect.poll(() => two.redis.info("replication")).toContain("role:slave");
     await two.kill();

@@ -27,7 +27,7 @@ const MAIN = [
   // The main job of each feature on real processes.
   ...entries(`
     ecosystem/adapters platforms/three-nodes integration/changes-command integration/client integration/collections
-    integration/databases integration/durability/backup-restore integration/durability/durable-restart integration/eventual
+    integration/durability/backup-restore integration/durability/durable-restart integration/eventual
     integration/local-command integration/membership/fourth-joins-under-load integration/messages integration/placement-rules
     integration/processes integration/security/users integration/splits integration/workers/workers
   `),
@@ -51,7 +51,7 @@ const FULL = [
     node/faults node/growing-fleet node/lifecycle/restart node/reshard/split-calls node/reshard/split-faults node/reshard/split-losses
     node/status/port-watch node/storm read-replica/splits replica/backups replica/capacity/capacity scripts/bounds
     server/split-pipelines shard/eviction/hit-ratio shard/execution/precomputations shard/metering/entry-meter sim/checkers/mutants
-    sim/checkers/quiet-cluster sim/swim-fleet/ store/collections/sorted-set swim/large-group
+    sim/checkers/quiet-cluster sim/scenarios sim/swim-fleet/ store/collections/sorted-set swim/large-group
   `),
 ];
 

@@ -12,11 +12,10 @@ import { isLimitReply } from "../metering/limit-replies.ts";
 import { needsOtherShards, type Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
+import { needsJournal } from "./journaling.ts";
 import {
   carryStep,
   growthOfStep,
-  isScript,
-  keysOfSteps,
   mayStepGrow,
   readStep,
   rewrittenByStep,
@@ -48,8 +47,6 @@ export interface TransactionOp extends Part {
 }
 
 const TRANSACTION = 32;
-/** The journal of a command on a whole database takes heap for each key, so it is kept only up to this size of the shard. */
-const JOURNALED_KEYS_MAX = 250_000;
 
 export const transactionOp: LogOpSpec<TransactionOp> = {
   type: "transaction",
@@ -79,29 +76,11 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
       : NO_GROWTH;
     const refused = meter.refusalOfGrowth(bytes, entries);
     if (refused !== null) return refused;
-    const isJournaled = rollsBackAtLimits(shard, part) || canUndoScripts(shard, part);
-    return isJournaled ? runOrUndo(shard, part, index) : runSteps(shard, part.steps, index);
+    return needsJournal(shard, part.steps)
+      ? runOrUndo(shard, part, index)
+      : runSteps(shard, part.steps, index);
   },
 };
-
-/** Whether the part has a script, and no write that the journal cannot undo. */
-function canUndoScripts({ entry, commands }: ShardState, { steps }: Part): boolean {
-  const mayLeave = ({ command }: Step): boolean =>
-    command !== null && "order" in command && command.order.shardCount > 1;
-  if (!entry.allows(SINCE.crossShardExecution) || !steps.some(mayLeave)) return false;
-  return steps.every(
-    (step) => step.command === null || isScript(step) || keysOfSteps([step], commands) !== null,
-  );
-}
-
-/** Whether a limit could leave the part half applied, and the journal can undo it. Replayed steps were checked by their trial. */
-function rollsBackAtLimits({ entry, keyspace }: ShardState, { steps }: Part): boolean {
-  if (steps.length < 2 || !entry.allows(SINCE.atomicLimits)) return false;
-  const changesDatabase = ({ command }: Step): boolean =>
-    command?.type === "clear-database" || command?.type === "swap-databases";
-  if (keyspace.size > JOURNALED_KEYS_MAX && steps.some(changesDatabase)) return false;
-  return steps.some(({ command, seed }) => command !== null && seed === undefined);
-}
 
 /** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
 function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {

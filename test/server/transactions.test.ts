@@ -148,9 +148,9 @@ describe("a command cannot wait for EXEC", () => {
     const client = await use.connect();
     await client.ask("MULTI");
     const many = ["DEL", ...Array.from({ length: 9_999 }, () => "k")];
-    for (let n = 0; n < 100; n++) expect(await client.ask(...many)).toEqual(QUEUED);
+    for (let n = 0; n < 25; n++) expect(await client.ask(...many)).toEqual(QUEUED);
     expect(await client.ask("PING")).toEqual(
-      refusal("ERR the commands of a transaction may have at most 1000000 arguments in total"),
+      refusal("ERR the commands of a transaction may have at most 250000 arguments in total"),
     );
     expect(await client.ask("EXEC")).toEqual(ABORTED);
     await client.ask("MULTI");

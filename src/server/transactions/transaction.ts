@@ -10,7 +10,7 @@ import type { CommandEntry, ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
 /** Arguments of all its commands, for they are carried out in one turn of the event loop. */
-const ARGUMENTS_MAX = 1_000_000;
+const ARGUMENTS_MAX = 250_000;
 
 /** The answer to a command that waits for EXEC. It counts as a command only then. */
 export const queuedForm: ReplyForm = (writer) => writer.simple("QUEUED");

@@ -178,7 +178,9 @@ it.skipIf(lacksPrograms("redis-server"))(
     const ports = [first.respPort, second.respPort];
     const source = clientAt(first.respPort);
     await source.function("LOAD", LIBRARY);
-    await source.zadd("large", ...Array.from({ length: 20_000 }, (_, at) => [at / 3, `m${at}`]).flat());
+    // One ZADD of all members can outlast the request timeout while other tests occupy the processors.
+    const members = Array.from({ length: 20_000 }, (_, at) => [at / 3, `m${at}`]);
+    while (members.length > 0) await source.zadd("large", ...members.splice(0, 500).flat());
     await writeAtRandom(ports, 100, 200);
     const [port = 0] = await freePorts(1);
     const flags = ["--port", `${port}`, "--bind", "127.0.0.1", "--dir", await testFolder(), "--save", ""];

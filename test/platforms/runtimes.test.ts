@@ -26,9 +26,11 @@ it.for(SUPPORTED.filter((major) => !process.version.startsWith(`v${major}.`)))(
     const env = {
       ...process.env,
       CREMA_BUILT: "1",
+      // The projects override the flag --maxWorkers.
+      VITEST_MAX_WORKERS: "1",
       PATH: `${dirname(program)}${delimiter}${process.env.PATH}`,
     };
-    const argv = ["node_modules/vitest/vitest.mjs", "run", "--maxWorkers", "1", ...TESTS];
+    const argv = ["node_modules/vitest/vitest.mjs", "run", ...TESTS];
     const ended = await run(program, argv, { cwd: ROOT, env, signal: context.signal }).catch(
       (error) => error,
     );

@@ -43,7 +43,9 @@ class SystemTimer implements Timer {
   }
 
   #arm(delayMs: number): void {
-    this.#handle = setTimeout(() => this.#fire(), Math.min(Math.ceil(delayMs), TIMEOUT_MS_MAX));
+    // The process may have been descheduled past the due time.
+    const timeoutMs = Math.min(Math.max(0, Math.ceil(delayMs)), TIMEOUT_MS_MAX);
+    this.#handle = setTimeout(() => this.#fire(), timeoutMs);
   }
 
   #fire(): void {

@@ -14,7 +14,7 @@ const SUFFIX = ".test.ts";
 
 const entries = (text: string): readonly string[] => text.trim().split(/\s+/);
 
-/** With the unit tests, `npm test`. These need only Node.js and a POSIX shell, and take five minutes together. */
+/** With the unit tests, `npm test`. These need only Node.js and a POSIX shell, and should take about five minutes together. */
 const MAIN = [
   // The simulator, and clusters in virtual time.
   ...entries("api/ changes/stream/ eventual/ node/ sim/"),

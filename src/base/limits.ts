@@ -44,7 +44,7 @@ export const SCRIPTS_KEPT_BYTES_MAX = 4 * 1024 * 1024;
 export const LIBRARIES_BYTES_MAX = 4 * 1024 * 1024;
 /** Roughly the operations in which a library registers its functions. It does so for every call. */
 export const LIBRARY_STEPS_MAX = 1_000_000;
-/** Roughly the operations of one run of a script: about 200,000 short Redis commands. */
+/** The default of `script-max-steps`. Roughly the operations of one run of a script: about 200,000 short Redis commands. */
 export const SCRIPT_STEPS_MAX = 60_000_000;
 /** Text and tables that one run of a script may make, whether it still needs them or not. */
 export const SCRIPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024;

@@ -1,4 +1,7 @@
 /** Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. */
+
+import { SCRIPT_STEPS_MAX } from "../base/limits.ts";
+import { parseScriptSteps, SCRIPT_STEPS, SCRIPT_STEPS_RANGE } from "../cluster/settings/script-steps.ts";
 import type { ConfigValue } from "../contracts/settings-api.ts";
 import { currentName } from "../server/encoding-settings.ts";
 import type { ServerSettings } from "../server/server-settings.ts";
@@ -6,6 +9,33 @@ import type { NodeLog } from "./node-log.ts";
 
 /** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
+
+interface ClusterParameter {
+  readonly defaultValue: string;
+  /** The value as it is stored; null if `text` is invalid. */
+  parse(text: string): string | null;
+  readonly expected: string;
+}
+
+/** Parameters of which a node has no value of its own. */
+const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
+  [
+    SHARED_COMMANDS,
+    {
+      defaultValue: "no",
+      parse: (text) => (/^(?:yes|no)$/i.test(text) ? text.toLowerCase() : null),
+      expected: "'yes' or 'no'",
+    },
+  ],
+  [
+    SCRIPT_STEPS,
+    {
+      defaultValue: String(SCRIPT_STEPS_MAX),
+      parse: (text) => parseScriptSteps(text)?.toString() ?? null,
+      expected: `between ${SCRIPT_STEPS_RANGE.min} and ${SCRIPT_STEPS_RANGE.max} inclusive`,
+    },
+  ],
+]);
 
 export class ClusterConfig {
   readonly #settings: ServerSettings;
@@ -25,8 +55,8 @@ export class ClusterConfig {
 
   list(): readonly ConfigValue[] {
     const currentValue = (name: string): string =>
-      this.#settings.get(name) ?? (this.sharesCommands ? "yes" : "no");
-    return [...this.#settings.changeableNames, SHARED_COMMANDS]
+      this.#settings.get(name) ?? this.#values.get(name) ?? CLUSTER_PARAMETERS.get(name)?.defaultValue ?? "";
+    return [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
       .sort()
       .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));
   }
@@ -36,7 +66,7 @@ export class ClusterConfig {
     const before = this.#values;
     this.#values = values;
     for (const name of new Set([...before.keys(), ...values.keys()])) {
-      if (name === SHARED_COMMANDS || before.get(name) === values.get(name)) continue;
+      if (CLUSTER_PARAMETERS.has(name) || before.get(name) === values.get(name)) continue;
       const own = this.#own.get(name) ?? this.#settings.get(name) ?? "";
       if (values.has(name)) this.#own.set(name, own);
       else this.#own.delete(name);
@@ -49,9 +79,11 @@ export class ClusterConfig {
   /** The name and value as they are stored. Throws `RangeError`. */
   normalize(given: string, value: string | null): readonly [name: string, value: string | null] {
     const name = currentName(given);
-    if (name === SHARED_COMMANDS) {
-      if (value === null || /^(?:yes|no)$/i.test(value)) return [name, value?.toLowerCase() ?? null];
-      throw new RangeError(`invalid value for ${name}: argument must be 'yes' or 'no'`);
+    const parameter = CLUSTER_PARAMETERS.get(name);
+    if (parameter !== undefined) {
+      const parsed = value === null ? null : parameter.parse(value);
+      if (value === null || parsed !== null) return [name, parsed];
+      throw new RangeError(`invalid value for ${name}: argument must be ${parameter.expected}`);
     }
     if (!this.#settings.changeableNames.includes(name))
       throw new RangeError(

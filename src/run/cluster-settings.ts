@@ -12,6 +12,7 @@ import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId, NodeId } from "../base/ids.ts";
 import { awaitsRestoredSettings, RESTORING } from "../cluster/settings/restore-state.ts";
+import { SCRIPT_STEPS } from "../cluster/settings/script-steps.ts";
 import {
   NO_SHARED_SETTINGS,
   type SettingChange,
@@ -188,6 +189,15 @@ export class ClusterSettings implements SettingsApi {
   async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
     const changes = [...values].map((given): SettingChange => {
       const [name, value] = this.#config.normalize(...given);
+      if (
+        name === SCRIPT_STEPS &&
+        value !== null &&
+        !this.#deps.current().version.allows(SINCE.largerScripts)
+      )
+        throw new CremaError(
+          "CREMA_PROTOCOL",
+          `${name} needs cluster version ${SINCE.largerScripts}: upgrade all nodes and run 'crema upgrade'`,
+        );
       return { kind: "config", name, value };
     });
     const text = changes.map(({ name, value }) => (value === null ? `unset ${name}` : `${name}=${value}`));

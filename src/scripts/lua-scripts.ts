@@ -162,7 +162,11 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       if (error instanceof LimitExceeded) return undo(error.reply);
       const text = failureTextOf(error, name);
       if (isAtomic && (error instanceof LimitError || interpreter.hasOverflowed))
-        return undo(rolledBack(text));
+        return undo(
+          rolledBack(
+            interpreter.steps < 0 ? `${text} The cluster setting script-max-steps is ${scriptSteps}` : text,
+          ),
+        );
       const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
       if (isSilent) return refusal(text);
       result.begin(text);

@@ -6,6 +6,7 @@
  * @see docs/decisions/0028-cluster-version.md
  */
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
+import { SCRIPT_STEPS_MAX } from "../base/limits.ts";
 
 /** What the leader allows the shard to hold after an entry. Each limit may be infinite. */
 export interface EntryLimits {
@@ -20,12 +21,14 @@ export interface EntryLimits {
 export interface EntryRules extends EntryLimits {
   /** The leader's cluster version when it proposed the entry. */
   readonly version: number;
+  /** Steps of one script. Applies from `SINCE.largerScripts`. */
+  readonly scriptSteps: number;
 }
 
 /** The rules of cluster version `version` for a shard that may grow without limit. */
-export function unlimitedRules(version: number): EntryRules {
+export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STEPS_MAX): EntryRules {
   const none = Number.POSITIVE_INFINITY;
-  return { version, bytesMax: none, keysMax: none, replyBytesMax: none };
+  return { version, scriptSteps, bytesMax: none, keysMax: none, replyBytesMax: none };
 }
 
 /** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */

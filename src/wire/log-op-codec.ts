@@ -79,12 +79,13 @@ function readCommands(reader: ByteReader, count: number, entry: Uint8Array | nul
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
 export function encodeRules(
   writer: ByteWriter,
-  { version, bytesMax, keysMax, replyBytesMax }: EntryRules,
+  { version, scriptSteps, bytesMax, keysMax, replyBytesMax }: EntryRules,
 ): void {
   writer.u8(version);
   // 0 stands for no limit.
   for (const limit of [bytesMax, keysMax, replyBytesMax])
     writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
+  if (version >= SINCE.largerScripts) writer.varint(scriptSteps);
 }
 
 function decodeRules(reader: ByteReader): EntryRules {
@@ -95,7 +96,13 @@ function decodeRules(reader: ByteReader): EntryRules {
     const encoded = reader.varint();
     return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
   };
-  return { version, bytesMax: readLimit(), keysMax: readLimit(), replyBytesMax: readLimit() };
+  return {
+    version,
+    bytesMax: readLimit(),
+    keysMax: readLimit(),
+    replyBytesMax: readLimit(),
+    scriptSteps: version >= SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
+  };
 }
 
 export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {

@@ -297,6 +297,20 @@ describe("cluster configuration", () => {
     expect(node.config.list().filter(({ clusterValue }) => clusterValue !== null)).toEqual([]);
   });
 
+  it("limits scripts on one shard and across shards by script-max-steps", async () => {
+    const node = await open();
+    const client = await connect(node);
+    const script =
+      "for _, key in ipairs(KEYS) do redis.call('incr', key) end for i = 1, 50000 do end return redis.call('get', 'a')";
+    const run = (keys) => client.send("EVAL", script, `${keys.length}`, ...keys);
+    await expect(node.config.set({ "script-max-steps": 5 })).rejects.toThrow("between 1000 and");
+    await node.config.set({ "script-max-steps": 20_000 });
+    for (const keys of ["a", "abcdef"])
+      expect(await errorOf(run(keys))).toContain("script-max-steps is 20000 (rolled back");
+    await node.config.unset("script-max-steps");
+    expect([await run("a"), await run("abcdef")]).toEqual(["1", "2"]);
+  });
+
   it("takes ACL SETUSER and CONFIG SET only after the cluster has opted in", async () => {
     const first = await open();
     const second = await joinTo(first);

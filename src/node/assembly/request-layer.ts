@@ -13,6 +13,7 @@ import { Changes, callChanges } from "../../changes/stream/changes.ts";
 import { METHOD_CHANGES, readRequest } from "../../changes/stream/protocol.ts";
 import { Watches } from "../../changes/watches.ts";
 import { likelyReplicas } from "../../cluster/cluster-map.ts";
+import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
 import { otherMembers } from "../../contracts/member.ts";
@@ -144,7 +145,11 @@ export function createRequestLayer({
     random,
     commands: SHARD_COMMANDS,
     runner: scripts,
-    trialLimits: () => ({ version: version.current, growthBytesMax: capacity.gate.trialBytesMax }),
+    trialLimits: () => ({
+      version: version.current,
+      scriptSteps: scriptStepsOf(control.map),
+      growthBytesMax: capacity.gate.trialBytesMax,
+    }),
   });
   router.crossShard = crossShard;
   const backups = new Backups({

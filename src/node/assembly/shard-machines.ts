@@ -1,6 +1,7 @@
 /** Creates the state machines of a node's replicas, connected to its watches, limits and clocks. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { groupOfShard, logIndex, type ShardId, shardId } from "../../base/ids.ts";
+import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { restoreCheckpoint } from "../../host/group-beginning.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
@@ -35,7 +36,11 @@ export function createShardMachine(
   machine.onHolding = () => capacity.changed(shard, machine.cache);
   machine.rulesOf = (pendingBytes) =>
     version.allows(SINCE.meteredEntries)
-      ? { version: version.current, ...capacity.gate.limitsOf(shard, machine.cache, pendingBytes) }
+      ? {
+          version: version.current,
+          scriptSteps: scriptStepsOf(node.control.map),
+          ...capacity.gate.limitsOf(shard, machine.cache, pendingBytes),
+        }
       : null;
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);

@@ -25,7 +25,7 @@ export interface AttemptDeps extends Interpreters {
   readonly clock: Clock;
   readonly random: Random;
   /** The cluster version and the limits for a trial that begins now. */
-  trialLimits(): Pick<WorkspaceDeps, "version" | "growthBytesMax">;
+  trialLimits(): Pick<WorkspaceDeps, "version" | "scriptSteps" | "growthBytesMax">;
 }
 
 export class Attempt {

@@ -13,6 +13,8 @@ const OPTIONS = Object.freeze({ ...DEFAULT_CACHE_OPTIONS, changeHistoryMax: 1, c
 export interface Interpreters {
   readonly commands: ShardCommands;
   readonly runner: ScriptRunner<ShardState>;
+  /** The cluster's `script-max-steps`. Absent: the default. */
+  readonly scriptSteps?: number;
 }
 
 /** All that runs in it shares the steps of one command. */
@@ -22,7 +24,7 @@ export function createScratch(interpreters: Interpreters, wallMs: number, versio
 
 /** {@link createScratch} with components of its own. */
 export function createScratchWith<Components extends ShardComponents>(
-  { commands, runner }: Interpreters,
+  { commands, runner, scriptSteps }: Interpreters,
   wallMs: number,
   version: number,
   createComponents: (shard: ShardState) => Components,
@@ -30,7 +32,7 @@ export function createScratchWith<Components extends ShardComponents>(
   const scratch = new ShardState(OPTIONS, createComponents, null, runner, commands);
   scratch.machineTimeMs = wallMs;
   scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
-  scratch.beginEntry(unlimitedRules(version));
+  scratch.beginEntry(unlimitedRules(version, scriptSteps));
   return scratch;
 }
 

@@ -30,3 +30,15 @@ export const BUDGET: Budget = {
   blockingWeight: BLOCKING_WEIGHT,
   replyBytes: () => COMMAND_MEMORY_BYTES_MAX,
 };
+
+/** The budget of an entry whose scripts have `scriptSteps`. Commands and entries grow with a higher limit, so that such scripts fit. */
+export function budgetWith(scriptSteps: number): Budget {
+  if (scriptSteps === BUDGET.scriptSteps) return BUDGET;
+  const factor = Math.max(1, scriptSteps / BUDGET.scriptSteps);
+  return {
+    ...BUDGET,
+    scriptSteps,
+    commandSteps: factor * BUDGET.commandSteps,
+    entrySteps: factor * BUDGET.entrySteps,
+  };
+}

@@ -12,7 +12,7 @@ import { COMMAND_MEMORY_BYTES_MAX } from "../../base/limits.ts";
 import type { CurrentEntry } from "../current-entry.ts";
 import { legacyBudgetOf } from "../legacy/budgets.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
-import { BUDGET, type Budget } from "./budget.ts";
+import { BUDGET, type Budget, budgetWith } from "./budget.ts";
 
 /** The size of the shard, which is the same on all replicas. */
 export interface MeteredShard {
@@ -98,7 +98,9 @@ export class EntryMeter {
 
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
   reset(): void {
-    this.#budget = this.entry.allows(SINCE.largerScripts) ? BUDGET : legacyBudgetOf(this.entry);
+    this.#budget = this.entry.allows(SINCE.largerScripts)
+      ? budgetWith(this.entry.rules.scriptSteps)
+      : legacyBudgetOf(this.entry);
     this.#steps = 0;
     this.#script = null;
   }

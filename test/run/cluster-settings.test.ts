@@ -307,7 +307,7 @@ describe("cluster configuration", () => {
     await node.config.set({ "script-max-steps": 20_000 });
     for (const keys of ["a", "abcdef"])
       expect(await errorOf(run(keys))).toContain("script-max-steps is 20000 (rolled back");
-    await node.config.unset("script-max-steps");
+    await node.config.set({ "script-max-steps": null });
     expect([await run("a"), await run("abcdef")]).toEqual(["1", "2"]);
   });
 

@@ -7,7 +7,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Datagrams } from "../ports/network.ts";
-import type { Member, MemberMeta } from "../swim/member.ts";
+import { isLiving, type Member, type MemberMeta } from "../swim/member.ts";
 import type { StateExchange } from "../swim/messages.ts";
 import type { SwimOptions } from "../swim/options.ts";
 import type { SwimEvent } from "../swim/output.ts";
@@ -29,6 +29,7 @@ export interface GossipParts {
   readonly datagrams: Datagrams;
   readonly calls: Rpc;
   readonly onEvent: (event: SwimEvent) => void;
+  readonly onKeepAlive?: (sender: NodeId) => void;
 }
 
 /** Nobody was heard for so long: even of two members one probes the other every second, and is answered. */
@@ -43,6 +44,7 @@ export class Gossip {
   readonly #datagrams: Datagrams;
   readonly #calls: Rpc;
   readonly #onEvent: (event: SwimEvent) => void;
+  readonly #onKeepAlive: GossipParts["onKeepAlive"];
   #timer: Timer | null = null;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #leaving = false;
@@ -61,6 +63,7 @@ export class Gossip {
     this.#datagrams = parts.datagrams;
     this.#calls = parts.calls;
     this.#onEvent = parts.onEvent;
+    this.#onKeepAlive = parts.onKeepAlive;
     const { meta, options, random } = parts;
     this.#swim = new Swim({ meta, options, random, nowMs: parts.clock.nowMs() });
     this.#datagrams.onMessage = (from, bytes) => this.#receive(from, bytes);
@@ -157,6 +160,15 @@ export class Gossip {
     if (!this.#closed) this.#drive(() => this.#swim.forget(this.#clock.nowMs(), id));
   }
 
+  /** Sends a keep-alive to all living members. It runs no callback, so it is safe while a log entry is applied. @see KeepAlive */
+  sendKeepAlive(): void {
+    if (this.#closed) return;
+    for (const { address } of this.members().slice(1).filter(isLiving)) {
+      this.counters.datagramsSent++;
+      this.#datagrams.send(address, encodePacket(this.#swim.keepAlivePacket()));
+    }
+  }
+
   /** Says farewell; `leave-completed` tells when it has been said often enough. */
   leave(): void {
     this.#leaving = true;
@@ -178,6 +190,7 @@ export class Gossip {
       const packet = decodePacket(bytes);
       if (this.#heardFrom.size >= SENDERS_MAX) this.#heardFrom.clear();
       this.#heardFrom.set(packet.sender, nowMs);
+      if (packet.messages.length === 0) this.#onKeepAlive?.(packet.sender);
       this.#drive(() => this.#swim.receive(nowMs, from, packet));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;

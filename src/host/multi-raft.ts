@@ -42,6 +42,7 @@ import {
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { GroupSplits } from "./group-splits.ts";
 import { GroupTurns } from "./group-turns.ts";
+import { KeepAlive } from "./keep-alive.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { MultiRaftParts } from "./multi-raft-parts.ts";
 import type { HostOptions } from "./options.ts";
@@ -71,6 +72,7 @@ export class MultiRaft {
   /** Groups whose invariant broke here. They stay silent: an emptied replica must not vote. */
   readonly #failed = new Set<GroupId>();
   readonly #turns: GroupTurns;
+  readonly keepAlive: KeepAlive;
   #tickTimer: Timer | null = null;
   #closed = false;
   #standing: Standing = "leads";
@@ -120,6 +122,7 @@ export class MultiRaft {
       onSnapshotWanted: (group, node) => parts.events.onSnapshotWanted(group, node),
       fail: (group, error) => this.#fail(group, error),
     });
+    this.keepAlive = new KeepAlive(parts.clock, this.#options.tickMs, electionTimeoutTicks);
     this.#peerWatch = new PeerWatch(electionTimeoutTicks, parts.transport, (node) => this.#peerSilent(node));
     this.splits = new GroupSplits(this, parts.clock, (group, machine, beginning, checkpoint) => {
       if (this.durable) this.#turns.began({ group, checkpoint, entries: [], ...beginning });
@@ -432,15 +435,17 @@ export class MultiRaft {
   #tick(): void {
     this.#writeWatch.tick();
     this.splits.tick();
+    const busyPeers = this.keepAlive.tick();
     for (const group of this.#groups.values()) {
       if (this.#store.durable) group.lookAtCheckpoint();
       if (this.#standing !== "leads") group.handOver();
       group.acks.tick();
       if (group.raft.quiesced) continue;
+      for (const peer of busyPeers) group.raft.reportBusy(peer);
       this.#guarded(group, () => group.raft.tick());
       if (group.raft.hasReady() || group.holdsCommands) this.markDirty(group.id);
     }
-    this.#peerWatch.tick();
+    this.#peerWatch.tick(busyPeers);
   }
 
   #checkpointTaken(taken: TakenCheckpoint): void {

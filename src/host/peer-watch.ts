@@ -65,9 +65,12 @@ export class PeerWatch {
     this.countOn(group, NOBODY);
   }
 
-  /** One tick. Costs what the number of peers does, however many groups count on each. */
-  tick(): void {
-    for (const [node, peer] of this.#peers) this.#listen(node, peer);
+  /** One tick. Costs what the number of peers does, however many groups count on each. `busyPeers` have sent a keep-alive. */
+  tick(busyPeers: readonly NodeId[] = NOBODY): void {
+    for (const [node, peer] of this.#peers) {
+      if (busyPeers.includes(node)) peer.silentTicks = 0;
+      else this.#listen(node, peer);
+    }
   }
 
   #listen(node: NodeId, peer: WatchedPeer): void {

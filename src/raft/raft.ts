@@ -290,6 +290,14 @@ export class Raft {
     doubtContact(this.#state, node);
   }
 
+  /** `node` is alive but cannot answer now. Restarts the election timer if it leads, and counts it for CheckQuorum. Confirms no read. */
+  reportBusy(node: NodeId): void {
+    const state = this.#state;
+    const peer = state.leading?.peer(node);
+    if (peer !== undefined) peer.contactTick = state.tick;
+    else if (this.leader === node) state.electionElapsedTicks = 0;
+  }
+
   /** `node` is about to stop. A sole voter stops waiting for it until it has returned. */
   excuse(node: NodeId): void {
     const { leading } = this.#state;

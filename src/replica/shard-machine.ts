@@ -31,6 +31,8 @@ import { HeldChanges } from "./quarantine/held-changes.ts";
 const SLICE_BYTES_USUAL = 72 * 1024;
 /** The buffer of a longer slice is not used for the next ones. */
 const SLICE_BYTES_KEPT = 128 * 1024;
+/** For an entry of short commands. */
+const DECODED_BYTES_PER_MS = 16 * 1024;
 const TRAILER_BYTES_MAX = 32;
 
 /** The state of a machine that was set aside. Only a salvage may read it. */
@@ -129,6 +131,7 @@ export class ShardMachine implements StateMachine<Reply> {
   prepare(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean {
     this.#turns?.begins("apply", "");
     if (this.#next === null || this.#nextIndex !== index) {
+      if (data.length > DECODED_BYTES_PER_MS) this.#turns?.progress(data.length / DECODED_BYTES_PER_MS);
       this.#next = decodeBatch(data, !this.isWatched());
       this.#nextIndex = index;
     }

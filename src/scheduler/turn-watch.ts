@@ -28,6 +28,8 @@ export interface TurnNotes {
   /** What begins from here on is deferred work at the end of a turn, up to {@link endsDeferred}. That saves a look for where the turn ends. */
   beginsDeferred(): void;
   endsDeferred(): void;
+  /** Work that cannot pause is making progress. `expectedMs`: how long its next part takes, if that is long. @see host/keep-alive.ts */
+  progress(expectedMs?: number): void;
   /** Calls `listener` for every long turn from now on. Absent: nobody watches. */
   onLong?(listener: (turn: LongTurn) => void): void;
 }
@@ -37,6 +39,7 @@ export const NO_TURN_NOTES: TurnNotes = Object.freeze({
   begins() {},
   beginsDeferred() {},
   endsDeferred() {},
+  progress() {},
 });
 
 /** Of a piece of work, as a share of the limit, before its exact name is worth finding out. */
@@ -45,6 +48,8 @@ const NOTABLE_SHARE = 0.2;
 export class TurnWatch implements TurnNotes {
   /** Long turns so far. */
   count = 0;
+  onProgress: (expectedMs: number) => void = () => {};
+  readonly progress = (expectedMs = 0): void => this.onProgress(expectedMs);
   readonly #clock: Clock;
   readonly #limitMs: number;
   readonly #listeners: ((turn: LongTurn) => void)[];

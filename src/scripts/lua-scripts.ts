@@ -62,8 +62,11 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   #run: ScriptRun | null = null;
   #rights = new ScriptRights("");
   readonly #counts = new CallCounts();
+  readonly #onProgress: () => void;
 
-  constructor(hashModulo: HashModulo) {
+  /** `onProgress` is called every few milliseconds while a long script runs. */
+  constructor(hashModulo: HashModulo, onProgress: () => void = () => {}) {
+    this.#onProgress = onProgress;
     this.hashModulo = hashModulo;
     this.#shardMaps = new ShardMapCache(hashModulo);
   }
@@ -160,13 +163,11 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       if (error instanceof WrongShard && !isInTransaction) return error.parts;
       if (error instanceof WrongShard || error instanceof OtherShardsNeeded) return undo(NEEDS_OTHER_SHARDS);
       if (error instanceof LimitExceeded) return undo(error.reply);
-      const text = failureTextOf(error, name);
+      const hint =
+        isAtomic && interpreter.steps < 0 ? ` The cluster setting script-max-steps is ${scriptSteps}` : "";
+      const text = failureTextOf(error, name) + hint;
       if (isAtomic && (error instanceof LimitError || interpreter.hasOverflowed))
-        return undo(
-          rolledBack(
-            interpreter.steps < 0 ? `${text} The cluster setting script-max-steps is ${scriptSteps}` : text,
-          ),
-        );
+        return undo(rolledBack(text));
       const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
       if (isSilent) return refusal(text);
       result.begin(text);
@@ -184,6 +185,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   #readyTools(): Tools {
     if (this.#tools === null) {
       const engine = new LuaEngine({ redis: redisLibrary(() => this.#run as ScriptRun) });
+      engine.interpreter.onProgress = this.#onProgress;
       this.#tools = { engine, libraries: new LuaLibraries(engine) };
     }
     return this.#tools;

@@ -24,6 +24,8 @@ export interface CacheOptions {
   readonly waitingBytesMax: number;
   /** Keys the hash index, so that clients cannot choose colliding keys. A replica's own. */
   readonly hashSeed: HashSeed;
+  /** Called during long work that cannot pause. It must not use the shard. A replica's own. @see TurnNotes.progress */
+  readonly onProgress: (expectedMs?: number) => void;
 }
 
 const KEYS_LIMIT = 8_000_000;
@@ -36,12 +38,13 @@ export const DEFAULT_CACHE_OPTIONS: CacheOptions = Object.freeze({
   keysMax: KEYS_LIMIT,
   waitingBytesMax: 64 * 1024 * 1024,
   hashSeed: [0, 0] as const,
+  onProgress: () => {},
 });
 
 /** Fills in defaults and validates. Throws `RangeError` naming the option. */
 export function resolveCacheOptions(given: Partial<CacheOptions> = {}): CacheOptions {
   const options: CacheOptions = { ...DEFAULT_CACHE_OPTIONS, ...given };
-  const { hashSeed: _, ...limits } = options;
+  const { hashSeed: _, onProgress: __, ...limits } = options;
   for (const [name, value] of Object.entries(limits)) {
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`cache option ${name} must be an integer >= 1, got ${value}`);

@@ -177,6 +177,7 @@ export class Swim {
     this.#enter(nowMs);
     if (this.#isForeign(from, packet)) return;
     this.#counters.packetsReceived++;
+    if (packet.messages.length === 0) this.#prober.refuted(packet.sender);
     // Claims come first, so that answers to the same packet take them into account: a suspect's ack carries
     // its refutation.
     for (const message of packet.messages) this.#hear(message, packet);
@@ -191,6 +192,11 @@ export class Swim {
   look(nowMs: number, address: Address, target: NodeId): void {
     this.#enter(nowMs);
     this.#send(address, [{ type: "ping", sequence: this.#sequences.next(), target }]);
+  }
+
+  /** A packet without messages says that its sender is alive but cannot answer now. It ends the probes of that sender. */
+  keepAlivePacket(): SwimPacket {
+    return { ...this.#header(), messages: [] };
   }
 
   /** The living member that listens at `address`. */

@@ -7,7 +7,7 @@ import { openRespDoor } from "./resp-fixture.ts";
 function noted(): TurnNotes & { readonly work: Set<string> } {
   const work = new Set<string>();
   const begins = (kind: string, name: string): void => void work.add(`${kind} ${name}`.trimEnd());
-  return { work, begins, beginsDeferred: () => {}, endsDeferred: () => {} };
+  return { work, begins, beginsDeferred: () => {}, endsDeferred: () => {}, progress: () => {} };
 }
 
 test("the Redis door names the commands that it begins and answers", async () => {

@@ -29,7 +29,7 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
     const reached = caller.depth + (interpreter.isMetered ? meteredDepth : depth);
     if (reached > DEPTH_MAX) throw interpreter.overflow();
     interpreter.steps -= cost;
-    if (interpreter.steps < 0) interpreter.exhausted();
+    if (interpreter.steps < interpreter.checkAtSteps) interpreter.checkSteps();
     if (slotSteps > 1) interpreter.charge(slotSteps);
     const values = caller.values + width + args.length;
     if (values > interpreter.stackValuesPaid) interpreter.growStack(values);

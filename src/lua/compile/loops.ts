@@ -31,7 +31,7 @@ export function whileLoop(
   return (frame) => {
     while (isTrue(condition(frame))) {
       interpreter.steps -= cost;
-      if (interpreter.steps < 0) interpreter.exhausted();
+      if (interpreter.steps < interpreter.checkAtSteps) interpreter.checkSteps();
       const signal = body(frame);
       if (signal !== GO_ON) return signal === BREAK ? GO_ON : signal;
     }
@@ -48,7 +48,7 @@ export function repeatUntil(
   return (frame) => {
     do {
       interpreter.steps -= cost;
-      if (interpreter.steps < 0) interpreter.exhausted();
+      if (interpreter.steps < interpreter.checkAtSteps) interpreter.checkSteps();
       const signal = body(frame);
       if (signal !== GO_ON) return signal === BREAK ? GO_ON : signal;
     } while (!isTrue(condition(frame)));
@@ -78,7 +78,7 @@ export function forNumber(
     const { slots } = frame;
     for (let at = start; step > 0 ? at <= limit : at >= limit; at += step) {
       interpreter.steps -= cost + 1;
-      if (interpreter.steps < 0) interpreter.exhausted();
+      if (interpreter.steps < interpreter.checkAtSteps) interpreter.checkSteps();
       slots[slot] = captured ? new Cell(at) : at;
       const signal = body(frame);
       if (signal !== GO_ON) return signal === BREAK ? GO_ON : signal;

@@ -31,6 +31,8 @@ const LONG_TEXT = 256;
 const FREE_STACK_VALUES = 65_536;
 const STACK_VALUE_BYTES = 32;
 
+const PROGRESS_STEPS = 250_000;
+
 const OUT_OF_MEMORY = "Script made too much data: it has used all its memory";
 
 export interface RunLimits {
@@ -44,6 +46,10 @@ export interface RunLimits {
 
 export class Interpreter implements TailCall {
   steps = 0;
+  /** {@link checkSteps} is due when {@link steps} falls below this. */
+  checkAtSteps = 0;
+  /** Called every few milliseconds of a long run. */
+  onProgress: () => void = () => {};
   bytes = 0;
   /** See {@link RunLimits.isMetered}. */
   isMetered = false;
@@ -88,6 +94,7 @@ export class Interpreter implements TailCall {
   reset(limits: RunLimits, seed: number): void {
     this.runs++;
     this.steps = limits.steps;
+    this.checkAtSteps = Math.max(0, limits.steps - PROGRESS_STEPS);
     this.bytes = limits.bytes;
     this.isMetered = limits.isMetered;
     this.#unmetered = limits.isMetered ? null : new UnmeteredAllowance();
@@ -127,7 +134,14 @@ export class Interpreter implements TailCall {
 
   spend(steps: number): void {
     this.steps -= steps;
+    if (this.steps < this.checkAtSteps) this.checkSteps();
+  }
+
+  /** Ends the script if it has no steps left, and otherwise reports its progress. */
+  checkSteps(): void {
     if (this.steps < 0) this.exhausted();
+    this.checkAtSteps = Math.max(0, this.steps - PROGRESS_STEPS);
+    this.onProgress();
   }
 
   exhausted(): never {

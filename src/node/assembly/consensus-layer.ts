@@ -72,7 +72,10 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const { clock, options, links, calls, version, storeVersion, identity } = base;
   const groups = resources.add(createGroups(deps));
   const shards = resources.add(new ShardService(groups, clock, base.turns, version));
-  const gossip = resources.add(createGossip(deps));
+  const gossip = resources.add(createGossip(deps, groups));
+  base.turns.onProgress = (expectedMs) => {
+    if (groups.keepAlive.takeDue(expectedMs)) gossip.sendKeepAlive();
+  };
   const leaderOf = (group: GroupId): NodeId | null => knownLeaders.leaderOf(group);
   const presumedState = (member: NodeId): PresumedState => knownLeaders.unheard.stateOf(member);
   const control = resources.add(
@@ -190,7 +193,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps): Multi
   });
 }
 
-function createGossip({ base, ports, random, above }: ConsensusLayerDeps): Gossip {
+function createGossip({ base, ports, random, above }: ConsensusLayerDeps, groups: MultiRaft): Gossip {
   const { nodeId, boot, address, respPort, httpPort, name, zone, weight } = base.identity();
   return new Gossip({
     meta: {
@@ -213,6 +216,10 @@ function createGossip({ base, ports, random, above }: ConsensusLayerDeps): Gossi
     datagrams: ports.datagrams,
     calls: base.calls,
     onEvent: (event) => above.listener.gossipEvent(event),
+    onKeepAlive: (peer) => {
+      // A peer whose link has broken must be replaced, even if its datagrams arrive.
+      if (base.links.isUp(peer)) groups.keepAlive.received(peer);
+    },
   });
 }
 

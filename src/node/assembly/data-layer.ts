@@ -32,7 +32,7 @@ export interface DataLayer {
 
 export interface DataLayerDeps {
   readonly node: Member &
-    Pick<BaseLayer, "version" | "calls" | "bulk" | "background"> &
+    Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards">;
   readonly ports: Pick<NodePorts, "keyHash" | "replica" | "memory" | "processMemory" | "store">;
   readonly resources: CloseStack;
@@ -75,7 +75,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
       node.log("debug", `snapshot of group ${group} to ${peer} is postponed: ${message}`),
   });
   return {
-    scripts: new LuaScripts(ports.keyHash.modulo),
+    scripts: new LuaScripts(ports.keyHash.modulo, node.turns.progress),
     shardClocks: new ShardClocks(node, calls),
     eventual,
     capacity,

@@ -55,7 +55,7 @@ export interface RequestListener {
 
 export interface RequestLayerDeps {
   readonly node: Member &
-    Pick<BaseLayer, "version" | "calls" | "bulk" | "background"> &
+    Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
   readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services">;
   readonly scripts: DataLayer["scripts"];
@@ -145,6 +145,7 @@ export function createRequestLayer({
     random,
     commands: SHARD_COMMANDS,
     runner: scripts,
+    onProgress: node.turns.progress,
     trialLimits: () => ({
       version: version.current,
       scriptSteps: scriptStepsOf(control.map),

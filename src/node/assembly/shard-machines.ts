@@ -24,6 +24,7 @@ export function createShardMachine(
   const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
     // The boot nonce is random, and only members of the cluster know it.
     hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
+    onProgress: node.turns.progress,
   });
   machine.onChange = (change) => watches.onLocalChange(shard, change);
   machine.isWatched = () => watches.isListening;

@@ -3,7 +3,7 @@ import { Hash } from "../../store/collections/hash.ts";
 import { UNTOLD } from "../change.ts";
 import { unlimitedRules } from "../current-entry.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../options.ts";
+import { type CacheOptions, DEFAULT_CACHE_OPTIONS } from "../options.ts";
 import type { ScriptRunner } from "../scripts/script-runner.ts";
 import { NO_COMPONENTS, type ShardComponents, ShardState } from "../shard-state.ts";
 import type { KeyCopy } from "./key-copy.ts";
@@ -15,6 +15,7 @@ export interface Interpreters {
   readonly runner: ScriptRunner<ShardState>;
   /** The cluster's `script-max-steps`. Absent: the default. */
   readonly scriptSteps?: number;
+  readonly onProgress?: CacheOptions["onProgress"];
 }
 
 /** All that runs in it shares the steps of one command. */
@@ -24,12 +25,12 @@ export function createScratch(interpreters: Interpreters, wallMs: number, versio
 
 /** {@link createScratch} with components of its own. */
 export function createScratchWith<Components extends ShardComponents>(
-  { commands, runner, scriptSteps }: Interpreters,
+  { commands, runner, scriptSteps, onProgress = OPTIONS.onProgress }: Interpreters,
   wallMs: number,
   version: number,
   createComponents: (shard: ShardState) => Components,
 ): ShardState<Components> {
-  const scratch = new ShardState(OPTIONS, createComponents, null, runner, commands);
+  const scratch = new ShardState({ ...OPTIONS, onProgress }, createComponents, null, runner, commands);
   scratch.machineTimeMs = wallMs;
   scratch.clockMarks = { atMs: wallMs, epochMs: 0, nodes: [] };
   scratch.beginEntry(unlimitedRules(version, scriptSteps));

@@ -11,12 +11,14 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { COMMAND_MEMORY_BYTES_MAX } from "../../base/limits.ts";
 import type { CurrentEntry } from "../current-entry.ts";
 import { legacyBudgetOf } from "../legacy/budgets.ts";
+import type { CacheOptions } from "../options.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
 import { BUDGET, type Budget, budgetWith } from "./budget.ts";
 
 /** The size of the shard, which is the same on all replicas. */
 export interface MeteredShard {
   readonly keyspace: { readonly accountedBytes: number; readonly size: number };
+  readonly options: Pick<CacheOptions, "onProgress">;
 }
 
 /** The steps of a running script. Both methods end the script by an exception that it cannot catch. */
@@ -25,6 +27,9 @@ export interface ScriptSteps {
   exhausted(): never;
 }
 
+const STEPS_PER_MS = 50_000;
+/** Progress is reported after this much work. */
+const REPORTED_STEPS = 5 * STEPS_PER_MS;
 /** A script starts only while its command has this many steps left. */
 const SCRIPT_START_STEPS = 20_000_000;
 /** What a script that has started may add in any case, beside twice its arguments. */
@@ -66,6 +71,7 @@ export class EntryMeter {
   readonly #outsideScript = { bytesMax: 0, keysMax: 0 };
   /** Steps that the running script has already paid for its current Redis command. */
   #prepaidSteps = 0;
+  #unreportedSteps = 0;
 
   constructor(shard: MeteredShard, entry: CurrentEntry) {
     this.entry = entry;
@@ -150,6 +156,7 @@ export class EntryMeter {
   /** Charges work that is about to be done; a step is about 20 ns. Returns the refusal, or ends the running script. */
   charge(steps: number, canPause = false): ErrorReply | null {
     if (steps <= 0) return null;
+    this.noteWork(steps);
     if (this.#script !== null) {
       this.#chargeScript(this.#script, steps);
       return null;
@@ -157,6 +164,14 @@ export class EntryMeter {
     const refused = this.refusalOfSteps(steps, canPause);
     if (refused === null) this.#count(steps, canPause);
     return refused;
+  }
+
+  /** Counts work that is about to be done towards the next report of progress. Charges nothing. */
+  noteWork(steps: number): void {
+    this.#unreportedSteps += steps;
+    if (this.#unreportedSteps < REPORTED_STEPS) return;
+    this.#unreportedSteps = 0;
+    this.#shard.options.onProgress(steps / STEPS_PER_MS);
   }
 
   /** Counts a reply that stays in memory until the current command ends. */

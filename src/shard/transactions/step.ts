@@ -39,6 +39,9 @@ const QUERY = 0;
 const COMMAND = 1;
 const REPLAYED_COMMAND = 2;
 
+/** The work of a short command, which is not charged. */
+const TYPICAL_STEPS = 200;
+
 const specs: readonly unknown[] = Object.values(all);
 const ops = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
 
@@ -170,6 +173,7 @@ function replay(asked: Asked, step: Step, index: number): null {
 
 /** Does one step. What it asks is answered at machine time. */
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
+  asked.shard.entryMeter.noteWork(TYPICAL_STEPS);
   if (command !== null) return applyLogOp(ops.of(command), asked.shard, command, index);
   if (query === null) return null;
   const spec = querySpec(query);

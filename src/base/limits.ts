@@ -48,6 +48,8 @@ export const LIBRARY_STEPS_MAX = 1_000_000;
 export const SCRIPT_STEPS_MAX = 60_000_000;
 /** Text and tables that one run of a script may make, whether it still needs them or not. */
 export const SCRIPT_MEMORY_BYTES_MAX = 128 * 1024 * 1024;
+/** What a script may use in addition for stored data that it reads and writes again. */
+export const SCRIPT_DATA_BYTES_MAX = 384 * 1024 * 1024;
 /** Permits of one semaphore. */
 export const LOCK_PERMITS_MAX = 1_000;
 /** Memory of the locks and their waiters in one shard. */

@@ -84,10 +84,8 @@ export class LuaEngine {
   ): LuaValue {
     const { interpreter } = this;
     const { globals } = interpreter;
-    interpreter.reset(limits, seed);
-    for (const name in variables) globals.set(name, variables[name]);
     try {
-      this.#chargeCode(script);
+      this.begin(script, variables, limits, seed);
       return firstOf(script.invoke([]));
     } finally {
       // The next script has mostly the same ones.
@@ -142,6 +140,18 @@ export class LuaEngine {
   /** Calls a function that {@link define} has defined, and answers its first result. */
   call(callee: LuaFunction, args: LuaValue[]): LuaValue {
     return firstOf(callee.invoke(args));
+  }
+
+  protected begin(
+    script: Script,
+    variables: Readonly<Record<string, LuaValue>>,
+    limits: RunLimits,
+    seed: number,
+  ): void {
+    const { interpreter } = this;
+    interpreter.reset(limits, seed);
+    for (const name in variables) interpreter.globals.set(name, variables[name]);
+    this.#chargeCode(script);
   }
 
   /** The code of a large script counts as memory of its run. */

@@ -87,6 +87,16 @@ export class LuaLibraries {
     });
   }
 
+  /** Lets a library register its functions, and returns the one called `name`. */
+  find(source: string, name: string, limits: RunLimits, seed: number): Registered["callback"] | undefined {
+    return this.#register(
+      source,
+      limits,
+      seed,
+      (functions) => functions.find((each) => each.name === name)?.callback,
+    );
+  }
+
   /** Lets a library register its functions, and gives them to `use`. */
   #register<Result>(
     source: string,

@@ -6,6 +6,7 @@ import { SINCE } from "../base/cluster-version.ts";
 import { keyOf } from "../base/databases.ts";
 import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
 import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
+import { ResumableEngine } from "../lua/resumable-engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
@@ -20,7 +21,7 @@ import type { ShardState } from "../shard/shard-state.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
 import { LuaLibraries } from "./lua-libraries.ts";
-import { redisLibrary } from "./redis-library.ts";
+import { redisLibrary, resumableRedisCalls } from "./redis-library.ts";
 import { failureTextOf, returnedErrorOf } from "./script-error.ts";
 import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
@@ -47,6 +48,15 @@ interface Compiled {
 interface Tools {
   readonly engine: LuaEngine;
   readonly libraries: LuaLibraries;
+}
+
+/** A run whose meter and journal are open. */
+interface Started {
+  /** What errors call the script. */
+  readonly name: string;
+  readonly limits: RunLimits;
+  /** Turns what `body` returns or throws into the reply, and ends the run. */
+  finish(body: () => LuaValue): Reply;
 }
 
 /** One serves all shards of a node. */
@@ -81,9 +91,10 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   run(shard: ShardState, order: ScriptOrder, source: string, index: number): Reply {
     const compiled = this.#compile(order.name, source);
     if (compiled instanceof ErrorReply) return compiled;
-    const variables = { KEYS: new LuaTable(order.keys.map(keyOf)), ARGV: new LuaTable([...order.args]) };
-    return this.#carryOut(shard, order, compiled.header, index, order.name, ({ engine }, limits) =>
-      engine.run(compiled.script, variables, limits, order.seed),
+    const started = this.#start(shard, order, compiled.header, index, order.name);
+    if (started instanceof ErrorReply) return started;
+    return started.finish(() =>
+      this.#readyTools().engine.run(compiled.script, variablesOf(order), started.limits, order.seed),
     );
   }
 
@@ -100,27 +111,66 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   }
 
   call(shard: ShardState, order: ScriptOrder, library: Library, index: number): Reply {
-    const { functions } = library;
+    const started = this.#startFunction(shard, order, library, index);
+    if (started instanceof ErrorReply) return started;
+    return started.finish(() =>
+      this.#readyTools().libraries.call(library.source, started.name, order, started.limits),
+    );
+  }
+
+  runResumably(
+    shard: ShardState,
+    order: ScriptOrder,
+    program: string | Library,
+  ): Generator<undefined, Reply> {
+    return new LuaScripts(this.hashModulo, this.#onProgress).#runAlone(shard, order, program);
+  }
+
+  /** For an instance that runs nothing else. */
+  *#runAlone(shard: ShardState, order: ScriptOrder, program: string | Library): Generator<undefined, Reply> {
+    const current = (): ScriptRun => this.#run as ScriptRun;
+    const engine = new ResumableEngine(
+      { redis: redisLibrary(current) },
+      { redis: resumableRedisCalls(current) },
+    );
+    const { libraries } = this.#useEngine(engine);
+    const variables = variablesOf(order);
+    if (typeof program !== "string")
+      return yield* finishResumably(
+        this.#startFunction(shard, order, program, 0),
+        function* ({ name, limits }) {
+          const callback = libraries.find(program.source, name, limits, order.seed);
+          return callback && (yield* engine.callResumably(callback, [variables.KEYS, variables.ARGV]));
+        },
+      );
+    const compiled = this.#compileNew(program);
+    if (compiled instanceof ErrorReply) return compiled;
+    return yield* finishResumably(this.#start(shard, order, compiled.header, 0, order.name), ({ limits }) =>
+      engine.runResumably(compiled.script, variables, limits, order.seed),
+    );
+  }
+
+  #startFunction(
+    shard: ShardState,
+    order: ScriptOrder,
+    { functions }: Library,
+    index: number,
+  ): Started | ErrorReply {
     const called =
       functions.find(({ name }) => name === order.name) ??
       functions.find(({ name }) => name.toLowerCase() === order.name.toLowerCase());
     const header = headerOf(new Set(called?.flags));
     if (order.isReadOnly && !header.isReadOnly) return MAY_WRITE;
-    const name = called?.name ?? order.name;
-    return this.#carryOut(shard, order, header, index, name, ({ libraries }, limits) =>
-      libraries.call(library.source, name, order, limits),
-    );
+    return this.#start(shard, order, header, index, called?.name ?? order.name);
   }
 
-  /** `name`: what errors call it. */
-  #carryOut(
+  #start(
     shard: ShardState,
     order: ScriptOrder,
     header: ScriptHeader,
     index: number,
     name: string,
-    body: (tools: Tools, limits: RunLimits) => LuaValue,
-  ): Reply {
+  ): Started | ErrorReply {
     const meter = shard.entryMeter;
     const refused = meter.refusalOfScript();
     if (refused !== null) return refused;
@@ -151,43 +201,50 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     const { scriptSteps } = meter.budget;
     const isMetered = shard.entry.allows(SINCE.meteredEntries);
     meter.beginScript(interpreter, lengthOf(order.keys) + lengthOf(order.args), order.keys.length);
-    try {
-      const value = body(tools, { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered });
-      result.begin(returnedErrorOf(value));
-      result.add(value);
-      if (result.bytes <= COMMAND_BYTES_MAX) return result.parts;
-      return isAtomic
-        ? undo(rolledBack(RESULT_TOO_LARGE))
-        : refusal(`${RESULT_TOO_LARGE}. What the script wrote stays`);
-    } catch (error) {
-      if (error instanceof WrongShard && !isInTransaction) return error.parts;
-      if (error instanceof WrongShard || error instanceof OtherShardsNeeded) return undo(NEEDS_OTHER_SHARDS);
-      if (error instanceof LimitExceeded) return undo(error.reply);
-      const hint =
-        isAtomic && interpreter.steps < 0 ? ` The cluster setting script-max-steps is ${scriptSteps}` : "";
-      const text = failureTextOf(error, name) + hint;
-      if (isAtomic && (error instanceof LimitError || interpreter.hasOverflowed))
-        return undo(rolledBack(text));
-      const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
-      if (isSilent) return refusal(text);
-      result.begin(text);
-      result.fail(text);
-      return result.parts;
-    } finally {
-      this.#run = null;
-      journal?.commit();
-      const steps = scriptSteps - Math.max(0, interpreter.steps) + result.parts.length;
-      meter.endScript(steps);
-      shard.scriptCosts.note(name, steps);
-    }
+    const finish = (body: () => LuaValue): Reply => {
+      try {
+        const value = body();
+        result.begin(returnedErrorOf(value));
+        result.add(value);
+        if (result.bytes <= COMMAND_BYTES_MAX) return result.parts;
+        return isAtomic
+          ? undo(rolledBack(RESULT_TOO_LARGE))
+          : refusal(`${RESULT_TOO_LARGE}. What the script wrote stays`);
+      } catch (error) {
+        if (error instanceof WrongShard && !isInTransaction) return error.parts;
+        if (error instanceof WrongShard || error instanceof OtherShardsNeeded)
+          return undo(NEEDS_OTHER_SHARDS);
+        if (error instanceof LimitExceeded) return undo(error.reply);
+        const hint =
+          isAtomic && interpreter.steps < 0 ? ` The cluster setting script-max-steps is ${scriptSteps}` : "";
+        const text = failureTextOf(error, name) + hint;
+        if (isAtomic && (error instanceof LimitError || interpreter.hasOverflowed))
+          return undo(rolledBack(text));
+        const isSilent = run.messages.length === 0 && run.sleepMs === 0 && run.report?.isEmpty !== false;
+        if (isSilent) return refusal(text);
+        result.begin(text);
+        result.fail(text);
+        return result.parts;
+      } finally {
+        this.#run = null;
+        journal?.commit();
+        const steps = scriptSteps - Math.max(0, interpreter.steps) + result.parts.length;
+        meter.endScript(steps);
+        shard.scriptCosts.note(name, steps);
+      }
+    };
+    return { name, limits: { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered }, finish };
   }
 
   #readyTools(): Tools {
-    if (this.#tools === null) {
-      const engine = new LuaEngine({ redis: redisLibrary(() => this.#run as ScriptRun) });
-      engine.interpreter.onProgress = this.#onProgress;
-      this.#tools = { engine, libraries: new LuaLibraries(engine) };
-    }
+    return (
+      this.#tools ?? this.#useEngine(new LuaEngine({ redis: redisLibrary(() => this.#run as ScriptRun) }))
+    );
+  }
+
+  #useEngine(engine: LuaEngine): Tools {
+    engine.interpreter.onProgress = this.#onProgress;
+    this.#tools = { engine, libraries: new LuaLibraries(engine) };
     return this.#tools;
   }
 
@@ -221,6 +278,26 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       throw error;
     }
   }
+}
+
+function* finishResumably(
+  started: Started | ErrorReply,
+  body: (started: Started) => Generator<undefined, LuaValue>,
+): Generator<undefined, Reply> {
+  if (started instanceof ErrorReply) return started;
+  let value: LuaValue;
+  try {
+    value = yield* body(started);
+  } catch (error) {
+    return started.finish(() => {
+      throw error;
+    });
+  }
+  return started.finish(() => value);
+}
+
+function variablesOf({ keys, args }: ScriptOrder): Record<"KEYS" | "ARGV", LuaTable> {
+  return { KEYS: new LuaTable(keys.map(keyOf)), ARGV: new LuaTable([...args]) };
 }
 
 function lengthOf(texts: readonly string[]): number {

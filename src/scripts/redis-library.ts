@@ -2,7 +2,7 @@
 
 import { sha1 } from "../base/sha1.ts";
 import { listFor } from "../base/short-list.ts";
-import type { Arguments, Native } from "../lua/libraries/library.ts";
+import type { Arguments, Native, ResumableNative } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
 import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
@@ -39,19 +39,8 @@ export const sharedFields: Readonly<Record<string, Native | LuaValue>> = Object.
 /** `current`: the script that runs. */
 export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, Native | LuaValue>> {
   const call = (args: readonly LuaValue[], check: Arguments): LuaValue | ScriptFailure => {
-    if (args.length === 0) {
-      return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
-    }
-    check.interpreter.charge(args.length * ARGUMENT_STEPS);
-    const texts = listFor<string>(args.length);
-    for (let at = 0; at < args.length; at++) {
-      const arg = args[at];
-      if (typeof arg === "number") texts[at] = argumentText(arg);
-      else if (typeof arg === "string") texts[at] = arg;
-      else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
-    }
-    check.interpreter.charge((texts[0] as string).length >>> 3);
-    return current().call(texts, check.interpreter);
+    const texts = commandOf(args, check);
+    return texts instanceof ScriptFailure ? texts : current().call(texts, check.interpreter);
   };
   return Object.freeze({
     ...sharedFields,
@@ -120,6 +109,36 @@ export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, 
     REPL_REPLICA: 2,
     REPL_ALL,
   } satisfies Record<string, Native | LuaValue>);
+}
+
+/** The forms of `call` and `pcall` that suspend the script while their command waits. */
+export function resumableRedisCalls(current: () => ScriptRun): Readonly<Record<string, ResumableNative>> {
+  const calling = (isProtected: boolean): ResumableNative =>
+    function* (args, check) {
+      const texts = commandOf(args, check);
+      const result =
+        texts instanceof ScriptFailure ? texts : yield* current().callResumably(texts, check.interpreter);
+      if (!(result instanceof ScriptFailure)) return result;
+      if (isProtected) return commandError(check, result);
+      throw check.interpreter.thrown(commandError(check, result));
+    };
+  return { call: calling(false), pcall: calling(true) };
+}
+
+function commandOf(args: readonly LuaValue[], check: Arguments): string[] | ScriptFailure {
+  if (args.length === 0) {
+    return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
+  }
+  check.interpreter.charge(args.length * ARGUMENT_STEPS);
+  const texts = listFor<string>(args.length);
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at];
+    if (typeof arg === "number") texts[at] = argumentText(arg);
+    else if (typeof arg === "string") texts[at] = arg;
+    else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
+  }
+  check.interpreter.charge((texts[0] as string).length >>> 3);
+  return texts;
 }
 
 /** An error of the script. */

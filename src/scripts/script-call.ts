@@ -1,4 +1,4 @@
-/** One command of a script. It is answered before its `run` returns. */
+/** One command of a script. */
 import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
@@ -48,14 +48,15 @@ export class ScriptCall implements CommandContext {
     this.database = database;
   }
 
-  /** Carries it out. The script pays `price` of its steps for each that the command takes beyond the first. */
-  run(price: number): void {
-    this.spec.run(this);
-    if (this.#steps === null) return;
-    for (let step = this.#steps.shift(); step !== undefined && !this.settled; step = this.#steps.shift()) {
+  /** Continues the started command, and returns false if it has to wait. The script pays `price` for each step beyond the first. */
+  advance(price: number, canSuspend: boolean): boolean {
+    while (this.shardApi.executeQueued(canSuspend)) {
+      const step = this.#steps?.shift();
+      if (step === undefined || this.settled) return true;
       this.shardApi.spend(price);
       step();
     }
+    return false;
   }
 
   charge(steps: number): void {

@@ -1,7 +1,7 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
 import { SINCE } from "../base/cluster-version.ts";
-import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, SCRIPT_DATA_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
@@ -63,6 +63,9 @@ export interface RunLimits {
   readonly mayGrow: boolean;
 }
 
+/** A command that is running, or the result of one that needs no shard. */
+type Begun = ScriptCall | LuaValue | ScriptFailure;
+
 export class ScriptRun {
   /** The protocol that answers are told in. */
   isResp3 = false;
@@ -75,6 +78,9 @@ export class ScriptRun {
   /** It has declared no key, and used none: it could as well begin anew on another shard. */
   #isUnbound: boolean;
   #hasWritten = false;
+  #grantedBytes = 0;
+  /** When the script began. */
+  readonly #shardBytes: number;
   /** The one that its next command concerns. */
   #database: number;
   readonly #command: ScriptOrder;
@@ -96,20 +102,48 @@ export class ScriptRun {
     this.#isUnbound = command.keys.length === 0;
     this.#limits = limits;
     this.#shardApi = shardApi;
+    this.#shardBytes = shardApi.shard.keyspace.accountedBytes;
     this.#rights = rights;
   }
 
   /** Carries out a command, and answers a value or an error. */
   call(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    const command = availableCommand(args[0] as string, this.#shardApi);
+    const begun = this.#begin(command, args, interpreter);
+    if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
+    return this.#end(command, args, begun, interpreter);
+  }
+
+  /** As {@link call}. Yields while an operation of the command waits. */
+  *callResumably(
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): Generator<undefined, LuaValue | ScriptFailure> {
+    const command = availableCommand(args[0] as string, this.#shardApi);
+    const begun = this.#begin(command, args, interpreter);
+    while (begun instanceof ScriptCall && !begun.advance(FURTHER_STEPS, true)) yield;
+    return this.#end(command, args, begun, interpreter);
+  }
+
+  #begin(command: ScriptCommand | undefined, args: readonly string[], interpreter: Interpreter): Begun {
     const { entryMeter } = this.#shardApi.shard;
     entryMeter.beginScriptCommand(COMMAND_STEPS);
     entryMeter.charge(argumentSteps(args));
+    return command === undefined
+      ? this.#carryOutOther((args[0] as string).toLowerCase(), args, interpreter)
+      : this.#start(command, args, interpreter);
+  }
+
+  #end(
+    command: ScriptCommand | undefined,
+    args: readonly string[],
+    begun: Begun,
+    interpreter: Interpreter,
+  ): LuaValue | ScriptFailure {
+    const { entryMeter } = this.#shardApi.shard;
     const name = args[0] as string;
-    const command = availableCommand(name, this.#shardApi);
     const result =
-      command === undefined
-        ? this.#carryOutOther(name.toLowerCase(), args, interpreter)
-        : this.#carryOut(command, args, interpreter);
+      begun instanceof ScriptCall ? this.#resultOf(begun, command?.writes === true, interpreter) : begun;
     if (result instanceof ScriptFailure && result.outcome === "rejected") {
       // A rejected command has not paid its base price.
       entryMeter.beginScriptCommand(0);
@@ -123,11 +157,11 @@ export class ScriptRun {
     return result;
   }
 
-  #carryOut(
+  #start(
     command: ScriptCommand,
     args: readonly string[],
     interpreter: Interpreter,
-  ): LuaValue | ScriptFailure {
+  ): ScriptCall | ScriptFailure {
     const { spec } = command;
     if (!arityAllows(spec.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
@@ -140,11 +174,15 @@ export class ScriptRun {
     interpreter.spend(searched);
     this.#shardApi.shard.entryMeter.prepay(searched);
     const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#shardApi, database);
-    call.run(FURTHER_STEPS);
+    spec.run(call);
+    return call;
+  }
+
+  #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
     if (call.errorText !== null)
       return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
-    this.#hasWritten ||= command.writes;
-    this.#database = call.selected ?? database;
+    this.#hasWritten ||= writes;
+    this.#database = call.selected ?? call.database;
     return this.#told(call.form, call.value, interpreter);
   }
 
@@ -173,9 +211,19 @@ export class ScriptRun {
     }
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
+    this.#grantFor(writer.bytes, interpreter);
     interpreter.allocate(writer.bytes);
     if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
     return writer.value;
+  }
+
+  /** A script may read stored data and write it again without using up its own memory, up to the size of that data. */
+  #grantFor(replyBytes: number, interpreter: Interpreter): void {
+    if (!this.#shardApi.allows(SINCE.largerScripts)) return;
+    const storedBytes = this.#command.copiedBytes?.() ?? this.#shardBytes;
+    const bytes = Math.min(2 * replyBytes, Math.min(SCRIPT_DATA_BYTES_MAX, storedBytes) - this.#grantedBytes);
+    this.#grantedBytes += bytes;
+    interpreter.grantBytes(bytes);
   }
 
   /** What the script has written lies nowhere else while it runs. */

@@ -13,7 +13,7 @@ import { amplifies } from "../shard/metering/amplifiers.ts";
 import { ScanCursors } from "../shard/queries/scan-cursors.ts";
 import type { Query } from "../shard/query.ts";
 import { type ErrorReply, refusal } from "../shard/reply.ts";
-import type { CopyRules, ScriptOrder } from "../shard/scripts/script-runner.ts";
+import type { CopyRules, ScriptOrder, ScriptStep } from "../shard/scripts/script-runner.ts";
 import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
 import type { ShardState } from "../shard/shard-state.ts";
 import { runStep, type SingleOp } from "../shard/transactions/step.ts";
@@ -47,6 +47,8 @@ export class ScriptShardApi implements ShardApi {
   readonly #atMs: number;
   readonly #onCopy: CopyRules | undefined;
   readonly #execute: ScriptOrder["execute"];
+  /** Operations of a cross-shard script. They queue even if they need not wait, so that every pass has the same order. */
+  readonly #queued: { readonly shard: ShardId; readonly step: ScriptStep; readonly sink: ReplySink }[] = [];
 
   constructor(
     shard: ShardState,
@@ -104,7 +106,7 @@ export class ScriptShardApi implements ShardApi {
 
   write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
     if (this.#execute !== undefined && this.#onCopy === undefined) {
-      sink.reply(this.#execute(shard, { command, query: null }));
+      this.#queued.push({ shard, step: { command, query: null }, sink });
       return;
     }
     if (shard === ANY_SHARD && this.#onCopy === undefined) throw new OtherShardsNeeded();
@@ -132,15 +134,28 @@ export class ScriptShardApi implements ShardApi {
   }
 
   read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
-    if (this.#execute !== undefined)
-      sink.reply(this.#onCopy?.refusalOf(query) ?? this.#execute(shard, { command: null, query }));
-    else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
+    if (this.#execute !== undefined) {
+      const refused = this.#onCopy?.refusalOf(query) ?? null;
+      if (refused === null) this.#queued.push({ shard, step: { command: null, query }, sink });
+      else sink.reply(refused);
+    } else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
     else
       sink.reply(
         this.#refusalOf(query) ??
           this.#onCopy?.refusalOf(query) ??
           runStep(this, { command: null, query }, this.#index),
       );
+  }
+
+  /** Returns false if an operation has to wait. The next call continues with that one. */
+  executeQueued(canSuspend: boolean): boolean {
+    for (let next = this.#queued[0]; next !== undefined; next = this.#queued[0]) {
+      const reply = this.#execute?.(next.shard, next.step, canSuspend);
+      if (reply === undefined) return false;
+      this.#queued.shift();
+      next.sink.reply(reply);
+    }
+    return true;
   }
 
   #refusalOf(op: LogOp | Query): ErrorReply | null {

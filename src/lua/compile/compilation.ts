@@ -6,7 +6,7 @@ import type { Frame, FunctionCode } from "../runtime/closure.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import type { LuaResults, LuaValue } from "../runtime/value.ts";
 import { LuaSyntaxError } from "../syntax/syntax-error.ts";
-import type { FunctionTree } from "../syntax/tree.ts";
+import type { Expression, FunctionTree } from "../syntax/tree.ts";
 
 /** Answers one value. */
 export type Evaluate = (frame: Frame) => LuaValue;
@@ -44,6 +44,8 @@ export class Compilation {
   nodes = 0;
   /** Values of long lists, which may be on the stack while the last one is evaluated. */
   width = 0;
+  /** Code that returns the values of operands which resumable code has evaluated already. */
+  evaluated: ReadonlyMap<Expression, EvaluateMany> | null = null;
   #level = 0;
   readonly #outerLevels: number;
 

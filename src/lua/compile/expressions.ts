@@ -7,7 +7,7 @@ import { isTrue } from "../runtime/arithmetic.ts";
 import { type Cell, Closure } from "../runtime/closure.ts";
 import { indexValue } from "../runtime/indexing.ts";
 import { SMALL_VALUE_BYTES } from "../runtime/prices.ts";
-import { isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
+import { firstOf, isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { Capture, Expression, FunctionTree, TableField } from "../syntax/tree.ts";
 import { type Arguments, call, callMethod } from "./calls.ts";
 import type { Compilation, Evaluate, EvaluateMany } from "./compilation.ts";
@@ -16,13 +16,15 @@ import { tableOf } from "./tables.ts";
 
 /** Code for one value. */
 export function compileExpression(compilation: Compilation, expression: Expression): Evaluate {
+  const evaluated = compilation.evaluated?.get(expression);
+  if (evaluated !== undefined) return (frame) => firstOf(evaluated(frame));
   return compilation.node(() => build(compilation, expression));
 }
 
 /** Code for all values of a call or `...`; of anything else for its one. */
 export function compileMany(compilation: Compilation, expression: Expression): EvaluateMany {
   return hasMany(expression)
-    ? compilation.node(() => buildMany(compilation, expression))
+    ? (compilation.evaluated?.get(expression) ?? compilation.node(() => buildMany(compilation, expression)))
     : compileExpression(compilation, expression);
 }
 

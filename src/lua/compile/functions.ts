@@ -12,6 +12,8 @@ const CALL_DEPTH = 4;
 const USUAL_LEVELS = 12;
 
 export function compileFunction(interpreter: Interpreter, tree: FunctionTree, outerLevels = 0): FunctionCode {
+  const known = interpreter.compiled?.get(tree);
+  if (known !== undefined) return known;
   const compilation = new Compilation(interpreter, tree.chunk, compileFunction, outerLevels);
   const body = compileBlock(compilation, tree.body);
   const { parameters, hasVarargs, slotCount, chunk } = tree;
@@ -22,9 +24,22 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
   const cost = compilation.cost + CALL_DEPTH;
   const width = compilation.width + slotCount;
   const slotSteps = (slotCount >>> 1) + (shared.length >>> 1);
-  return { chunk, nodes: compilation.nodes + CALL_DEPTH, run };
+  const code = { chunk, nodes: compilation.nodes + CALL_DEPTH, run };
+  if (interpreter.compiled === null) return code;
+  const resumable = { ...code, source: { tree, enter } };
+  interpreter.compiled.set(tree, resumable);
+  return resumable;
 
   function run(closure: Closure, args: LuaValue[]): LuaResults {
+    const caller = interpreter.frame;
+    const frame = enter(closure, args);
+    const signal = body(frame);
+    interpreter.frame = caller;
+    if (signal === RETURN) return frame.results;
+    return signal === REPLACE ? TAIL_CALL : NOTHING;
+  }
+
+  function enter(closure: Closure, args: LuaValue[]): Frame {
     const caller = interpreter.frame;
     const reached = caller.depth + (interpreter.isMetered ? meteredDepth : depth);
     if (reached > DEPTH_MAX) throw interpreter.overflow();
@@ -39,9 +54,6 @@ export function compileFunction(interpreter: Interpreter, tree: FunctionTree, ou
     for (const slot of shared) slots[slot] = new Cell(args[slot]);
     const frame = new Frame(closure, slots, varargs, caller, interpreter.line, reached, values);
     interpreter.frame = frame;
-    const signal = body(frame);
-    interpreter.frame = caller;
-    if (signal === RETURN) return frame.results;
-    return signal === REPLACE ? TAIL_CALL : NOTHING;
+    return frame;
   }
 }

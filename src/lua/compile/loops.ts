@@ -56,18 +56,21 @@ export function repeatUntil(
   };
 }
 
+/** Converts the start, limit or step of a numeric `for`. */
+export function loopBound(interpreter: Interpreter, value: LuaValue, what: string, line: number): number {
+  const number = toNumber(interpreter, value);
+  if (number !== undefined) return number;
+  interpreter.line = line;
+  throw interpreter.error(`'for' ${what} must be a number`);
+}
+
 export function forNumber(
   interpreter: Interpreter,
   { slot, captured }: Variable,
   range: Range,
   { body, cost, line }: LoopBody,
 ): Execute {
-  const numberOf = (value: LuaValue, what: string): number => {
-    const number = toNumber(interpreter, value);
-    if (number !== undefined) return number;
-    interpreter.line = line;
-    throw interpreter.error(`'for' ${what} must be a number`);
-  };
+  const numberOf = (value: LuaValue, what: string): number => loopBound(interpreter, value, what, line);
   return (frame) => {
     const first = range.start(frame);
     const last = range.limit(frame);

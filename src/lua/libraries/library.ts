@@ -4,9 +4,13 @@ import { toNumber, toText } from "../runtime/arithmetic.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { NativeFunction } from "../runtime/native-function.ts";
 import { callStepsOf } from "../runtime/prices.ts";
+import type { Resumable } from "../runtime/resumable.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, typeName } from "../runtime/value.ts";
 
 export type Native = (args: LuaValue[], check: Arguments) => LuaResults;
+
+/** The form of a library function that can suspend the script. */
+export type ResumableNative = (args: LuaValue[], check: Arguments) => Resumable<LuaResults>;
 
 /** Reads the arguments of one function; positions count from 1, as in its errors. */
 export class Arguments {

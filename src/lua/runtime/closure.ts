@@ -1,6 +1,8 @@
 /**
  * A function of a script together with the variables that it captured, and what a running call of it has.
  */
+
+import type { FunctionTree } from "../syntax/tree.ts";
 import { LuaFunction, type LuaResults, type LuaValue, NOTHING } from "./value.ts";
 
 /** A variable that several functions share. */
@@ -20,6 +22,14 @@ export interface FunctionCode {
   readonly nodes: number;
   /** Runs the body. Answers {@link TAIL_CALL} when another function is to be called in its place. */
   readonly run: (closure: Closure, args: LuaValue[]) => LuaResults;
+  /** Only in a resumable engine. */
+  readonly source?: FunctionSource;
+}
+
+export interface FunctionSource {
+  readonly tree: FunctionTree;
+  /** Pays for a call, and makes its frame the current one. */
+  readonly enter: (closure: Closure, args: LuaValue[]) => Frame;
 }
 
 /** Instead of results: the function named by {@link TailCall} answers, when this call has left the stack. */

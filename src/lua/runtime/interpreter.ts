@@ -6,7 +6,8 @@
  */
 import { Random } from "../../base/random.ts";
 import { UnmeteredAllowance } from "../legacy/unmetered-allowance.ts";
-import { Closure, Frame, type TailCall } from "./closure.ts";
+import type { FunctionTree } from "../syntax/tree.ts";
+import { Closure, Frame, type FunctionCode, type TailCall } from "./closure.ts";
 import { LimitError, LuaError } from "./lua-error.ts";
 import type { TableWalk } from "./table-walk.ts";
 import { LuaFunction, type LuaResults, LuaTable, type LuaValue, NOTHING, typeName } from "./value.ts";
@@ -82,6 +83,8 @@ export class Interpreter implements TailCall {
   #bytesAtFirst = 0;
   /** Scripts begun so far, so that libraries notice a new one. */
   runs = 0;
+  /** In a resumable engine, which compiles the body of a function twice: the code of each function. */
+  compiled: WeakMap<FunctionTree, FunctionCode> | null = null;
   readonly #outermost: Frame;
 
   constructor() {
@@ -190,6 +193,12 @@ export class Interpreter implements TailCall {
     this.spend(bytes >>> 6);
   }
 
+  /** Raises the memory limit of this run. */
+  grantBytes(bytes: number): void {
+    this.bytes += bytes;
+    this.#bytesAtFirst += bytes;
+  }
+
   /** Ends the script now if a later {@link allocate} of `bytes` would. */
   requireBytes(bytes: number): void {
     if (bytes > this.bytes) this.allocate(bytes);
@@ -207,20 +216,24 @@ export class Interpreter implements TailCall {
 
   /** `line`: of the script, for errors. `args` belongs to the callee from now on. */
   callFrom(line: number, callee: LuaValue, args: LuaValue[]): LuaResults {
-    const before = this.line;
+    const { line: before, nativeDepth } = this;
+    const results = this.beginCall(line, callee, args).invoke(args);
+    this.nativeDepth = nativeDepth;
+    this.line = before;
+    return results;
+  }
+
+  /** The first half of {@link callFrom}. Returns the function to invoke with `args`. */
+  beginCall(line: number, callee: LuaValue, args: LuaValue[]): LuaFunction {
     const target = callee instanceof LuaFunction ? callee : this.metamethod(callee, "__call");
     if (!(target instanceof LuaFunction))
       throw this.failure(line, `attempt to call a ${typeName(callee)} value`);
     this.line = line;
     this.charge(2 + (args.length >>> 2));
     if (target !== callee) args.unshift(callee);
-    const { nativeDepth, isMetered } = this;
-    if (isMetered || !(target instanceof Closure)) this.nativeDepth++;
+    if (this.isMetered || !(target instanceof Closure)) this.nativeDepth++;
     if (this.nativeDepth > NATIVE_DEPTH_MAX) throw this.overflow();
-    const results = target.invoke(args);
-    this.nativeDepth = nativeDepth;
-    this.line = before;
-    return results;
+    return target;
   }
 
   metatableOf(value: LuaValue): LuaTable | null {

@@ -1,5 +1,5 @@
 /** KEYS, SCAN, DBSIZE and RANDOMKEY in cross-shard execution: what a locked shard holds, corrected by the writes of the attempt. */
-import { databaseOf, keyOf } from "../../base/databases.ts";
+import { databaseOf, keyOf, nameIn } from "../../base/databases.ts";
 import { Glob } from "../../base/glob.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { kindOf } from "../../store/value-table.ts";
@@ -17,7 +17,7 @@ const EXACT_SCANS = 4;
 /** Lua can unpack at most 8,000 values, which scripts do with a page. */
 const ENLARGED_COUNT_MAX = 4_096;
 
-/** Each query restarts the script, so a loop over SCAN gets pages that double in size. COUNT is only a hint, as in Redis. */
+/** Each query is a round trip with all shards locked, so a loop over SCAN gets pages that double in size. COUNT is only a hint, as in Redis. */
 export function enlarged(listing: OfDatabaseQuery, earlierScans: number): OfDatabaseQuery {
   const { query } = listing;
   if (query.type !== "scan" || earlierScans < EXACT_SCANS) return listing;
@@ -45,13 +45,22 @@ export function* list(
     : yield [{ shard, query: { type: "held-listing", query: listing }, isFinal: true }];
   if (stored instanceof ErrorReply) return stored;
   const charges = new MeteredCharges(scratch.entryMeter, 0, false);
-  const refused = charges.spend(copies.keys.size * STEPS_PER_LOOKUP, 0);
+  const [position, page] = (query.type === "scan" && stored !== null ? stored : [0, []]) as readonly [
+    number,
+    readonly string[],
+  ];
+  const listed = page.map((key) => nameIn(database, key));
+  copies.noteListed(shard, listed);
+  // The last page of a shard also has the keys that this attempt has added.
+  const candidates = position === 0 ? copies.writtenOn(shard) : listed;
+  const refused = charges.spend(candidates.length * STEPS_PER_LOOKUP, 0);
   if (refused !== null) return refused;
   // A key that has changed its type is both removed and added.
   const removed = new Set<string>();
   const added: { readonly key: string; readonly kind: string }[] = [];
-  for (const [name, copied] of copies.keys) {
-    if (!copied.isUsed || copied.shard !== shard || databaseOf(name) !== database) continue;
+  for (const name of candidates) {
+    const copied = copies.keys.get(name);
+    if (copied?.isUsed !== true || databaseOf(name) !== database) continue;
     const entry = scratch.keyspace.get(name);
     const kind = entry === undefined ? null : entry.isString ? "string" : kindOf(entry.value).name;
     const kindBefore = isFlushed ? null : copied.kind;
@@ -64,7 +73,6 @@ export function* list(
     return typeof stored === "string" && !removed.has(stored)
       ? stored
       : (added[query.pick % added.length]?.key ?? null);
-  const [position, page] = (stored ?? [0, []]) as readonly [number, readonly string[]];
   const keys = page.filter((key) => !removed.has(key));
   const glob = new Glob(query.pattern ?? "*");
   for (const { key, kind } of position === 0 ? added : []) {

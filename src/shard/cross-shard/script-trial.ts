@@ -1,6 +1,7 @@
 /**
- * Runs a script in a workspace. The interpreter cannot pause, but scripts are deterministic: when an operation has to wait for a query, the script
- * is abandoned and later run again from its start, with the recorded replies of its earlier operations.
+ * Runs a script in a workspace. When an operation has to wait for a query, there are two ways on. The pass can continue on empty keys to guess
+ * which further ones it needs; the script then starts again, with the recorded replies of its earlier operations. Or the pass is suspended, which
+ * needs the slower mode of the interpreter. Restarts are paid from a credit that grows with the round trips, so the total work stays linear.
  */
 import type { ShardId } from "../../base/ids.ts";
 import type { CallFunctionOp } from "../ops/functions.ts";
@@ -20,10 +21,25 @@ const FRUITLESS_GUESSES_MAX = 32;
 const GUESSED_KEYS_MAX = 20_000;
 const GUESSED_BYTES_MAX = 32 * 1024 * 1024;
 
+/** Credit for restarts, in steps: at first, and for each round trip that is made or saved by a guess. */
+const INITIAL_CREDIT = 500_000;
+const ROUND_TRIP_CREDIT = 5_000;
+/** Estimates for a resumable pass: creating its engine, and replaying one operation. */
+const RESUMABLE_PASS_STEPS = 250_000;
+const REPLAYED_OPERATION_STEPS = 400;
+
 /** Ends a run whose result will not be used. */
 const ABANDONED = Symbol("abandoned");
 
 type ScriptOp = RunScriptOp | CallFunctionOp;
+
+/** What the passes of one script share. */
+interface Progress {
+  readonly replies: Reply[];
+  credit: number;
+  /** The keys that the previous pass has guessed, until they have been credited. */
+  guessedKeys: Iterable<string>;
+}
 
 export class ScriptTrials {
   readonly #workspace: Workspace;
@@ -40,50 +56,59 @@ export class ScriptTrials {
   }
 
   *run(op: ScriptOp): Task<Reply> {
-    const start = yield* this.#starterOf(op);
-    if (start instanceof ErrorReply) return start;
-    const replies: Reply[] = [];
-    for (;;) {
-      const run = new Run(this.#workspace, replies);
-      const result = this.#runOnce(start, {
-        ...op.order,
-        execute: (shard, step) => run.execute(shard, step),
-      });
-      if (run.paused === null) return result;
-      yield* this.#workspace.copies.prefetch([...run.guessedKeys]);
-      const { task, requests } = run.paused;
-      let next = task.next(yield requests);
-      while (next.done !== true) next = task.next(yield next.value);
-      replies.push(next.value);
+    const program = yield* this.#programOf(op);
+    if (program instanceof ErrorReply) return program;
+    const progress: Progress = { replies: [], credit: INITIAL_CREDIT, guessedKeys: [] };
+    for (let isResumable = false; ; isResumable ||= progress.credit < 0) {
+      const pass = new Pass(this.#workspace, progress);
+      const result = yield* this.#runPass(pass, op.order, program, isResumable);
+      const { steps, budget } = this.#host.entryMeter;
+      this.steps += steps;
+      if (!pass.isWaiting) return result;
+      progress.credit -= steps / budget.blockingWeight + (isResumable ? RESUMABLE_PASS_STEPS : 0);
+      progress.guessedKeys = pass.guessedKeys;
+      yield* this.#workspace.copies.prefetch([...pass.guessedKeys]);
+      yield* pass.wait();
     }
   }
 
-  #runOnce(start: (order: ScriptOrder) => Reply, order: ScriptOrder): Reply {
-    const meter = this.#host.entryMeter;
-    this.#host.beginEntry(this.#host.entry.rules);
+  /** The result has no meaning if the pass still waits. */
+  *#runPass(pass: Pass, given: ScriptOrder, program: string | Library, isResumable: boolean): Task<Reply> {
+    const host = this.#host;
+    const { runner } = host;
+    const order: ScriptOrder = {
+      ...given,
+      execute: (shard, step, canSuspend) => pass.execute(shard, step, canSuspend),
+      copiedBytes: () => this.#workspace.copies.storedBytes,
+    };
+    host.beginEntry(host.entry.rules);
     try {
-      return start(order);
+      if (!isResumable)
+        return typeof program === "string"
+          ? runner.run(host, order, program, 0)
+          : runner.call(host, order, program, 0);
+      const script = runner.runResumably(host, order, program);
+      let next = script.next();
+      for (; next.done !== true; next = script.next()) yield* pass.wait();
+      return next.value;
     } catch (error) {
       if (error !== ABANDONED) throw error;
       return null;
-    } finally {
-      this.steps += meter.steps;
     }
   }
 
-  *#starterOf(op: ScriptOp): Task<ErrorReply | ((order: ScriptOrder) => Reply)> {
-    const host = this.#host;
-    const { runner } = host;
+  /** The source of the script, or the library of the function. */
+  *#programOf(op: ScriptOp): Task<ErrorReply | string | Library> {
+    const { runner } = this.#host;
     if (op.type === "run-script") {
       const source = op.source ?? (yield* this.#sourceOf(op));
-      if (source === null) return NO_SCRIPT;
-      return runner.check(op.order.name, source, true) ?? ((order) => runner.run(host, order, source, 0));
+      return source === null ? NO_SCRIPT : (runner.check(op.order.name, source, true) ?? source);
     }
     const source = yield* this.#sourceOf(op);
     if (source === null) return NO_FUNCTION;
     const library = this.#libraries.get(source) ?? runner.readLibrary(source);
     this.#libraries.set(source, library);
-    return library instanceof ErrorReply ? library : (order) => runner.call(host, order, library, 0);
+    return library;
   }
 
   /** Asks the shard on which the script would have started. */
@@ -98,35 +123,68 @@ export class ScriptTrials {
   }
 }
 
-/** One pass through a script. After the first operation that has to wait, it continues on empty keys to find out which it will need. */
-class Run {
-  paused: { readonly task: Task<Reply>; readonly requests: readonly ShardRequest[] } | null = null;
+/** One pass through a script. */
+class Pass {
   readonly guessedKeys = new Set<string>();
   readonly #workspace: Workspace;
-  readonly #replies: Reply[];
+  readonly #progress: Progress;
+  #waiting: { readonly task: Task<Reply>; readonly requests: readonly ShardRequest[] } | null = null;
   #replayed = 0;
   #fruitless = 0;
   #guesses: { readonly shard: ShardState; readonly cursors: ScanCursors } | null = null;
 
-  /** Adds to `replies`. */
-  constructor(workspace: Workspace, replies: Reply[]) {
+  constructor(workspace: Workspace, progress: Progress) {
     this.#workspace = workspace;
-    this.#replies = replies;
+    this.#progress = progress;
   }
 
-  execute(shard: ShardId, given: ScriptStep): Reply {
+  /** Whether an operation has no reply yet. */
+  get isWaiting(): boolean {
+    return this.#waiting !== null;
+  }
+
+  /** @see ScriptOrder.execute */
+  execute(shard: ShardId, given: ScriptStep, canSuspend: boolean): Reply | undefined {
     const step = given as Step;
-    if (this.paused !== null) return this.#guess(step);
-    if (this.#replayed === this.#replies.length) {
+    const { replies } = this.#progress;
+    if (this.#waiting !== null) return this.#guess(step);
+    if (this.#replayed === replies.length) {
       const task = this.#workspace.run(shard, step, true);
       const first = task.next();
       if (first.done !== true) {
-        this.paused = { task, requests: first.value };
-        return this.#guess(step);
+        this.#waiting = { task, requests: first.value };
+        this.#earnCredit();
+        return canSuspend && !this.#isWorthGuessing(step) ? undefined : this.#guess(step);
       }
-      this.#replies.push(first.value);
+      replies.push(first.value);
     }
-    return this.#replies[this.#replayed++] ?? null;
+    return replies[this.#replayed++] ?? null;
+  }
+
+  /** Completes the operation that waits, and records its reply. */
+  *wait(): Task<void> {
+    if (this.#waiting === null) return;
+    const { task, requests } = this.#waiting;
+    let next = task.next(yield requests);
+    while (next.done !== true) next = task.next(yield next.value);
+    this.#progress.replies.push(next.value);
+    this.#waiting = null;
+  }
+
+  #earnCredit(): void {
+    const progress = this.#progress;
+    progress.credit += ROUND_TRIP_CREDIT;
+    for (const key of progress.guessedKeys)
+      if (this.#workspace.copies.keys.get(key)?.isUsed === true) progress.credit += ROUND_TRIP_CREDIT;
+    progress.guessedKeys = [];
+  }
+
+  #isWorthGuessing(step: Step): boolean {
+    const { deps, copies } = this.#workspace;
+    return (
+      this.#progress.credit >= RESUMABLE_PASS_STEPS + this.#replayed * REPLAYED_OPERATION_STEPS &&
+      namedKeys(step, deps).some((key) => !copies.keys.has(key) && !copies.isListed(key))
+    );
   }
 
   #guess(step: Step): Reply {

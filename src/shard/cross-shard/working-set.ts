@@ -7,7 +7,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { kindOf } from "../../store/value-table.ts";
+import { bytesOf, kindOf } from "../../store/value-table.ts";
 import { UNTOLD } from "../change.ts";
 import { callOp } from "../ops/call.ts";
 import type { SeededCall } from "../queries/key-copies.ts";
@@ -41,7 +41,12 @@ export class WorkingSet {
   readonly #flushed = new Map<ShardId, Set<number | null>>();
   /** Shards whose local replica has been waited for. */
   readonly #awaited = new Set<ShardId>();
+  readonly #written = new Map<ShardId, Set<string>>();
+  /** Keys that listings have returned, and that have not been asked for. A script that uses one of them probably uses the others. */
+  readonly #listed = new Map<ShardId, Set<string>>();
   #receivedBytes = 0;
+  /** The size of all copied values on their shards. */
+  storedBytes = 0;
 
   constructor(scratch: ShardState, source: KeySource) {
     this.#scratch = scratch;
@@ -72,7 +77,23 @@ export class WorkingSet {
   /** The scratch state has overwritten or removed `key`. */
   replaced(key: string): void {
     const copied = this.keys.get(key);
-    if (copied !== undefined) copied.remote = null;
+    if (copied === undefined) return;
+    copied.remote = null;
+    setOf(this.#written, copied.shard).add(key);
+  }
+
+  writtenOn(shard: ShardId): string[] {
+    return [...setOf(this.#written, shard)];
+  }
+
+  noteListed(shard: ShardId, keys: readonly string[]): void {
+    const listed = setOf(this.#listed, shard);
+    for (const key of keys) if (!this.keys.has(key)) listed.add(key);
+  }
+
+  /** Whether other listed keys would be fetched together with `key`. */
+  isListed(key: string): boolean {
+    return this.#listed.get(this.#source.shardMap.shardOf(key))?.has(key) === true;
   }
 
   /** Whether further queries about the remote `key` would cost more than to copy it. */
@@ -164,7 +185,11 @@ export class WorkingSet {
       this.#awaited.add(shard);
       return {
         shard,
-        query: { type: "copy-keys", keys: waits ? [] : own, bytesMax: SMALL_BYTES_MAX } as const,
+        query: {
+          type: "copy-keys",
+          keys: waits ? [] : this.#withListed(shard, own),
+          bytesMax: SMALL_BYTES_MAX,
+        } as const,
       };
     }) satisfies ShardRequest[];
     const answers = yield asked;
@@ -173,10 +198,21 @@ export class WorkingSet {
         this.#add(shard, query.keys[place] as string, unpackCopy(packed as readonly Reply[]));
   }
 
+  #withListed(shard: ShardId, keys: readonly string[]): readonly string[] {
+    const listed = this.#listed.get(shard);
+    if (listed?.has(keys[0] as string) !== true || this.#receivedBytes >= COMMAND_MEMORY_BYTES_MAX / 2)
+      return keys;
+    const all = new Set(keys);
+    for (const key of listed) if (all.add(key).size >= KEYS_PER_QUERY) break;
+    return [...all];
+  }
+
   #add(shard: ShardId, key: string, copy: KeyCopy): void {
     // A paused script fetches keys while an earlier query for them is still to be sent.
     if (this.keys.has(key)) return;
     const { version, expiresAtMs, value, omittedBytes } = copy;
+    this.#listed.get(shard)?.delete(key);
+    this.storedBytes += omittedBytes + (value === null ? 0 : bytesOf(value));
     const isGone = this.isFlushed(shard, databaseOf(key));
     if (!isGone) loadCopy(this.#scratch, key, copy);
     this.keys.set(key, {
@@ -198,6 +234,12 @@ export class WorkingSet {
       `a cross-shard command or script may read at most ${COMMAND_MEMORY_BYTES_MAX} bytes from other nodes; nothing was changed`,
     );
   }
+}
+
+function setOf(sets: Map<ShardId, Set<string>>, shard: ShardId): Set<string> {
+  const keys = sets.get(shard) ?? new Set();
+  sets.set(shard, keys);
+  return keys;
 }
 
 export function tooLargeToCopy(bytes: number): CremaError {

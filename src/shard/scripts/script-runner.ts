@@ -37,8 +37,13 @@ export interface ScriptOrder {
   readonly after?: CommandNumber | undefined;
   /** Set by a read replica, and never encoded. */
   readonly onCopy?: CopyRules;
-  /** Set by cross-shard execution, and never encoded: runs each operation of the script. What it throws ends the script and is thrown again. */
-  readonly execute?: (shard: ShardId, step: ScriptStep) => Reply;
+  /**
+   * Set by cross-shard execution, and never encoded: runs each operation of the script. What it throws ends the script and is thrown again. If
+   * `canSuspend`, it may return undefined, and is asked again when the script is resumed.
+   */
+  readonly execute?: (shard: ShardId, step: ScriptStep, canSuspend: boolean) => Reply | undefined;
+  /** With `execute`: the size of the keys that have been copied. */
+  readonly copiedBytes?: () => number;
 }
 
 /** A step of a transaction. Its type cannot be named here, because steps include scripts. */
@@ -83,6 +88,8 @@ export interface ScriptRunner<Shard> {
   readLibrary(source: string, meter?: EntryMeter): Library | ErrorReply;
   /** Runs the function of `library` that `order` names, as `run` does with a script. */
   call(shard: Shard, order: ScriptOrder, library: Library, index: number): Reply;
+  /** As `run` or `call`, but slower. Yields when {@link ScriptOrder.execute} suspends the script. Other scripts may run meanwhile. */
+  runResumably(shard: Shard, order: ScriptOrder, program: string | Library): Generator<undefined, Reply>;
 }
 
 function missing(): never {
@@ -96,4 +103,5 @@ export const NO_RUNNER: ScriptRunner<unknown> = Object.freeze({
   run: missing,
   readLibrary: missing,
   call: missing,
+  runResumably: missing,
 });

@@ -129,6 +129,8 @@ export const SINCE = Object.freeze({
   largerScripts: 4,
   /** Scripts that run on condition that their predecessor in a pipeline has run. */
   chainedScripts: 4,
+  /** Options of `prepare` and `commit`, parts that are staged in pieces, and collections that are read in pieces. */
+  largeTransactions: 4,
   /** `end-waits` returns the resolved positions of an XREAD on several streams that a split has ended or moved. */
   resumedStreamReads: 4,
 });

@@ -67,6 +67,8 @@ export interface NodePorts {
   readonly keyHash: KeyHash;
   /** Default: {@link DEFAULT_HOST_OPTIONS}. Simulations keep logs short, so that checkpoints and snapshots are common. */
   readonly host?: Partial<HostOptions>;
+  /** A larger part of a cross-shard commit is staged in pieces. Default: `COMMAND_BYTES_MAX`. Simulations keep it small. */
+  readonly partBytesMax?: number;
   /** Who listens. Default: listeners of its own. */
   readonly events?: NodeEvents;
   /** Who waits for messages. Default: nobody yet. */

@@ -176,7 +176,7 @@ export class CacheMachine {
     shard.entry.end();
     this.#precomputations.forget();
     shard.keyspace.maintain();
-    this.#cursors.sweep(shard.keyspace);
+    this.#cursors.sweep(shard);
     this.#victims.sweep();
     return replies;
   }
@@ -356,7 +356,7 @@ export class CacheMachine {
     const shard = this.#shard;
     applyRecord(shard, record);
     shard.keyspace.maintain();
-    this.#cursors.sweep(shard.keyspace);
+    this.#cursors.sweep(shard);
   }
 
   /** For such a copy: runs a query, or a script that cannot write, at `clockMs` and within the limits of a log entry. */

@@ -17,6 +17,7 @@ import type {
   SnapshotRecord,
 } from "../shard/snapshot/snapshot-record.ts";
 import { readSplitState, writeSplitState } from "../shard/split/split-state.ts";
+import { stageOp } from "../shard/transactions/stage-op.ts";
 import type { DecisionRecord, KeyLockRecord } from "../shard/transactions/transaction-records.ts";
 import { kindOf, kindOfTag } from "../store/value-table.ts";
 import { ByteReader } from "./byte-reader.ts";
@@ -36,6 +37,7 @@ const MORE = 7;
 const CLAIM = 64;
 const DECISION = 65;
 const WAIT = 66;
+const STAGED = 67;
 const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
@@ -119,6 +121,11 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
     case "claim":
       writer.u8(CLAIM);
       encodeClaim(writer, record);
+      return;
+    case "staged":
+      writer.u8(STAGED);
+      stageOp.write(writer, record.command);
+      writer.f64(record.untilMs);
       return;
     case "decision":
       writer.u8(DECISION);
@@ -222,6 +229,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "block", keys: reader.varint(), totalKeys: reader.varint(), bytes: reader.bytes() };
     case CLAIM:
       return decodeClaim(reader);
+    case STAGED:
+      return { type: "staged", command: stageOp.read(reader, reader.u8()), untilMs: readTime(reader) };
     case DECISION:
       return decodeDecision(reader);
     case WAIT:

@@ -3,7 +3,7 @@
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { runProgram } from "./run-program.ts";
+import { LIMITS, runProgram } from "./run-program.ts";
 
 const folder = new URL("./programs/", import.meta.url);
 
@@ -14,6 +14,9 @@ describe.each(readdirSync(folder))("%s", (file) => {
 
   it.each(lines)("%s", (line) => {
     const at = line.lastIndexOf("-->");
-    expect(runProgram(line.slice(0, at))).toBe(line.slice(at + "-->".length).trimStart());
+    for (const isResumable of [false, true])
+      expect(runProgram(line.slice(0, at), LIMITS, isResumable)).toBe(
+        line.slice(at + "-->".length).trimStart(),
+      );
   });
 });

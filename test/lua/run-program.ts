@@ -1,5 +1,6 @@
 /** Runs small programs, and writes their results in one line. */
 import { LuaEngine, type RunLimits } from "../../src/lua/engine.ts";
+import { ResumableEngine } from "../../src/lua/resumable-engine.ts";
 import { LimitError, LuaError } from "../../src/lua/runtime/lua-error.ts";
 import { LuaSyntaxError } from "../../src/lua/syntax/syntax-error.ts";
 
@@ -13,13 +14,19 @@ const PRELUDE = [
   "return table.concat(t, ' | ') end return list(pcall(function(...) ",
 ].join(" ");
 
-const engine = new LuaEngine();
+const ordinary = new LuaEngine();
+const resumable = new ResumableEngine({}, {});
 
 /** What a program returns when it is given 1, 2, 3; behind "false |" its error, and for what is no program what is wrong. */
-export function runProgram(program: string, limits = LIMITS): string {
+export function runProgram(program: string, limits = LIMITS, isResumable = false): string {
+  const engine = isResumable ? resumable : ordinary;
   try {
     const script = engine.compile(`${PRELUDE}${program}\nend, 1, 2, 3))`, "user_script");
-    const text = String(engine.run(script, {}, limits, 1));
+    const text = String(
+      isResumable
+        ? resumable.runResumably(script, {}, limits, 1).next().value
+        : engine.run(script, {}, limits, 1),
+    );
     return printable(text.replace(/^true( \| |$)/, ""));
   } catch (error) {
     if (error instanceof LuaSyntaxError || error instanceof LimitError) return error.message;

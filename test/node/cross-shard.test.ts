@@ -1,45 +1,6 @@
 /** Commands and scripts across shards on whole nodes, each of which holds only some of the shards. */
 import { expect, test, vi } from "vitest";
-import { ANY_SHARD } from "../../src/base/ids.ts";
-import { sha1 } from "../../src/base/sha1.ts";
-import type { Reply } from "../../src/shard/reply.ts";
-import { SCRIPT_ORDER } from "../support/script-order.ts";
-import { VirtualCluster } from "../support/virtual-cluster.ts";
-
-async function fleet(seed: number, options = {}, copies = 1) {
-  const cluster = new VirtualCluster(seed);
-  const settings = { shards: 6, replicationFactor: copies, ...options };
-  for (const number of [1, 2, 3]) cluster.start(number, number === 1 ? [] : [1], settings);
-  await cluster.until(
-    () => cluster.ready && cluster.settledWith(copies) && new Set(cluster.leaders()).size === 3,
-    60_000,
-  );
-  await cluster.run(5_000);
-  const nodes = cluster.members.map(({ node }) => node);
-  const { router } = nodes[0];
-  // Keys on different shards that the first node does not lead.
-  const shards = router.shardMap.ids.filter((shard) => nodes[0].shards.group(shard)?.isLeader !== true);
-  const candidates = Array.from({ length: 200 }, (_, at) => `k:${at}`);
-  const keys = shards.map((shard) => candidates.find((key) => router.shardOf(key) === shard));
-  const send = (command, at = 0, shard = ANY_SHARD) =>
-    new Promise<Reply>((reply, fail) => nodes[at].router.write(shard, command, 5_000, { reply, fail }));
-  const onKey = (key: string, command, at = 0) => cluster.settle(send(command, at, router.shardOf(key)));
-  const call = (...args: string[]) => onKey(args[1], { type: "call", args });
-  const script = (source: string, declared: string[], at = 0) => {
-    const order = { ...SCRIPT_ORDER, ...router.shardMap.layout, name: sha1(source), keys: declared };
-    return send({ type: "run-script", source, order }, at).then((parts) => parts[1] ?? parts);
-  };
-  const block = (args: string[], forMs = 0) => {
-    const waiting = { replies: [], call: null };
-    const note = (reply) => waiting.replies.push(reply);
-    waiting.call = router.wait(ANY_SHARD, { args, atMs: 1 }, forMs, 5_000, { reply: note, fail: note });
-    return waiting;
-  };
-  return { cluster, nodes, keys, send, onKey, call, script, block };
-}
-
-const members = (count: number, bytes: number) =>
-  Array.from({ length: count }, (_, at) => `${at}`.padEnd(bytes, "."));
+import { fleet, members } from "./cross-shard-fleet.ts";
 
 test("one element moves between large lists without a copy of either", async () => {
   const {
@@ -85,14 +46,14 @@ test.each([
   expect(nodes[0].crossShard.counters).toMatchObject({ jobs: 1, conflicts: 0 });
 });
 
-test("a value that is too large to copy is refused, and the jobs beside it are not", async () => {
+test("in cluster version 3 a value that is too large to copy is refused, and the jobs beside it are not", async () => {
   const {
     cluster,
     keys: [from, to, other],
     send,
     call,
     script,
-  } = await fleet(3);
+  } = await fleet(3, {}, 1, { speaks: { min: 1, max: 3 } });
   for (let part = 0; part < 2; part++) await call("rpush", from, ...members(9, 1_000_000));
   const count = () => script("redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])", [to, other]);
   const jobs = [

@@ -31,7 +31,8 @@ function renameSpec(name: string, onlyIfAbsent: boolean, form: ReplyForm, summar
     group: "generic",
     syntax: "key newkey",
     summary,
-    differences: "A value that moves to [another shard](#keys-on-several-shards) may have up to 16 MiB.",
+    differences:
+      "A value that moves to [another shard](#keys-on-several-shards) is copied, which takes time and memory.",
     run(context) {
       const from = context.arg(1);
       const to = context.arg(2);

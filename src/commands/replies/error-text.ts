@@ -115,6 +115,11 @@ export function valueTooLarge(bytes: number): string {
   return `ERR a value of ${bytes} bytes is too large: at most ${VALUE_BYTES_MAX} are allowed`;
 }
 
+/** Whether `text` refuses a string for its size, which Redis would mostly accept. */
+export function isSizeLimit(text: string): boolean {
+  return text === STRING_TOO_LONG || text.endsWith(`is too large: at most ${VALUE_BYTES_MAX} are allowed`);
+}
+
 /** `what` is "XYZ needs": members of an older release do not know it. */
 export function needsRelease(what: string, clusterVersion: number): string {
   return `ERR ${what} a cluster whose members all run ${firstRelease(clusterVersion)}, see crema upgrade`;

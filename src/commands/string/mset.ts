@@ -1,5 +1,6 @@
 /** MSET and MSETNX: several pairs at once. All are stored at one moment or none, wherever their keys are. */
 
+import { ErrorReply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
 import { defineCommand } from "../define-command.ts";
@@ -82,6 +83,7 @@ function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
   transact(steps, conditions, timeoutMs, {
     reply: (replies) => {
       if (replies === null) context.answer(integerForm, 0);
+      else if (replies instanceof ErrorReply) context.reply(replies);
       else mergeUnlessRefused(context, replyArray(replies), () => context.answer(integerForm, 1));
     },
     fail: (error) => context.fail(error),

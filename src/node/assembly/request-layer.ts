@@ -6,6 +6,7 @@ import type { CloseStack } from "../../base/close-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId, ShardId } from "../../base/ids.ts";
 import { groupOfShard } from "../../base/ids.ts";
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import type { Random } from "../../base/random.ts";
 import { Feeds } from "../../changes/redis-feed/feeds.ts";
 import { ChangeServer } from "../../changes/stream/change-server.ts";
@@ -57,7 +58,7 @@ export interface RequestLayerDeps {
   readonly node: Member &
     Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
-  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services">;
+  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services" | "partBytesMax">;
   readonly scripts: DataLayer["scripts"];
   readonly capacity: DataLayer["capacity"];
   readonly random: Random;
@@ -145,6 +146,7 @@ export function createRequestLayer({
     random,
     commands: SHARD_COMMANDS,
     runner: scripts,
+    partBytesMax: ports.partBytesMax ?? COMMAND_BYTES_MAX,
     onProgress: node.turns.progress,
     trialLimits: () => ({
       version: version.current,

@@ -1,6 +1,8 @@
 /** One attempt of cross-shard execution: runs jobs on copies of their keys, and commits the result if none of these keys has changed. */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { ShardId } from "../../base/ids.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -18,8 +20,9 @@ import type { Router } from "../router.ts";
 import { type ShardPart, wholeOf } from "../transactions/shard-parts.ts";
 import { TwoPhaseCoordinator } from "../transactions/two-phase-coordinator.ts";
 import type { Holds } from "./holds.ts";
+import { Staging, type StagingDeps } from "./staging.ts";
 
-export interface AttemptDeps extends Interpreters {
+export interface AttemptDeps extends Interpreters, StagingDeps {
   readonly router: Router;
   readonly shards: Pick<ShardService, "canReadLocally" | "copyHere">;
   readonly clock: Clock;
@@ -28,21 +31,32 @@ export interface AttemptDeps extends Interpreters {
   trialLimits(): Pick<WorkspaceDeps, "version" | "scriptSteps" | "growthBytesMax">;
 }
 
+/** Extra time for each round of queries, and the most rounds that earn it. */
+const ROUND_MS = 2;
+const ROUNDS_MAX = 15_000;
+/** Locks are extended beyond the need, so that it happens rarely. */
+const HOLD_RESERVE_MS = 2_000;
+
 export class Attempt {
   readonly trial: Trial;
   /** After a commit, resolves when all shards have applied their parts. */
   applied: Promise<void> | null = null;
   readonly #deps: AttemptDeps;
-  readonly #deadlineMs: number;
+  readonly #usualDeadlineMs: number;
+  readonly #staging: Staging | null;
+  #rounds = 0;
   readonly #shardCount: number;
   #holds: Holds | null;
 
   /** Takes `holds` over: they end with {@link commit} or {@link abandon}. */
   constructor(deps: AttemptDeps, deadlineMs: number, holds: Holds | null, holdsAllShards: boolean) {
     this.#deps = deps;
-    this.#deadlineMs = deadlineMs;
+    this.#usualDeadlineMs = deadlineMs;
+    this.#staging = deps.router.allows(SINCE.largeTransactions)
+      ? new Staging(deps.router.writes, deps)
+      : null;
     this.#holds = holds;
-    const { router, shards, commands, runner, random } = deps;
+    const { router, shards } = deps;
     this.#shardCount = router.shardMap.count;
     // A busy node always has writes that its replicas lack. Only those before the attempt matter.
     const floors = new Map<ShardId, number>();
@@ -56,14 +70,21 @@ export class Attempt {
     };
     const wallMs = Math.floor(router.wallMs());
     this.trial = new Trial({
-      commands,
-      runner,
-      random,
+      ...deps,
       source,
       wallMs,
       holdsAllShards,
       ...deps.trialLimits(),
     });
+  }
+
+  /** The time that the work so far has earned. @see extraTimeMs */
+  get extraMs(): number {
+    return this.#staging === null ? 0 : this.trial.extraMs(Math.min(ROUNDS_MAX, this.#rounds) * ROUND_MS);
+  }
+
+  get #deadlineMs(): number {
+    return this.#usualDeadlineMs + this.extraMs;
   }
 
   /** Runs a task of the trial to its end. */
@@ -72,6 +93,8 @@ export class Attempt {
     while (next.done !== true) {
       if (this.#deps.clock.nowMs() >= this.#deadlineMs) throw timedOut();
       if (next.value.length === 0) await new Promise<void>((resolve) => this.#deps.clock.defer(resolve));
+      else this.#rounds++;
+      if (this.#outgrowsHolds) await this.#extendHolds();
       const replies = next.value.map(({ shard, query, isFinal }) =>
         this.#read(shard, query, isFinal ? "linearizable" : "local"),
       );
@@ -84,33 +107,53 @@ export class Attempt {
   async commit(planned: readonly ShardPart[]): Promise<boolean> {
     const { router, commands } = this.#deps;
     const holds = this.#holds;
-    const parts = holds?.takeOver(planned) ?? planned;
-    for (const part of parts) {
-      const refused = limitError(wholeOf(part), commands);
+    const parts = holds?.takeOver(planned) ?? [...planned];
+    if (this.#outgrowsHolds) await this.#extendHolds();
+    for (const [at, part] of parts.entries()) {
+      const isStaged = this.#staging?.isNeeded(part) === true;
+      const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands);
       if (refused !== null) throw refused;
+      if (isStaged) parts[at] = await this.#staging.stage(part, this.#deadlineMs);
     }
+    this.#throwIfSplit();
     const unwritten = parts.filter(({ conditions }) => conditions.some(({ version }) => version === 0));
     const onlyReads = parts.every(({ steps }) => steps.length === 0);
     if (onlyReads && unwritten.length <= 1) return this.#validate(parts, unwritten[0]);
     const [first, second] = parts as [ShardPart, ShardPart?];
     this.#holds = null;
     const reply = await promisedReply((sink) => {
-      if (holds === null && second === undefined) {
+      if (holds === null && second === undefined && first.staged === undefined) {
         router.writes.send(first.shard, wholeOf(first), this.#deadlineMs, sink);
         return;
       }
       this.applied = new Promise((applied) => {
         const tried = { id: holds?.id ?? null, held: holds?.shards ?? [], applied };
-        new TwoPhaseCoordinator(router.writes, [], parts, this.#deadlineMs, sink, tried).begin();
+        new TwoPhaseCoordinator(router.writes, [], parts, this.#deadlineMs, sink, tried, {
+          extraMs: this.extraMs,
+        }).begin();
       });
     });
     return reply !== null;
   }
 
-  /** Has no effect after {@link commit} has asked the shards. */
+  /** Releases what {@link commit} has not handed to a transaction. */
   abandon(): void {
     this.#holds?.release();
     this.#holds = null;
+    this.#staging?.discard();
+  }
+
+  get #outgrowsHolds(): boolean {
+    return this.#holds !== null && this.extraMs > this.#holds.extraMs;
+  }
+
+  async #extendHolds(): Promise<void> {
+    this.#throwIfSplit();
+    await this.#holds?.extend(2 * this.extraMs + HOLD_RESERVE_MS, this.#deadlineMs);
+  }
+
+  #throwIfSplit(): void {
+    if (this.#deps.router.shardMap.count !== this.#shardCount) throw misplacedError(ANY_SHARD);
   }
 
   /**
@@ -135,7 +178,12 @@ export class Attempt {
     if (router.shardMap.count !== this.#shardCount) return Promise.reject(misplacedError(shard));
     const timeoutMs = Math.max(1, this.#deadlineMs - clock.nowMs());
     return new Promise((reply, fail) =>
-      router.readStep(shard, query, consistency, timeoutMs, { reply, fail }),
+      router.readStep(shard, query, consistency, timeoutMs, {
+        reply,
+        // The trial copies the collection instead.
+        fail: (error) =>
+          query.type === "try-calls" && error.code === "CREMA_VALUE_TOO_LARGE" ? reply(null) : fail(error),
+      }),
     );
   }
 }

@@ -23,6 +23,8 @@ import { CrossShardWaits } from "./waits.ts";
 
 const QUEUED_JOBS_MAX = 100_000;
 const BATCH_JOBS_MAX = 128;
+/** Failed attempts whose extra time the next one keeps. */
+const EXTENDED_ATTEMPTS_MAX = 3;
 /** After a conflict, a family takes locks first for this long. */
 const CONTENDED_MS = 1_000;
 /** How long the next batch waits for the shards to apply the last one, which spares it a conflict. */
@@ -109,10 +111,11 @@ export class CrossShardExecutor implements CrossShardApi {
   /** Commits the first jobs of `batch`, at least one, and shortens it to those that it tries. */
   async #runBatch(family: string, batch: QueuedJob[]): Promise<Outcome> {
     const { router, clock } = this.#deps;
-    const deadlineMs = Math.min(...batch.map((job) => job.deadlineMs));
+    let deadlineMs = Math.min(...batch.map((job) => job.deadlineMs));
     const keys = new Set(batch.flatMap((job) => job.keys));
     let locks: "none" | "keys" | "all-shards" = this.#isContended(family) ? "keys" : "none";
-    for (;;) {
+    let extraMs = 0;
+    for (let attempts = 1; ; attempts++) {
       if (clock.nowMs() >= deadlineMs) throw timedOut();
       const { count } = router.shardMap;
       const hasSplit = (): boolean => router.shardMap.count !== count;
@@ -121,7 +124,7 @@ export class CrossShardExecutor implements CrossShardApi {
       const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
       let holds: Holds | null = null;
       try {
-        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs);
+        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs, extraMs);
       } catch (error) {
         if (isSplitError(error)) continue;
         throw error;
@@ -143,6 +146,14 @@ export class CrossShardExecutor implements CrossShardApi {
         // A larger batch fails, and its jobs are then tried singly.
         if (error instanceof LimitExceeded && batch.length === 1)
           return { replies: [error.reply], applied: null };
+        // Its locks have timed out before it could extend them.
+        if (
+          error instanceof CremaError &&
+          error.code === "CREMA_BUSY" &&
+          !error.ambiguous &&
+          attempt.extraMs > extraMs
+        )
+          continue;
         if (!(error instanceof Restart)) throw error;
         if (error.reason === "all-shards") {
           locks = "all-shards";
@@ -150,6 +161,8 @@ export class CrossShardExecutor implements CrossShardApi {
         }
       } finally {
         attempt.abandon();
+        extraMs = Math.max(extraMs, 2 * attempt.extraMs);
+        if (attempts <= EXTENDED_ATTEMPTS_MAX) deadlineMs += attempt.extraMs;
       }
       this.counters.conflicts++;
       this.#contended.delete(family);

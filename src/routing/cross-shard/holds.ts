@@ -5,6 +5,7 @@ import { promisedReply } from "../../contracts/promised-reply.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import type { HoldOp } from "../../shard/ops/hold.ts";
 import type { Reply } from "../../shard/reply.ts";
+import { optionsField } from "../../shard/transactions/part-options.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
 import { misplacedError } from "../pending-request.ts";
@@ -20,6 +21,7 @@ export class Holds {
   readonly id: TransactionId;
   readonly #writes: ShardWrites;
   readonly #wanted: WantedLocks;
+  #extraMs = 0;
 
   private constructor(writes: ShardWrites, id: TransactionId, wanted: WantedLocks) {
     this.#writes = writes;
@@ -32,7 +34,12 @@ export class Holds {
    * them from the highest down instead. So it never waits while it holds a lower shard, as in two-phase commit. `wanted` is not empty.
    * Rejects with CREMA_MISPLACED rather than ask for a lock after a split: the request could wait for a split that waits for these locks.
    */
-  static async acquire(writes: ShardWrites, wanted: WantedLocks, deadlineMs: number): Promise<Holds> {
+  static async acquire(
+    writes: ShardWrites,
+    wanted: WantedLocks,
+    deadlineMs: number,
+    extraMs = 0,
+  ): Promise<Holds> {
     const [highest, ...lower] = [...wanted.keys()].sort((one, other) => other - one) as [
       ShardId,
       ...ShardId[],
@@ -47,18 +54,11 @@ export class Holds {
       for (; number === null; number = writes.reserve(deciding)) await send(deciding, OPEN_SESSION);
       const id = { shard: deciding, ...number };
       const created = new Holds(writes, id, wanted);
+      created.#extraMs = extraMs;
       holds = created;
       const lock = async (shard: ShardId, waits: boolean): Promise<boolean> => {
         if (writes.shardMap.count !== count) throw misplacedError(shard);
-        const steps = [{ command: created.#holdOn(shard), query: null }];
-        const vote = await send(shard, {
-          type: "prepare",
-          id,
-          waits,
-          predicts: false,
-          steps,
-          conditions: [],
-        });
+        const vote = await send(shard, created.#prepareOn(shard, waits));
         if (waits && vote !== VOTE.yes) throw inUse();
         return vote === VOTE.yes;
       };
@@ -84,6 +84,26 @@ export class Holds {
     return [...this.#wanted.keys()];
   }
 
+  /** @see PartOptions.extraMs */
+  get extraMs(): number {
+    return this.#extraMs;
+  }
+
+  /** Keeps the locks for `extraMs` from now. If one has timed out already, the transaction was aborted, and its commit fails in any case. */
+  async extend(extraMs: number, deadlineMs: number): Promise<void> {
+    this.#extraMs = extraMs;
+    const votes = await Promise.allSettled(
+      this.shards.map((shard) =>
+        promisedReply((sink) => this.#writes.send(shard, this.#prepareOn(shard, false), deadlineMs, sink)),
+      ),
+    );
+    for (const vote of votes) {
+      if (vote.status === "rejected")
+        throw vote.reason instanceof CremaError ? unchanged(vote.reason) : vote.reason;
+      if (vote.value !== VOTE.yes) throw inUse();
+    }
+  }
+
   /** `planned` with the steps that take the locks over, the deciding shard first. */
   takeOver(planned: readonly ShardPart[]): ShardPart[] {
     const parts = new Map(planned.map((part) => [part.shard, part]));
@@ -103,6 +123,19 @@ export class Holds {
   release(): void {
     this.#writes.giveBack(this.id.shard, this.id);
     releaseLocks(this.#writes, this.id, this.#wanted.keys());
+  }
+
+  #prepareOn(shard: ShardId, waits: boolean): LogOp {
+    const steps = [{ command: this.#holdOn(shard), query: null }];
+    return {
+      type: "prepare",
+      id: this.id,
+      waits,
+      predicts: false,
+      steps,
+      conditions: [],
+      ...optionsField({ extraMs: this.#extraMs }),
+    };
   }
 
   #holdOn(shard: ShardId): HoldOp {

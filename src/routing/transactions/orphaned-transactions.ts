@@ -7,6 +7,7 @@ import { shardOfGroup } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
+import { discardOp } from "../../shard/transactions/stage-op.ts";
 import { nameOfTransaction } from "../../shard/transactions/transaction-id.ts";
 import type { DecisionRecord } from "../../shard/transactions/transaction-records.ts";
 import type { PrepareOp } from "../../shard/transactions/two-phase-ops.ts";
@@ -42,11 +43,12 @@ export class OrphanedTransactions {
       const nowMs = group.machineClock.nowMs();
       const beforeMs = nowMs - LEFT_AFTER_MS;
       const shard = shardOfGroup(group.id);
-      for (const prepared of cache.transactions.heldSince(beforeMs))
+      for (const prepared of cache.transactions.heldSince(beforeMs, true))
         this.#ask(shard, prepared, () => cache.transactions.queuedWith(prepared));
       if (cache.transactions.heldSince(nowMs - SLOW_AFTER_MS).length > 0)
         for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared);
       for (const decision of cache.transactions.decidedSince(beforeMs)) this.#spread(shard, decision);
+      for (const { id } of cache.transactions.abandonedPieces(nowMs)) this.#discard(shard, id);
     }
   }
 
@@ -82,6 +84,11 @@ export class OrphanedTransactions {
           this.#underWay.delete(name),
         );
       });
+  }
+
+  #discard(shard: ShardId, id: number): void {
+    const name = `${shard} staged ${id}`;
+    if (this.#begin(name)) this.#send(shard, discardOp(id), name, () => this.#underWay.delete(name));
   }
 
   #begin(name: string): boolean {

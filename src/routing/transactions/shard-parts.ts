@@ -4,6 +4,7 @@ import type { ShardId } from "../../base/ids.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
+import type { StagedRef } from "../../shard/transactions/part-options.ts";
 import type { Step } from "../../shard/transactions/step.ts";
 import type { Condition, Part } from "../../shard/transactions/transaction.ts";
 
@@ -11,6 +12,8 @@ export interface ShardPart extends Part {
   readonly shard: ShardId;
   readonly steps: Step[];
   readonly conditions: Condition[];
+  /** Set if the shard already has all steps but a `hold`. */
+  readonly staged?: StagedRef;
 }
 
 /** The parts by ascending shards. */

@@ -2,12 +2,16 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD } from "../../base/ids.ts";
+import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
-import { limitError } from "../../replica/request-limits.ts";
+import { commandBytes, limitError } from "../../replica/request-limits.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import { needsOtherShards } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
+import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
+import { isBounded } from "../../shard/transactions/journaling.ts";
+import type { PartOptions } from "../../shard/transactions/part-options.ts";
 import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
 import { needsUpgrade } from "../pending-request.ts";
@@ -45,8 +49,17 @@ export function startTransaction(
     steps.some(isScript) &&
     router.allows(SINCE.crossShardExecution) &&
     router.crossShard?.canRun(steps) === true;
+  const sizes = parts.map((part) => commandBytes(wholeOf(part)));
+  const needsStaging =
+    sizes.some((bytes) => bytes > COMMAND_BYTES_MAX) &&
+    router.allows(SINCE.largeTransactions) &&
+    // A trial does not know the versions that its writes will get.
+    steps.every(({ command, ignoresVersion }) => command === null || ignoresVersion === true) &&
+    router.crossShard?.canRun(steps) === true;
   if (first === undefined) {
     sink.reply([]);
+  } else if (needsStaging) {
+    return execute(router, job, false, timeoutMs, sink);
   } else if (second === undefined) {
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const again = (): void => router.crossShard?.run(job, false, deadlineMs - router.writes.nowMs, sink);
@@ -74,9 +87,20 @@ export function startTransaction(
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
-    new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying).begin();
+    const options = router.allows(SINCE.largeTransactions) ? optionsOf(steps, sizes) : {};
+    new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
   return null;
+}
+
+function optionsOf(steps: readonly Step[], partSizes: readonly number[]): Partial<PartOptions> {
+  const bytes = partSizes.reduce((sum, each) => sum + each, 0);
+  return {
+    extraMs: extraTimeMs(steps.length, bytes),
+    checksLimits:
+      steps.some(({ command }) => command !== null) &&
+      !steps.every((step) => isBounded(step) || step.command?.type === "set-many"),
+  };
 }
 
 /** As {@link startTransaction} for a job that was addressed by `formerCount` shards. */

@@ -13,10 +13,12 @@
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { LogOp } from "../../shard/log-op.ts";
+import { isLimitReply } from "../../shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
+import { optionsField, type PartOptions } from "../../shard/transactions/part-options.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
-import { VOTE } from "../../shard/transactions/two-phase-ops.ts";
+import { type PrepareOp, VOTE } from "../../shard/transactions/two-phase-ops.ts";
 import { type CommandNumber, misplacedError } from "../pending-request.ts";
 import { inOrderOf, type ShardPart } from "./shard-parts.ts";
 import type { ShardWrites } from "./shard-writes.ts";
@@ -24,8 +26,8 @@ import type { ShardWrites } from "./shard-writes.ts";
 /** How long keys are freed for that a transaction holds whose caller has been answered. Who is left then is found by {@link OrphanedTransactions}. */
 const FREEING_MS = 5_000;
 
-/** What one shard said when it was asked to prepare. */
-type Vote = number | CremaError;
+/** What one shard said when it was asked to prepare. An error reply is that of a limit. */
+type Vote = number | CremaError | ErrorReply;
 
 /** Any command opens a session. */
 export const OPEN_SESSION: LogOp = Object.freeze({ type: "forget", session: 0, sequences: [] });
@@ -56,6 +58,7 @@ export class TwoPhaseCoordinator {
   /** What shards that are prepared will answer, where they know it. */
   readonly #predicted = new Map<ShardId, readonly Reply[]>();
   readonly #predicts: boolean;
+  readonly #options: Partial<PartOptions>;
   readonly #tried: TriedTransaction | null;
   /** By which the parts were made. After a split, a step on all shards would miss the new ones. */
   readonly #shardCount: number;
@@ -68,6 +71,7 @@ export class TwoPhaseCoordinator {
     deadlineMs: number,
     sink: ReplySink,
     tried: TriedTransaction | null = null,
+    options: Partial<PartOptions> = {},
   ) {
     const [deciding, ...others] = parts;
     if (deciding === undefined) throw new CremaError("CREMA_INTERNAL", "a transaction has a shard");
@@ -78,6 +82,7 @@ export class TwoPhaseCoordinator {
     this.#deadlineMs = deadlineMs;
     this.#sink = sink;
     this.#tried = tried;
+    this.#options = options;
     this.#shardCount = writes.shardMap.count;
     for (const shard of tried?.held ?? []) this.#prepared.add(shard);
     this.#predicts =
@@ -161,7 +166,13 @@ export class TwoPhaseCoordinator {
     });
   }
 
-  #prepare({ shard, steps, conditions }: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {
+  #fieldsOf({ steps, conditions, staged }: ShardPart): Pick<PrepareOp, "steps" | "conditions" | "options"> {
+    const sent = staged === undefined ? steps : steps.filter(({ command }) => command?.type === "hold");
+    return { steps: sent, conditions, ...optionsField({ ...this.#options, staged: staged ?? null }) };
+  }
+
+  #prepare(part: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {
+    const { shard, conditions } = part;
     if (this.#hasSplit) {
       voted(misplacedError(shard));
       return;
@@ -169,7 +180,7 @@ export class TwoPhaseCoordinator {
     this.#prepared.add(shard);
     this.#send(
       shard,
-      { type: "prepare", id: this.#name, waits, predicts: this.#predicts, steps, conditions },
+      { type: "prepare", id: this.#name, waits, predicts: this.#predicts, ...this.#fieldsOf(part) },
       {
         reply: (reply) => {
           const predicted = Array.isArray(reply) ? (reply as readonly Reply[]) : null;
@@ -180,7 +191,7 @@ export class TwoPhaseCoordinator {
           if (vote !== VOTE.yes) this.#prepared.delete(shard);
           // In cluster version 2 a part that was ended while it waited also votes "no".
           const wasEnded = vote instanceof ErrorReply || (vote === VOTE.no && conditions.length === 0);
-          voted(wasEnded ? inUse() : (vote as number));
+          voted(wasEnded && !isLimitReply(vote) ? inUse() : (vote as Vote));
         },
         fail: voted,
       },
@@ -188,7 +199,7 @@ export class TwoPhaseCoordinator {
   }
 
   #commit(): void {
-    const { shard, steps, conditions } = this.#deciding;
+    const { shard } = this.#deciding;
     if (this.#hasSplit) {
       this.#giveUp(misplacedError(shard));
       return;
@@ -196,11 +207,11 @@ export class TwoPhaseCoordinator {
     const participants = this.#others.map((part) => part.shard);
     this.#send(
       shard,
-      { type: "commit", participants, steps, conditions },
+      { type: "commit", participants, ...this.#fieldsOf(this.#deciding) },
       {
         reply: (reply) => {
-          // Somebody found it old and decided against it, or its session is forgotten.
-          if (reply instanceof ErrorReply) this.#fail(inUse());
+          // It exceeds a limit, a leader has aborted it, or its session is forgotten.
+          if (reply instanceof ErrorReply) this.#fail(isLimitReply(reply) ? reply : inUse());
           else if (reply === null) this.#answerNothing();
           else if (this.#tried !== null || this.#predicted.size === this.#others.length)
             this.#promise(reply as readonly Reply[]);
@@ -276,14 +287,15 @@ export class TwoPhaseCoordinator {
   }
 
   /** Nothing was sent to the deciding shard: it can never commit. */
-  #giveUp(error: CremaError): void {
+  #giveUp(error: CremaError | ErrorReply): void {
     this.#writes.giveBack(this.#deciding.shard, this.#name);
     this.#fail(error);
   }
 
-  #fail(error: CremaError): void {
+  #fail(error: CremaError | ErrorReply): void {
     this.#free();
-    this.#sink.fail(unchanged(error));
+    if (error instanceof ErrorReply) this.#sink.reply(error);
+    else this.#sink.fail(unchanged(error));
   }
 
   /** It does not commit: whoever holds keys lets them go. */

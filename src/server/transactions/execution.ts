@@ -2,15 +2,22 @@
  * EXEC: what the queued commands want of the shards is asked at one moment. What is about the connection or the node follows once that is decided, for
  * nothing may happen if a watched key has changed.
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
+import { isSizeLimit } from "../../commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
+import { rolledBack } from "../../shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../shard/shard-api.ts";
+import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
 import { refusalInExec } from "../access-check.ts";
 import type { Request, RequestOwner } from "../request.ts";
 import { QueuedRequest } from "./queued-request.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
+
+const COMMANDS_PER_REPORT = 1_024;
 
 const changedForm: ReplyForm = (writer) => writer.nullArray();
 
@@ -20,6 +27,7 @@ export class Execution implements RequestOwner, ReplySink {
   readonly #requests: readonly QueuedRequest[];
   #unsettled: number;
   #isDecided = false;
+  #work = 0;
 
   constructor(exec: Request, commands: readonly QueuedCommand[]) {
     this.#exec = exec;
@@ -33,14 +41,25 @@ export class Execution implements RequestOwner, ReplySink {
   /** Answers EXEC, if all `conditions` hold when the shards decide. Throws when nothing can be asked now. */
   begin(conditions: readonly TransactionCondition[]): void {
     const { client, timeoutMs } = this.#exec;
+    let bytes = 0;
     for (const request of this.#requests) {
+      this.#countWork();
       if (!asksShards(request)) continue;
       client.tracking?.starts(request, this.#exec);
       run(request);
+      bytes += request.argumentBytes;
+      if (
+        request.errorText !== null &&
+        isSizeLimit(request.errorText) &&
+        client.shardApi.allows(SINCE.atomicLimits)
+      ) {
+        this.#exec.reply(rolledBack(request.errorText));
+        return;
+      }
     }
     const { steps } = this.#steps;
     if (steps.length + conditions.length === 0) this.reply([]);
-    else client.shardApi.transact(steps, conditions, timeoutMs, this);
+    else client.shardApi.transact(steps, conditions, timeoutMs + extraTimeMs(steps.length, bytes), this);
   }
 
   reply(value: Reply): void {
@@ -65,8 +84,13 @@ export class Execution implements RequestOwner, ReplySink {
   }
 
   settled(request: Request): void {
+    this.#countWork();
     this.#exec.client.services.stats.record(request, performance.now() - request.startedMs);
     if (--this.#unsettled === 0 && this.#isDecided) this.#answer();
+  }
+
+  #countWork(): void {
+    if (++this.#work % COMMANDS_PER_REPORT === 0) this.#exec.client.services.turns.progress();
   }
 
   #answer(): void {

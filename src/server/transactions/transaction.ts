@@ -1,7 +1,3 @@
-/**
- * What a client has sent between MULTI and EXEC. Nothing of it is carried out before EXEC, and nothing at all once one of its commands was refused.
- */
-import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
 import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
 import { SELECT } from "../../commands/server/select.ts";
@@ -9,8 +5,10 @@ import { refusalOfMember } from "../../commands/subcommands.ts";
 import type { CommandEntry, ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
-/** Arguments of all its commands, for they are carried out in one turn of the event loop. */
-const ARGUMENTS_MAX = 250_000;
+/** The commands are held in memory, and started in one turn of the event loop. */
+const COMMANDS_MAX = 250_000;
+const ARGUMENTS_MAX = 2_500_000;
+const BYTES_MAX = 256 * 1024 * 1024;
 
 /** The answer to a command that waits for EXEC. It counts as a command only then. */
 export const queuedForm: ReplyForm = (writer) => writer.simple("QUEUED");
@@ -79,10 +77,12 @@ export class Transaction {
   #limitOf({ spec, args }: Request): string | null {
     if (spec.firstKey > 0 && args.length > KEYS_AT_ONCE_MAX && keysOf(spec, args).count > KEYS_AT_ONCE_MAX)
       return `ERR a command in a transaction may have at most ${KEYS_AT_ONCE_MAX} keys`;
+    if (this.#commands.length >= COMMANDS_MAX)
+      return `ERR a transaction may have at most ${COMMANDS_MAX} commands`;
     if (this.#arguments > ARGUMENTS_MAX)
       return `ERR the commands of a transaction may have at most ${ARGUMENTS_MAX} arguments in total`;
-    if (this.#bytes > COMMAND_BYTES_MAX)
-      return `ERR the commands of a transaction may have at most ${COMMAND_BYTES_MAX} bytes in total`;
+    if (this.#bytes > BYTES_MAX)
+      return `ERR the commands of a transaction may have at most ${BYTES_MAX} bytes in total`;
     return null;
   }
 }

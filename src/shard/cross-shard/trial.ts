@@ -3,6 +3,7 @@
 import { isLimitReply, LimitExceeded } from "../metering/limit-replies.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 import type { TransactionCondition, TransactionStep } from "../shard-api.ts";
+import { extraTimeMs } from "../transactions/extra-time.ts";
 import { ScriptTrials } from "./script-trial.ts";
 import type { Task } from "./task.ts";
 import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
@@ -27,6 +28,12 @@ export class Trial {
   get isFull(): boolean {
     const { steps, writtenBytes } = this.#workspace;
     return steps + (this.#scripts?.steps ?? 0) > STEPS_MAX || writtenBytes > WRITTEN_BYTES_MAX;
+  }
+
+  /** The time that the size of this trial earns, with `otherMs` for its queries. */
+  extraMs(otherMs: number): number {
+    const { operations, writtenBytes, copies } = this.#workspace;
+    return extraTimeMs(operations, writtenBytes + copies.receivedBytes, otherMs);
   }
 
   prefetch(keys: readonly string[]): Task<void> {

@@ -2,12 +2,15 @@
  * The keys that one attempt of cross-shard execution has copied into its scratch state. A large collection on another node stays there: the scratch
  * state has an empty placeholder with its type and expiry, and calls on it are tried at its replica.
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { databaseOf } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { Random } from "../../base/random.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { bytesOf, kindOf } from "../../store/value-table.ts";
+import { bytesOf, type Collection, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import { UNTOLD } from "../change.ts";
 import { callOp } from "../ops/call.ts";
 import type { SeededCall } from "../queries/key-copies.ts";
@@ -19,6 +22,8 @@ import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts
 
 /** A collection of this size costs about as much to copy as one further query. */
 const SMALL_BYTES_MAX = 16 * 1024;
+/** Likewise for an earlier write that a query repeats, beside its arguments. */
+const REPEATED_CALL_BYTES = 1024;
 const KEYS_PER_QUERY = 2_000;
 
 export interface CopiedKey {
@@ -29,14 +34,15 @@ export interface CopiedKey {
   readonly kind: string | null;
   /** The result depends on this key, so the transaction must check that it has not changed. */
   isUsed: boolean;
-  /** Set while the scratch state has a placeholder. */
-  remote: { readonly bytes: number; readonly writes: SeededCall[]; queries: number } | null;
+  /** Set while the scratch state has a placeholder. `spentBytes`: what could have been copied in the time of its queries. */
+  remote: { readonly bytes: number; readonly writes: SeededCall[]; spentBytes: number } | null;
 }
 
 export class WorkingSet {
   readonly keys = new Map<string, CopiedKey>();
   readonly #scratch: ShardState;
   readonly #source: KeySource;
+  readonly #random: Random;
   /** The databases that this attempt has flushed, by shard; null stands for all. */
   readonly #flushed = new Map<ShardId, Set<number | null>>();
   /** Shards whose local replica has been waited for. */
@@ -44,13 +50,17 @@ export class WorkingSet {
   readonly #written = new Map<ShardId, Set<string>>();
   /** Keys that listings have returned, and that have not been asked for. A script that uses one of them probably uses the others. */
   readonly #listed = new Map<ShardId, Set<string>>();
-  #receivedBytes = 0;
+  readonly #receivedBytesMax: number;
+  /** Of all replies of other nodes. */
+  receivedBytes = 0;
   /** The size of all copied values on their shards. */
   storedBytes = 0;
 
-  constructor(scratch: ShardState, source: KeySource) {
+  constructor(scratch: ShardState, source: KeySource, random: Random, receivedBytesMax: number) {
+    this.#receivedBytesMax = receivedBytesMax;
     this.#scratch = scratch;
     this.#source = source;
+    this.#random = random;
   }
 
   /** Copies `keys` and marks them as used. */
@@ -67,7 +77,7 @@ export class WorkingSet {
     // The pause lets a script name further keys, which are then fetched in the same round.
     yield [];
     const missing = this.#copyLocal(keys);
-    if (missing.length > 0 && this.#receivedBytes < COMMAND_MEMORY_BYTES_MAX / 2) yield* this.#fetch(missing);
+    if (missing.length > 0 && this.receivedBytes < COMMAND_MEMORY_BYTES_MAX / 2) yield* this.#fetch(missing);
   }
 
   isRemote(key: string): boolean {
@@ -99,16 +109,19 @@ export class WorkingSet {
   /** Whether further queries about the remote `key` would cost more than to copy it. */
   isWorthCopying(key: string): boolean {
     const remote = this.keys.get(key)?.remote;
-    return remote != null && remote.bytes <= Math.min(VALUE_BYTES_MAX, remote.queries * SMALL_BYTES_MAX);
+    return remote != null && remote.bytes <= Math.min(this.#copyBytesMax, remote.spentBytes);
   }
 
-  /** Tries `call` on the remote `key`, after the earlier writes of this attempt. */
-  *tryCall(key: string, call: SeededCall, writes: boolean): Task<Reply> {
+  /** Tries `call` on the remote `key`, after the earlier writes of this attempt. undefined: the query or its reply is too large. */
+  *tryCall(key: string, call: SeededCall, writes: boolean): Task<Reply | undefined> {
     const copied = this.keys.get(key) as CopiedKey;
     const remote = copied.remote as NonNullable<CopiedKey["remote"]>;
-    remote.queries++;
+    remote.spentBytes += SMALL_BYTES_MAX;
+    for (const earlier of remote.writes)
+      remote.spentBytes += REPEATED_CALL_BYTES + replyBytes(earlier.call.args);
     const query = { type: "try-calls", key, calls: [...remote.writes, call] } as const;
     const [answer] = yield [{ shard: copied.shard, query }];
+    if (answer === null) return undefined;
     const [version, reply, steps, exists] = this.#received(answer) as readonly [
       number,
       Reply,
@@ -128,9 +141,10 @@ export class WorkingSet {
     const copied = this.keys.get(key) as CopiedKey;
     const { shard, remote } = copied;
     if (remote === null) return;
-    if (remote.bytes > VALUE_BYTES_MAX) throw tooLargeToCopy(remote.bytes);
-    const [answer] = yield [{ shard, query: { type: "copy-keys", keys: [key], bytesMax: VALUE_BYTES_MAX } }];
-    const copy = unpackCopy(this.#received(answer)[0] as readonly Reply[]);
+    if (remote.bytes > this.#copyBytesMax) throw tooLargeToCopy(remote.bytes, this.#copyBytesMax);
+    const copy = yield* remote.bytes > VALUE_BYTES_MAX
+      ? this.#copyInPieces(shard, key)
+      : this.#copyAtOnce(shard, key);
     const { version, value, omittedBytes } = copy;
     if (version !== copied.version || value === null || omittedBytes > 0) throw new Restart("changed");
     const scratch = this.#scratch;
@@ -156,6 +170,30 @@ export class WorkingSet {
   isFlushed(shard: ShardId, database: number): boolean {
     const flushed = this.#flushed.get(shard);
     return flushed !== undefined && (flushed.has(null) || flushed.has(database));
+  }
+
+  get #copyBytesMax(): number {
+    return this.#scratch.entry.allows(SINCE.largeTransactions) ? this.#receivedBytesMax : VALUE_BYTES_MAX;
+  }
+
+  *#copyAtOnce(shard: ShardId, key: string): Task<KeyCopy> {
+    const [answer] = yield [{ shard, query: { type: "copy-keys", keys: [key], bytesMax: VALUE_BYTES_MAX } }];
+    return unpackCopy(this.#received(answer)[0] as readonly Reply[]);
+  }
+
+  *#copyInPieces(shard: ShardId, key: string): Task<KeyCopy> {
+    const transfer = this.#random.nextU32();
+    let copy: KeyCopy | null = null;
+    for (let piece = 0; ; piece++) {
+      // The leader, because one replica must answer all of them.
+      const [answer] = yield [{ shard, query: { type: "copy-piece", key, transfer, piece }, isFinal: true }];
+      if (answer === null) throw new Restart("changed");
+      const next = unpackCopy(this.#received(answer));
+      if (next.value === null) return copy ?? next;
+      if (copy === null) copy = next;
+      else
+        collectionKindOf(copy.value as Collection).join(copy.value as Collection, next.value as Collection);
+    }
   }
 
   /** Copies what this process has, and returns the keys that are still missing. */
@@ -200,7 +238,7 @@ export class WorkingSet {
 
   #withListed(shard: ShardId, keys: readonly string[]): readonly string[] {
     const listed = this.#listed.get(shard);
-    if (listed?.has(keys[0] as string) !== true || this.#receivedBytes >= COMMAND_MEMORY_BYTES_MAX / 2)
+    if (listed?.has(keys[0] as string) !== true || this.receivedBytes >= COMMAND_MEMORY_BYTES_MAX / 2)
       return keys;
     const all = new Set(keys);
     for (const key of listed) if (all.add(key).size >= KEYS_PER_QUERY) break;
@@ -221,17 +259,17 @@ export class WorkingSet {
       expiresAtMs,
       kind: value === null ? null : kindOf(value).name,
       isUsed: false,
-      remote: omittedBytes === 0 || isGone ? null : { bytes: omittedBytes, writes: [], queries: 0 },
+      remote: omittedBytes === 0 || isGone ? null : { bytes: omittedBytes, writes: [], spentBytes: 0 },
     });
   }
 
   #received(answer: Reply | undefined): readonly Reply[] {
     if (!Array.isArray(answer)) throw new CremaError("CREMA_PROTOCOL", "a shard sent no copies of its keys");
-    this.#receivedBytes += replyBytes(answer);
-    if (this.#receivedBytes <= COMMAND_MEMORY_BYTES_MAX) return answer;
+    this.receivedBytes += replyBytes(answer);
+    if (this.receivedBytes <= this.#receivedBytesMax) return answer;
     throw new CremaError(
       "CREMA_VALUE_TOO_LARGE",
-      `a cross-shard command or script may read at most ${COMMAND_MEMORY_BYTES_MAX} bytes from other nodes; nothing was changed`,
+      `a cross-shard command or script may read at most ${Math.floor(this.#receivedBytesMax)} bytes from other nodes; nothing was changed`,
     );
   }
 }
@@ -242,10 +280,10 @@ function setOf(sets: Map<ShardId, Set<string>>, shard: ShardId): Set<string> {
   return keys;
 }
 
-export function tooLargeToCopy(bytes: number): CremaError {
+export function tooLargeToCopy(bytes: number, bytesMax: number = VALUE_BYTES_MAX): CremaError {
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",
-    `a value of ${bytes} bytes would have to be copied between shards, and at most ${VALUE_BYTES_MAX} can be; ` +
+    `a value of ${bytes} bytes would have to be copied between shards, and at most ${Math.floor(bytesMax)} can be; ` +
       "keep these keys on one shard with a {hash tag} or a placement rule. Nothing was changed",
   );
 }

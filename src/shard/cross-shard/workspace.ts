@@ -9,7 +9,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { fitsKeyLimit } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
-import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { COMMAND_BYTES_MAX, COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Random } from "../../base/random.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
@@ -67,6 +67,8 @@ export class Workspace {
   readonly deps: WorkspaceDeps;
   /** Bytes of all planned steps. */
   writtenBytes = 0;
+  /** Calls of {@link run}. */
+  operations = 0;
   readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
   readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
   readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
@@ -83,7 +85,7 @@ export class Workspace {
     }));
     this.#scratch = scratch;
     this.#asked = { shard: scratch, cursors: new ScanCursors() };
-    this.copies = new WorkingSet(scratch, deps.source);
+    this.copies = new WorkingSet(scratch, deps.source, deps.random, this.#bytesMax);
     scratch.observers.add({
       changed: (change) => {
         this.copies.replaced(change.key);
@@ -95,6 +97,15 @@ export class Workspace {
   /** Weighted steps of all operations so far. */
   get steps(): number {
     return this.#scratch.entryMeter.steps;
+  }
+
+  get #canStage(): boolean {
+    return this.deps.version >= SINCE.largeTransactions;
+  }
+
+  /** How much the trial may receive from other nodes, and how much it may plan to write. */
+  get #bytesMax(): number {
+    return COMMAND_MEMORY_BYTES_MAX + (this.#canStage ? this.deps.growthBytesMax : 0);
   }
 
   /** By ascending shards. */
@@ -113,6 +124,7 @@ export class Workspace {
   /** Runs a step that is no script. `shard` matters only if it names no key. */
   *run(shard: ShardId, step: Step, isScripted: boolean): Task<Reply> {
     const { command, query } = step;
+    this.operations++;
     const op = command ?? query;
     if (op?.type === "call") return yield* this.#call(op, command !== null, isScripted);
     const keys = namedKeys(step, this.deps);
@@ -150,8 +162,10 @@ export class Workspace {
     ) {
       const seed = this.deps.random.nextU32();
       const reply = yield* this.copies.tryCall(only, { call, seed }, writes);
-      if (writes && !(reply instanceof ErrorReply)) this.#plan(shard, call, seed);
-      return reply;
+      if (reply !== undefined) {
+        if (writes && !(reply instanceof ErrorReply)) this.#plan(shard, call, seed);
+        return reply;
+      }
     }
     for (const [at, key] of named.entries()) if (!isOverwritten(spec, at)) yield* this.copies.copyWhole(key);
     const refused = isScripted ? refusalInScript(this.#scratch, call) : null;
@@ -261,7 +275,7 @@ export class Workspace {
       const entry = keyspace.get(key);
       const value = entry === undefined ? null : kindOf(entry.value).freeze(entry.value);
       const bytes = value === null ? 0 : plainBytesOf(value);
-      if (bytes > VALUE_BYTES_MAX) throw tooLargeToCopy(bytes);
+      if (bytes > VALUE_BYTES_MAX && !this.#canStage) throw tooLargeToCopy(bytes);
       const expiresAtMs = expiryOf(key);
       const isKept = expiresAtMs !== NEVER_MS && expiresAtMs === expiriesBefore.get(key);
       const ttlMs = expiresAtMs === NEVER_MS ? NO_TTL : isKept ? KEEP_TTL : expiresAtMs - machineTimeMs;
@@ -271,7 +285,6 @@ export class Workspace {
         this.deps.source.shardMap.shardOf(key),
         momentMs === NO_MOMENT ? put : { ...put, momentMs },
         0,
-        bytes,
       );
     }
     return reply;
@@ -293,14 +306,15 @@ export class Workspace {
     return 0;
   }
 
-  #plan(shard: ShardId, command: SingleOp, seed: number, valueBytes = 0): void {
+  #plan(shard: ShardId, command: SingleOp, seed: number): void {
     const writes = this.#writes.get(shard) ?? { steps: [], bytes: 0 };
     this.#writes.set(shard, writes);
-    const bytes = Math.max(valueBytes, payloadBytes(command)) + FIELD_BYTES;
+    const bytes = plannedBytesOf(command);
     writes.steps.push({ command, query: null, seed });
     writes.bytes += bytes;
     this.writtenBytes += bytes;
-    if (writes.bytes > COMMAND_BYTES_MAX)
+    if (this.#canStage && this.writtenBytes > this.#bytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
+    if (writes.bytes > COMMAND_BYTES_MAX && !this.#canStage)
       throw new CremaError(
         "CREMA_VALUE_TOO_LARGE",
         `a cross-shard script or transaction may write at most ${COMMAND_BYTES_MAX} bytes to one shard; nothing was changed`,
@@ -312,6 +326,16 @@ export class Workspace {
     const shard = shardMap.shardOf(keys[0] ?? "");
     return keys.every((key, at) => at === 0 || shardMap.shardOf(key) === shard) ? shard : null;
   }
+}
+
+/** About what `command` takes in a log entry. */
+export function plannedBytesOf(command: SingleOp): number {
+  const value = command.type === "put-value" || command.type === "restore" ? command.value : null;
+  return (
+    FIELD_BYTES +
+    payloadBytes(command) +
+    (value === null || typeof value === "string" ? 0 : plainBytesOf(value))
+  );
 }
 
 /** The keys that `step` declares. */

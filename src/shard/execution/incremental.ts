@@ -1,6 +1,6 @@
 /** How a call is declared that may go through many members. */
 
-import { finish, type Work } from "../../store/work.ts";
+import type { Work } from "../../store/work.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardCommand } from "./shard-command.ts";
 import type { ShardContext } from "./shard-context.ts";
@@ -28,6 +28,15 @@ export function inSteps(
     effort,
     work,
     run: (context) =>
-      brief !== undefined && effort(context) <= EFFORT_AT_ONCE_MAX ? brief(context) : finish(work(context)),
+      brief !== undefined && effort(context) <= EFFORT_AT_ONCE_MAX
+        ? brief(context)
+        : runAtOnce(context, work(context)),
   };
+}
+
+function runAtOnce(context: ShardContext, work: Work<Reply>): Reply {
+  for (let next = work.next(); ; next = work.next()) {
+    if (next.done === true) return next.value;
+    context.reportProgress();
+  }
 }

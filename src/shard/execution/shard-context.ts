@@ -113,6 +113,11 @@ export class ShardContext {
     return this.#shard.entryMeter.refusalOfGrowth(bytes, 0);
   }
 
+  /** @see CacheOptions.onProgress */
+  reportProgress(): void {
+    this.#shard.options.onProgress();
+  }
+
   /** The argument at `index`, which the arity promises to exist. */
   arg(index: number): string {
     return this.args[index] as string;

@@ -35,6 +35,7 @@ export function entryShareOf(shard: ShardState, command: LogOp): number {
 
 /** The growth that the meter should allow `command`, if it is much more than the command carries; else 0. May be an overestimate. */
 export function amplifiedBytesOf(shard: ShardState, command: LogOp): number {
+  if (command.type === "stage") return command.growth.bytes;
   const commands = "steps" in command ? command.steps.map((step) => step.command) : [command];
   if (!commands.some((each) => each !== null && isSingle(each) && amplifies(each, shard.commands))) return 0;
   return Math.max(0, logOpSpec(command).growth(shard, command).bytes);
@@ -45,6 +46,7 @@ function workOf(shard: ShardState, command: LogOp): number {
     const steps = shard.scriptCosts.stepsOf(command.order.name) ?? Number.POSITIVE_INFINITY;
     return Math.min(ENTRY_BYTES / SCRIPTS_PER_ENTRY, steps * BYTES_PER_STEP);
   }
+  if (command.type === "stage") return ENTRY_BYTES;
   if ("steps" in command) {
     let bytes = 0;
     for (const step of command.steps) if (step.command !== null) bytes += workOf(shard, step.command);

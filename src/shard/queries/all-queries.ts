@@ -1,5 +1,6 @@
 /** All queries, one per line. `query-table.ts` derives the type `Query` and the look-ups from it. */
 export { callQuery } from "./call.ts";
+export { copyPieceQuery } from "./copy-piece.ts";
 export { expiryCountsQuery } from "./expiry-counts.ts";
 export { foreignKeyQuery } from "./foreign-key.ts";
 export { copyKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";

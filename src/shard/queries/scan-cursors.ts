@@ -6,9 +6,11 @@
  * not fit into a position, so it is remembered here. A replica that does not know it, after a change of leaders, uses its newest key.
  */
 import type { Keyspace } from "../../store/keyspace.ts";
+import type { Reply } from "../reply.ts";
 
 /** Positions for which the end of the scan is remembered. */
 const ENDS_MAX = 4_096;
+const TRANSFER_IDLE_MS = 15_000;
 
 /** Where the last search for a random key stopped. */
 export interface RandomPosition {
@@ -19,6 +21,8 @@ export interface RandomPosition {
 
 export class ScanCursors {
   random: RandomPosition | null = null;
+  /** Collections that are being read in pieces. `usedAtMs` is machine time. @see copy-piece.ts */
+  readonly transfers = new Map<string, { readonly pieces: Iterator<Reply>; readonly usedAtMs: number }>();
   /** By position: the last revision that a scan at this position returns. The most recently used one is last. */
   readonly #ends = new Map<number, number>();
 
@@ -42,8 +46,11 @@ export class ScanCursors {
     }
   }
 
-  /** Drops the reference to a keyspace that has been replaced, so that its memory is freed. Called after every applied entry. */
-  sweep(keyspace: Keyspace): void {
+  /** Drops the reference to a keyspace that has been replaced, and abandoned transfers, so that their memory is freed. Called after every applied entry. */
+  sweep({ keyspace, machineTimeMs }: { readonly keyspace: Keyspace; readonly machineTimeMs: number }): void {
     if (this.random?.keyspace !== keyspace) this.random = null;
+    if (this.transfers.size === 0) return;
+    for (const [name, { usedAtMs }] of this.transfers)
+      if (machineTimeMs - usedAtMs > TRANSFER_IDLE_MS) this.transfers.delete(name);
   }
 }

@@ -13,7 +13,7 @@ import type { LockTableRecord } from "../locks/lock-records.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
 import type { SplitState } from "../split/split-state.ts";
-import type { DecisionRecord, KeyLockRecord } from "../transactions/transaction-records.ts";
+import type { DecisionRecord, KeyLockRecord, StagedRecord } from "../transactions/transaction-records.ts";
 
 export interface SnapshotHeader {
   readonly type: "header";
@@ -109,7 +109,7 @@ export interface SnapshotEnd {
 }
 
 /** Only where there is such a thing, which needs `SINCE.transactions`. */
-export type TransactionRecord = KeyLockRecord | DecisionRecord;
+export type TransactionRecord = KeyLockRecord | DecisionRecord | StagedRecord;
 
 export type SnapshotRecord =
   | SnapshotHeader

@@ -140,6 +140,7 @@ export class ShardSnapshotSink {
         this.#takeReply(record);
         return;
       case "claim":
+      case "staged":
       case "decision":
         if (this.#keyspace.size > 0) throw damaged("a transaction follows an entry");
         this.#underWay.push(record);

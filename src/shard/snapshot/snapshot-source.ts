@@ -243,6 +243,6 @@ function recordBytes(record: SnapshotRecord): number {
   if (record.type === "reply") return RECORD_BYTES + replyBytes(record.reply);
   if (record.type === "wait") return RECORD_BYTES + replyBytes(record.args) + replyBytes(record.answer);
   if (record.type === "lock") return record.name.length + record.tickets.length * TICKET_RECORD_BYTES;
-  if (record.type === "claim") return RECORD_BYTES + payloadBytes(record.command);
+  if (record.type === "claim" || record.type === "staged") return RECORD_BYTES + payloadBytes(record.command);
   return RECORD_BYTES;
 }

@@ -89,6 +89,10 @@ function hashTransaction(
   commands: ShardCommands,
 ): void {
   hash.text(record.type);
+  if (record.type === "staged") {
+    for (const number of [record.command.id, record.command.piece, record.untilMs]) hash.number(number);
+    return;
+  }
   hash.number(record.session);
   hash.number(record.sequence);
   if (record.type === "claim") {

@@ -23,7 +23,7 @@ const UNROUTED: ReadonlySet<LogOp["type"]> = new Set([
 
 /** Whether the sender has chosen the shard of `op` by the number of shards. */
 export function isRouted(op: LogOp): boolean {
-  return !UNROUTED.has(op.type);
+  return op.type === "stage" ? op.keepMs > 0 : !UNROUTED.has(op.type);
 }
 
 /**

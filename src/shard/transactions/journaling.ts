@@ -36,7 +36,8 @@ function rollsBackAtLimits(shard: ShardState, steps: readonly Step[]): boolean {
   return steps.some(({ command, seed }) => command !== null && seed === undefined);
 }
 
-function isBounded({ command }: Step): boolean {
+/** Whether the work and growth of the step follow from its arguments. */
+export function isBounded({ command }: Step): boolean {
   return command?.type === "call"
     ? BOUNDED_CALLS.test(command.args[0] ?? "")
     : BOUNDED_OPS.has(command?.type ?? "");

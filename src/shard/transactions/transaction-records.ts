@@ -1,6 +1,7 @@
 /** What a snapshot tells of undecided and unfinished transactions. */
 import type { ShardId } from "../../base/ids.ts";
 import type { LogOp } from "../log-op.ts";
+import type { StageOp } from "./stage-op.ts";
 
 /** Something that claims keys. They come in their order. @see claims.ts */
 export interface KeyLockRecord {
@@ -22,6 +23,14 @@ export interface DecisionRecord {
   readonly session: number;
   readonly sequence: number;
   readonly participants: readonly ShardId[];
-  /** Machine time. */
+  /** Machine time of the commit, plus the transaction's extra time. */
   readonly sinceMs: number;
+}
+
+/** One piece of a staged part. Needs `SINCE.largeTransactions`. */
+export interface StagedRecord {
+  readonly type: "staged";
+  readonly command: StageOp;
+  /** Machine time. */
+  readonly untilMs: number;
 }

@@ -16,6 +16,7 @@ import { needsJournal } from "./journaling.ts";
 import {
   carryStep,
   growthOfStep,
+  keysOfSteps,
   mayStepGrow,
   readStep,
   rewrittenByStep,
@@ -93,12 +94,13 @@ function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
   return failure ?? replies;
 }
 
-/** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated. */
-export function runCommittedPart(shard: ShardState, part: Part, index: number): Reply[] {
+/** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated, or checked. */
+export function runCommittedPart(shard: ShardState, part: Part, index: number, isChecked = false): Reply[] {
   shard.entryMeter.beginAccepted(shard.mayOverfill);
   if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {
     const { bytes, entries } = growthOfPart(shard, part);
-    shard.entryMeter.reserve(bytes, entries);
+    const hasRunDry = isChecked && keysOfSteps(part.steps, shard.commands) !== null;
+    shard.entryMeter.reserve(hasRunDry ? Number.POSITIVE_INFINITY : bytes, entries);
   }
   return runSteps(shard, part.steps, index);
 }

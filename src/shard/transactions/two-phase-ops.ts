@@ -6,6 +6,7 @@ import { neverGrows } from "../growth.ts";
 import type { StagedLogOpSpec } from "../log-op-spec.ts";
 import type { Query } from "../query.ts";
 import { querySpec } from "../query-table.ts";
+import { type PartOptions, readOptions, writeOptions } from "./part-options.ts";
 import { readStep, writeStep } from "./step.ts";
 import {
   carryPart,
@@ -30,6 +31,7 @@ export interface PrepareOp extends Part {
   readonly waits: boolean;
   /** Whether the caller may be answered before the steps are done. The version that `set` answers is not told then. */
   readonly predicts: boolean;
+  readonly options?: PartOptions;
 }
 
 /** What a shard says to a transaction. */
@@ -42,24 +44,27 @@ export const VOTE = Object.freeze({
 });
 
 const PREPARE = 33;
+const PREPARE_WITH_OPTIONS = 170;
 
 export const prepareOp: StagedLogOpSpec<PrepareOp> = {
   type: "prepare",
-  tags: [PREPARE],
+  tags: [PREPARE, PREPARE_WITH_OPTIONS],
   applied: "staged",
   write(writer, command) {
-    writer.u8(PREPARE);
+    writer.u8(command.options === undefined ? PREPARE : PREPARE_WITH_OPTIONS);
     writeTransactionId(writer, command.id);
     writer.bool(command.waits);
     writer.bool(command.predicts);
     writePart(writer, command);
+    if (command.options !== undefined) writeOptions(writer, command.options);
   },
-  read(reader) {
+  read(reader, tag) {
     const id = readTransactionId(reader);
     const waits = reader.bool();
     const predicts = reader.bool();
     const { steps, conditions } = readPart(reader);
-    return { type: "prepare", id, waits, predicts, steps, conditions };
+    const op = { type: "prepare", id, waits, predicts, steps, conditions } as const;
+    return tag === PREPARE ? op : { ...op, options: readOptions(reader) };
   },
   carry: carryPart,
   growth: growthOfPart,
@@ -75,24 +80,28 @@ export interface CommitOp extends Part {
   readonly type: "commit";
   /** The other shards. */
   readonly participants: readonly ShardId[];
+  readonly options?: PartOptions;
 }
 
 const COMMIT = 34;
+const COMMIT_WITH_OPTIONS = 171;
 
 export const commitOp: StagedLogOpSpec<CommitOp> = {
   type: "commit",
-  tags: [COMMIT],
+  tags: [COMMIT, COMMIT_WITH_OPTIONS],
   applied: "staged",
   write(writer, command) {
-    writer.u8(COMMIT);
+    writer.u8(command.options === undefined ? COMMIT : COMMIT_WITH_OPTIONS);
     writer.varint(command.participants.length);
     for (const shard of command.participants) writer.varint(shard);
     writePart(writer, command);
+    if (command.options !== undefined) writeOptions(writer, command.options);
   },
-  read(reader) {
+  read(reader, tag) {
     const participants = readList(reader, 1, readShard);
     const { steps, conditions } = readPart(reader);
-    return { type: "commit", participants, steps, conditions };
+    const op = { type: "commit", participants, steps, conditions } as const;
+    return tag === COMMIT ? op : { ...op, options: readOptions(reader) };
   },
   carry: carryPart,
   growth: growthOfPart,

@@ -17,20 +17,23 @@ import { logOpSpec } from "../log-op-table.ts";
 import type { HoldOp } from "../ops/hold.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
+import { exceededLimitOf } from "./dry-run.ts";
 import { KeyLock, type KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
+import { NO_PART_OPTIONS, type StagedRef } from "./part-options.ts";
 import { Prediction } from "./prediction.ts";
+import { StagedParts } from "./staged-parts.ts";
 import { runSteps } from "./step.ts";
-import { conditionsHold, type Part, runCommittedPart } from "./transaction.ts";
+import { conditionsHold, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
-import type { DecisionRecord, KeyLockRecord } from "./transaction-records.ts";
+import type { DecisionRecord, KeyLockRecord, StagedRecord } from "./transaction-records.ts";
 import type { CommitOp, DecideOp, EndOp } from "./two-phase-ops.ts";
 import { type PrepareOp, VOTE } from "./two-phase-ops.ts";
 
 /** A read-only view of the unfinished transactions of a shard. */
 export type PendingTransactions = Pick<
   TwoPhaseParticipant,
-  "waitingCommands" | "heldSince" | "queuedWith" | "leftBehind" | "decidedSince"
+  "waitingCommands" | "heldSince" | "queuedWith" | "leftBehind" | "decidedSince" | "abandonedPieces"
 >;
 
 export class TwoPhaseParticipant implements WaitingCalls {
@@ -41,6 +44,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #prepared = new Map<string, KeyLock>();
   /** Committed here, and not known to be done by all others. */
   #decisions = new Map<string, DecisionRecord>();
+  #staged = new StagedParts();
   /** Made for the first transaction. */
   #prediction: Prediction | null = null;
 
@@ -51,7 +55,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   get isBusy(): boolean {
-    return this.claims.count > 0 || this.#decisions.size > 0;
+    return this.claims.count > 0 || this.#decisions.size > 0 || this.#staged.size > 0;
   }
 
   /** Does `command`, which came as `sequence` of `session`, or lets it wait for its turn. */
@@ -63,6 +67,11 @@ export class TwoPhaseParticipant implements WaitingCalls {
         return this.#end(command, index);
       case "commit":
         return this.#takeCommit(session, sequence, command, index);
+      case "stage": {
+        const reply = this.#staged.apply(this.#shard, command);
+        for (const part of this.abandonedPieces(this.#shard.machineTimeMs)) this.#staged.take(part);
+        return reply;
+      }
       case "decide":
         return this.#decide(command);
       case "forget":
@@ -90,10 +99,13 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   /** Transactions whose keys are held here since `machineMs` or longer: whoever leads them may be dead. */
-  heldSince(machineMs: number): PrepareOp[] {
+  heldSince(machineMs: number, allowsExtraTime = false): PrepareOp[] {
     const held: PrepareOp[] = [];
-    for (const { heldSinceMs, command } of this.#prepared.values())
-      if (heldSinceMs !== null && heldSinceMs <= machineMs && command.type === "prepare") held.push(command);
+    for (const { heldSinceMs, command } of this.#prepared.values()) {
+      if (heldSinceMs === null || command.type !== "prepare") continue;
+      const extraMs = allowsExtraTime ? (command.options?.extraMs ?? 0) : 0;
+      if (heldSinceMs + extraMs <= machineMs) held.push(command);
+    }
     return held;
   }
 
@@ -124,8 +136,17 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return [...this.#decisions.values()].filter(({ sinceMs }) => sinceMs <= machineMs);
   }
 
+  /** Staged parts that are overdue at `machineMs`, and with which no transaction is prepared. Any `stage` operation drops them. */
+  abandonedPieces(machineMs: number): StagedRef[] {
+    const isPrepared = (id: number): boolean =>
+      [...this.#prepared.values()].some(
+        ({ command }) => command.type === "prepare" && command.options?.staged?.id === id,
+      );
+    return this.#staged.expired(machineMs).filter(({ id }) => !isPrepared(id));
+  }
+
   /** Everything that replicas must know, for a snapshot; nearly always nothing. */
-  records(): (KeyLockRecord | DecisionRecord)[] {
+  records(): (KeyLockRecord | DecisionRecord | StagedRecord)[] {
     const claims = [...this.claims.values()].map(
       ({ session, sequence, command, heldSinceMs, isPredicted, reply }): KeyLockRecord => ({
         type: "claim",
@@ -137,16 +158,18 @@ export class TwoPhaseParticipant implements WaitingCalls {
         isSettled: reply.isSettled,
       }),
     );
-    return [...claims, ...this.#decisions.values()];
+    return [...claims, ...this.#decisions.values(), ...this.#staged.records()];
   }
 
   /** Replaces everything by what a snapshot told. The sessions of the shard must be there. */
-  restore(records: readonly (KeyLockRecord | DecisionRecord)[]): void {
+  restore(records: readonly (KeyLockRecord | DecisionRecord | StagedRecord)[]): void {
     this.claims.clear();
     this.#prepared = new Map();
     this.#decisions = new Map();
+    this.#staged = new StagedParts();
     for (const record of records) {
       if (record.type === "claim") this.#restoreKeyLock(record);
+      else if (record.type === "staged") this.#staged.add(record.command, record.untilMs);
       else this.#decisions.set(decisionName(record), record);
     }
   }
@@ -215,7 +238,8 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   /** It is the turn of `claim`: its keys are held from now on, unless a condition does not hold. */
   #vote(claim: KeyLock, command: PrepareOp, index: number): Reply {
-    if (conditionsHold(this.#shard, command)) {
+    const refusal = this.#refusalOf(command);
+    if (refusal === null) {
       claim.heldSinceMs = this.#shard.machineTimeMs;
       this.#shard.observers.prepared(command.id);
       if (!command.predicts || claim.keys === null) return VOTE.yes;
@@ -226,7 +250,15 @@ export class TwoPhaseParticipant implements WaitingCalls {
     }
     this.#prepared.delete(nameOfTransaction(command.id));
     this.claims.release(claim);
-    return VOTE.no;
+    return refusal;
+  }
+
+  /** `VOTE.no` or the error of a limit; null if the part can be applied. */
+  #refusalOf(command: PrepareOp | CommitOp): Reply {
+    const { staged, checksLimits } = command.options ?? NO_PART_OPTIONS;
+    if (staged !== null && !this.#staged.isComplete(staged)) return VOTE.no;
+    if (!conditionsHold(this.#shard, command)) return VOTE.no;
+    return checksLimits ? exceededLimitOf(this.#shard, command.steps) : null;
   }
 
   #end({ id, commits }: EndOp, index: number): Reply {
@@ -327,14 +359,15 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #commit(session: number, sequence: number, command: CommitOp, index: number): Reply {
-    if (!conditionsHold(this.#shard, command)) return null;
+    const refusal = this.#refusalOf(command);
+    if (refusal !== null) return refusal === VOTE.no ? null : refusal;
     const { participants } = command;
     const decision: DecisionRecord = {
       type: "decision",
       session,
       sequence,
       participants,
-      sinceMs: this.#shard.machineTimeMs,
+      sinceMs: this.#shard.machineTimeMs + (command.options?.extraMs ?? 0),
     };
     this.#decisions.set(decisionName(decision), decision);
     this.#shard.observers.beginCommit(session, sequence, participants);
@@ -342,18 +375,21 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   /** Replayed steps rely on the keys that their conditions saw, so they run at that machine time: none of these keys expires in between. */
-  #doPreparedPart(part: Part, heldSinceMs: number, index: number): Reply[] {
+  #doPreparedPart(part: PrepareOp, heldSinceMs: number, index: number): Reply[] {
     const shard = this.#shard;
     const { machineTimeMs } = shard;
-    if (part.steps.some(({ seed }) => seed !== undefined)) shard.machineTimeMs = heldSinceMs;
+    if (part.options?.staged != null || part.steps.some(({ seed }) => seed !== undefined))
+      shard.machineTimeMs = heldSinceMs;
     const replies = this.#doPart(part, index);
     shard.machineTimeMs = machineTimeMs;
     return replies;
   }
 
-  #doPart(part: Part, index: number): Reply[] {
+  #doPart(part: PrepareOp | CommitOp, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
-    const replies = runCommittedPart(this.#shard, part, index);
+    const { staged, checksLimits } = part.options ?? NO_PART_OPTIONS;
+    const whole = staged === null ? part : { ...part, steps: [...part.steps, ...this.#staged.take(staged)] };
+    const replies = runCommittedPart(this.#shard, whole, index, checksLimits);
     this.#shard.observers.partEnded();
     return replies;
   }

@@ -61,6 +61,7 @@ export async function startCrema({
     return {
       nodes,
       ports: nodes.map((node) => node.respPort),
+      status: () => first.status(),
       clusterPorts: nodes.map(({ ready }) => Number(ready.cluster.split(":").at(-1))),
       pids: nodes.map(({ server }) => server.pid),
       inside: null,

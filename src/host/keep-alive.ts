@@ -39,6 +39,10 @@ export class KeepAlive {
     this.#busyPeers.set(peer, this.#validTicks);
   }
 
+  isBusy(peer: NodeId): boolean {
+    return this.#busyPeers.has(peer);
+  }
+
   /** Counts a Raft tick, and returns the peers that are busy during it. */
   tick(): readonly NodeId[] {
     this.#tickedAtMs = this.#clock.nowMs();

@@ -1,5 +1,7 @@
 /** How a lane finds the leader of its shard: from what this node knows, or by asking the shard's replicas in turn. */
 import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
+import { commandBytes } from "../replica/request-limits.ts";
+import type { LogOp } from "../shard/log-op.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 
 /** Routes tried at once one after the other; then the lane waits for news or the next sweep. */
@@ -8,12 +10,15 @@ const HOPS_AT_ONCE_MAX = 3;
 const SILENT_SWEEPS_MAX = 12;
 /** After so many, and again and again, another replica is asked who leads: a node without one hears of a new leader late. */
 const CALM_SWEEPS = 4;
+/** Each so many bytes or steps of a request lengthen both waits by their usual time. */
+const SLOWDOWN = Object.freeze({ bytes: 1024 * 1024, steps: 2_000 });
 
 export class LeaderSearch {
   readonly #shard: ShardId;
   readonly #node: LaneDeps;
   #hopsAtOnce = 0;
   #silentSweeps = 0;
+  #slowdown = 1;
   #probes = 0;
 
   constructor(shard: ShardId, node: LaneDeps) {
@@ -53,10 +58,18 @@ export class LeaderSearch {
   }
 
   /** `leader` has answered nothing since the last sweep. Now and then this calls `askAnother`, and later reports the leader. */
-  onSilence(leader: NodeId, askAnother: () => void): void {
-    if (++this.#silentSweeps % CALM_SWEEPS === 0) askAnother();
-    if (this.#silentSweeps < SILENT_SWEEPS_MAX) return;
+  onSilence(leader: NodeId, oldest: LogOp | null, askAnother: () => void): void {
+    if (++this.#silentSweeps === CALM_SWEEPS) this.#slowdown = slowdownFor(oldest);
+    if (this.#silentSweeps % (CALM_SWEEPS * this.#slowdown) === 0) askAnother();
+    if (this.#silentSweeps < SILENT_SWEEPS_MAX * this.#slowdown) return;
     this.#silentSweeps = 0;
     this.#node.leaderSilent(this.#shard, leader);
   }
+}
+
+/** A large request takes long to answer, and sending it again would delay the answer further. */
+function slowdownFor(command: LogOp | null): number {
+  if (command === null) return 1;
+  const steps = "steps" in command ? command.steps.length : 0;
+  return 1 + Math.floor(commandBytes(command) / SLOWDOWN.bytes + steps / SLOWDOWN.steps);
 }

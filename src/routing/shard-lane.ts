@@ -202,7 +202,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     const leader = this.#target;
     if (this.#stalled) this.#tryAgain();
     else if (this.#pending.size > 0 && leader !== null)
-      this.#search.onSilence(leader, () => this.#askBeside(leader));
+      this.#search.onSilence(leader, this.#pending.first?.command ?? null, () => this.#askBeside(leader));
   }
 
   /** One that was never sent because others filled the link has not missed a leader. */

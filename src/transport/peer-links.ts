@@ -58,6 +58,8 @@ export class PeerLinks {
   readonly #visitors = new Set<Channel>();
   #clients = 0;
   /** Asked for a sign of life, and not answered yet. */
+  /** Whether `node` has said that it cannot answer now. Its link then closes only at the silence timeout. */
+  isBusy: (node: NodeId) => boolean = () => false;
   readonly #doubted = new Set<Channel>();
   readonly #handlers = new Map<Purpose, (channel: Channel) => void>();
   readonly #routes: (FrameRoute | undefined)[] = [];
@@ -195,7 +197,7 @@ export class PeerLinks {
       const waitedMs = this.clock.nowMs() - askedAtMs;
       // Whoever was paused meanwhile has not listened.
       const overslept = waitedMs > 1.25 * doubtTimeoutMs;
-      if (channel.lastHeardMs > askedAtMs || overslept || !channel.isOpen) return;
+      if (channel.lastHeardMs > askedAtMs || overslept || this.isBusy(node) || !channel.isOpen) return;
       this.counters.linksSilent++;
       channel.destroy(silent(node, waitedMs));
     });

@@ -182,7 +182,7 @@ describe("a script on a node that lacks its shards", () => {
 test.each([true, false])(
   "a blocked node keeps its leaderships only if it reports progress: %s",
   async (reports) => {
-    const { cluster, nodes, script } = await fleet(7, {}, 3);
+    const { cluster, nodes, script, send } = await fleet(7, {}, 3);
     const progress = vi.spyOn(nodes[0].turns, "onProgress");
     await cluster.settle(
       script("for i = 1, 20 do redis.call('incr', 'k' .. i) end for i = 1, 1e6 do end", []),
@@ -192,6 +192,9 @@ test.each([true, false])(
     const [blocked, ...others] = cluster.members;
     blocked.clock.pause();
     for (const { address } of others) cluster.network.stallStreams(blocked.address, address);
+    // Requests that wait for the node make the others doubt their links to it.
+    for (const key of members(20, 2))
+      void send({ type: "increment", key, by: 1 }, 1, nodes[1].router.shardOf(key));
     for (let elapsedMs = 0; elapsedMs < 4_000; elapsedMs += 50) {
       if (reports) nodes[0].turns.progress();
       await cluster.run(50);

@@ -73,6 +73,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const groups = resources.add(createGroups(deps));
   const shards = resources.add(new ShardService(groups, clock, base.turns, version));
   const gossip = resources.add(createGossip(deps, groups));
+  links.isBusy = (peer) => groups.keepAlive.isBusy(peer);
   base.turns.onProgress = (expectedMs) => {
     if (groups.keepAlive.takeDue(expectedMs)) gossip.sendKeepAlive();
   };

@@ -211,7 +211,7 @@ export class ScriptRun {
     }
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
-    this.#grantFor(writer.bytes, interpreter);
+    this.#grantFor(writer.bytes + writer.meteredBytes, interpreter);
     interpreter.allocate(writer.bytes);
     if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
     return writer.value;

@@ -89,7 +89,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
      net/shared-input.ts transport/logins.ts pubsub scheduler scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
-     shard/execution/command-metadata.ts shard/execution/command-table.ts ${SHARD_MESSAGES} placement/shard-map.ts base`,
+     shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
+     ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
   "crema-cache": deterministic("api changes contracts"),
   "read-replica": deterministic(

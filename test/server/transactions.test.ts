@@ -148,16 +148,16 @@ describe("a command cannot wait for EXEC", () => {
     const client = await use.connect();
     await client.ask("MULTI");
     const many = ["DEL", ...Array.from({ length: 9_999 }, () => "k")];
-    for (let n = 0; n < 25; n++) expect(await client.ask(...many)).toEqual(QUEUED);
+    for (let n = 0; n < 250; n++) expect(await client.ask(...many)).toEqual(QUEUED);
     expect(await client.ask("PING")).toEqual(
-      refusal("ERR the commands of a transaction may have at most 250000 arguments in total"),
+      refusal("ERR the commands of a transaction may have at most 2500000 arguments in total"),
     );
     expect(await client.ask("EXEC")).toEqual(ABORTED);
     await client.ask("MULTI");
     const large = "x".repeat(16 * 1024 * 1024);
-    expect(await client.ask("SET", "k", large)).toEqual(QUEUED);
+    for (let n = 0; n < 15; n++) expect(await client.ask("SET", "k", large)).toEqual(QUEUED);
     expect(await client.ask("SET", "k", large)).toEqual(
-      refusal("ERR the commands of a transaction may have at most 25165824 bytes in total"),
+      refusal("ERR the commands of a transaction may have at most 268435456 bytes in total"),
     );
     expect(await client.ask("EXEC")).toEqual(ABORTED);
   });

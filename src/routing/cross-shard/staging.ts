@@ -1,15 +1,12 @@
 import type { ShardId } from "../../base/ids.ts";
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Random } from "../../base/random.ts";
+import { bytesOfSteps, exceedsEntry, piecesOf } from "../../shard/cross-shard/pieces.ts";
 import { Restart } from "../../shard/cross-shard/task.ts";
-import { plannedBytesOf } from "../../shard/cross-shard/workspace.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import { isLimitReply, LimitExceeded } from "../../shard/metering/limit-replies.ts";
 import type { ErrorReply, Reply } from "../../shard/reply.ts";
 import { discardOp, type StageOp } from "../../shard/transactions/stage-op.ts";
-import { mayStepGrow, type Step } from "../../shard/transactions/step.ts";
-import { packCollection } from "../../store/engine/packed-collection.ts";
-import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
+import { mayStepGrow } from "../../shard/transactions/step.ts";
 import { misplacedError } from "../pending-request.ts";
 import type { ShardPart } from "../transactions/shard-parts.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
@@ -38,16 +35,8 @@ export class Staging {
     this.#shardCount = writes.shardMap.count;
   }
 
-  isNeeded({ steps, conditions }: ShardPart): boolean {
-    // Without conditions, nothing would name the keys to lock. Such a part only flushes.
-    if (conditions.length === 0) return false;
-    const keyBytes = conditions.reduce((sum, { key }) => sum + key.length, 0);
-    return (
-      keyBytes + bytesOfSteps(steps) > this.#deps.partBytesMax ||
-      steps.some(
-        ({ command }) => command?.type === "put-value" && plainBytesOf(command.value ?? "") > VALUE_BYTES_MAX,
-      )
-    );
+  isNeeded(part: ShardPart): boolean {
+    return exceedsEntry(part, this.#deps.partBytesMax);
   }
 
   /** Resolves with `part` as it is to be committed. Rejects with {@link Restart}, {@link LimitExceeded} or an unambiguous `CremaError`. */
@@ -86,36 +75,4 @@ export class Staging {
         fail: () => {},
       });
   }
-}
-
-function bytesOfSteps(steps: readonly Step[]): number {
-  return steps.reduce((sum, { command }) => sum + (command === null ? 0 : plannedBytesOf(command)), 0);
-}
-
-function* piecesOf(all: readonly Step[], pieceBytes: number): Generator<Pick<StageOp, "steps" | "members">> {
-  let steps: Step[] = [];
-  let bytes = 0;
-  for (const step of all) {
-    const stepBytes = bytesOfSteps([step]);
-    if (steps.length > 0 && bytes + stepBytes > pieceBytes) {
-      yield { steps, members: "" };
-      steps = [];
-      bytes = 0;
-    }
-    const { command } = step;
-    if (
-      stepBytes > pieceBytes &&
-      command?.type === "put-value" &&
-      command.value !== null &&
-      typeof command.value !== "string"
-    ) {
-      yield { steps: [{ ...step, command: { ...command, value: null } }], members: "" };
-      for (const members of collectionKindOf(command.value).split(command.value, pieceBytes, false))
-        yield { steps: [], members: packCollection(members) };
-    } else {
-      steps.push(step);
-      bytes += stepBytes;
-    }
-  }
-  if (steps.length > 0) yield { steps, members: "" };
 }

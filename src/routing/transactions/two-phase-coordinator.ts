@@ -25,6 +25,8 @@ import type { ShardWrites } from "./shard-writes.ts";
 
 /** How long keys are freed for that a transaction holds whose caller has been answered. Who is left then is found by {@link OrphanedTransactions}. */
 const FREEING_MS = 5_000;
+/** A prediction runs every step twice, which for more steps takes longer than the round that it saves. */
+const PREDICTED_STEPS_MAX = 1_000;
 
 /** What one shard said when it was asked to prepare. An error reply is that of a limit. */
 type Vote = number | CremaError | ErrorReply;
@@ -87,6 +89,7 @@ export class TwoPhaseCoordinator {
     for (const shard of tried?.held ?? []) this.#prepared.add(shard);
     this.#predicts =
       tried === null &&
+      steps.length <= PREDICTED_STEPS_MAX &&
       steps.every(({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true);
   }
 

@@ -29,6 +29,8 @@ import { StallWatch } from "./stall-watch.ts";
 
 /** Writes that wait for nobody, in one turn of the event loop: a program that writes in a loop leaves time for the links, too. */
 const WRITES_IN_TURN_MAX = 400;
+/** Longer than a round trip. */
+const SURVEY_BACK_MS = 1_000;
 const DONE: Promise<void> = Promise.resolve();
 
 export class Eventual {
@@ -44,6 +46,7 @@ export class Eventual {
   readonly #receiving: Receiving;
   readonly #farewell: Farewell;
   readonly #reading = new Set<Quota>();
+  readonly #surveyedBackAtMs = new Map<NodeId, number>();
   #writes = 0;
   #writesInTurn = 0;
   /** Resolves in the next turn; null: there is time. */
@@ -283,12 +286,22 @@ export class Eventual {
     return answer !== null;
   }
 
+  /** An explicit repair also surveys from an empty replica. Without the pause, two such replicas would survey each other forever. */
+  #surveyBack(peer: NodeId): void {
+    const { clock } = this.#node;
+    for (const [other, atMs] of this.#surveyedBackAtMs)
+      if (clock.nowMs() - atMs >= SURVEY_BACK_MS) this.#surveyedBackAtMs.delete(other);
+    if (this.#surveyedBackAtMs.has(peer)) return;
+    this.#surveyedBackAtMs.set(peer, clock.nowMs());
+    clock.defer(() => void this.#repair.fetchFrom(peer));
+  }
+
   #surveyed(from: NodeId, hasAllMs: number): Survey {
     const { clock } = this.#node;
     const { replica } = this;
     this.#past.claimed(from, hasAllMs);
     // Who asks has something, and this node, which has nothing, compares itself with nobody of its own accord.
-    if (replica.isUnused) clock.defer(() => void this.#repair.fetchFrom(from));
+    if (replica.isUnused) this.#surveyBack(from);
     const clockMs = replica.clock.read(clock.wallMs());
     return {
       clockMs,

@@ -268,3 +268,10 @@ describe("a keyspace on disk", () => {
     expect(storage.medium.size).toBe(1);
   });
 });
+
+test("a repair among members without any records comes to an end", async () => {
+  const { eventual } = members[0].node;
+  await cluster.settle(eventual.repair());
+  await cluster.run(2_000);
+  expect(eventual.counters().eventual_repairs_total).toBeLessThan(20);
+});

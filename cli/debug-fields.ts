@@ -18,6 +18,7 @@ const GROUP: AllowList = {
 
 const STATUS: AllowList = {
   ...fields("nodeId clusterId clusterVersion mapVersion shardCount replicationFactor problems"),
+  backup: fields("ageMs problem"),
   split: fields("target paused"),
   members: {
     ...fields("nodeId name state zone weight address respPort httpPort self release"),

@@ -199,10 +199,10 @@ export abstract class CremaCache {
   /**
    * Yields every committed change in batches that never split a transaction, and resumes from a batch's `position` through any node.
    * It continues through failovers, and fails with CREMA_CLOSED when this node or client closes. Throws for invalid options, with
-   * CREMA_CLUSTER_MISMATCH for another cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
+   * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
    */
   changes(options?: ChangeOptions): ChangeFeed {
-    return this.#source().changes.feed(options);
+    return this.#source().changes.feed(options, () => this.#source().changes);
   }
 
   /**

@@ -87,6 +87,7 @@ export type {
 } from "./contracts/reshard-api.ts";
 export type { ClusterUser, ConfigValue, SettingsChange, UserDeletion } from "./contracts/settings-api.ts";
 export type {
+  BackupStatus,
   ClusterStatus,
   GroupStatus,
   MemberState,

@@ -1,6 +1,8 @@
 /**
- * `crema backup`: the whole cluster into a file, while it serves. `crema backup verify`: what is in such a file.
+ * `crema backup`: the whole cluster into a file, while it serves. `crema backup verify`: what is in such a file, or in a
+ * location of automatic backups. `crema backup list` and `crema backup now` concern only those.
  */
+import { stat } from "node:fs/promises";
 import {
   type CommandArguments,
   type CommandContext,
@@ -9,6 +11,7 @@ import {
 } from "../operator/command.ts";
 import { counted } from "../sim/figures.ts";
 import { coloursFor } from "../terminal/colours.ts";
+import { ProgressScreen } from "../terminal/progress-screen.ts";
 import { UsageError } from "../usage-error.ts";
 import type { BackupSummary } from "./backup-file.ts";
 import { isStandardOutput, openTarget } from "./backup-target.ts";
@@ -18,12 +21,27 @@ import { bytesText, totalText } from "./transfer-view.ts";
 
 export const backupCommand: OperatorCommand = {
   name: "backup",
-  usage: "[verify] [file]",
-  meaning: "back up all keys to a file through any node; 'backup verify <file>' checks a backup",
+  usage: "[action] [source]",
+  meaning: "back up all keys to a file through any node; the actions are verify, list and now",
   flags: [
     { name: "out", meaning: "where to write the backup; - for standard output", placeholder: "file" },
     KEY_FILE_FLAG,
     { name: "force", meaning: "replace an existing file", placeholder: null },
+    {
+      name: "from",
+      meaning: "with list or verify: s3://bucket/prefix or a directory, as [source]",
+      placeholder: "location",
+    },
+    {
+      name: "endpoint",
+      meaning: "URL of an S3 server other than AWS; also CREMA_BACKUP_ENDPOINT",
+      placeholder: "url",
+    },
+    {
+      name: "take-over",
+      meaning: "with now: replace the history of another, stopped cluster",
+      placeholder: null,
+    },
     JSON_FLAG,
   ],
   examples: [
@@ -34,15 +52,57 @@ export const backupCommand: OperatorCommand = {
     ],
     ["$0 backup --out - | aws s3 cp - s3://backups/monday.crema", "stream the backup without a local file"],
     ["$0 backup verify monday.crema", "verify a backup and show its contents"],
+    ["$0 backup list s3://backups/shop", "show the generations, times and sizes of automatic backups"],
+    ["$0 backup verify s3://backups/shop", "read and replay all automatic backups"],
+    ["$0 backup now", "write a full backup to the cluster's --backup-to"],
   ],
   async run(given, context) {
-    const { verify, file } = given.positional;
-    if (verify === undefined) return await backup(given, context);
-    if (verify !== "verify") throw new UsageError(`unexpected argument '${verify}' after backup`);
-    if (file === undefined) throw new UsageError("backup verify needs a file");
-    return await verifyFile(file, given, context);
+    const { action, source = given.flags.from } = given.positional;
+    const refuse = (...flags: string[]): void => {
+      if (flags.some((flag) => given.flags[flag] !== undefined))
+        throw new UsageError(`backup ${action ?? "--out"} does not accept --${flags.join(" or --")}`);
+    };
+    if (action !== undefined && !["verify", "list", "now"].includes(action))
+      throw new UsageError(`unexpected argument '${action}' after backup`);
+    if (action !== "now") refuse("take-over");
+    if (action === undefined || action === "now") refuse("from", "endpoint");
+    if (action === undefined) return await backup(given, context);
+    refuse("out", "force");
+    if (action === "now") {
+      refuse("key-file");
+      if (source !== undefined) throw new UsageError(`unexpected argument '${source}' after backup now`);
+      return await backUpNow(given, context);
+    }
+    if (source === undefined)
+      throw new UsageError(`backup ${action} needs a ${action === "list" ? "location" : "file or location"}`);
+    if (source !== (given.flags.from ?? source)) throw new UsageError("give the location only once");
+    if (action === "verify" && given.flags.from === undefined && !(await isLocation(source))) {
+      refuse("endpoint");
+      return await verifyFile(source, given, context);
+    }
+    const { inspectLocation } = await import("./inspect-location.ts");
+    return await inspectLocation(source, action === "verify", given, context);
   },
 };
+
+/** A path that cannot be examined counts as a file, whose reader reports the error. */
+async function isLocation(source: string): Promise<boolean> {
+  return source.startsWith("s3://") || (await stat(source).catch(() => null))?.isDirectory() === true;
+}
+
+async function backUpNow({ flags }: CommandArguments, { cluster, stdout }: CommandContext): Promise<number> {
+  const screen = new ProgressScreen(stdout, flags.json !== undefined);
+  const startedAtMs = performance.now();
+  const elapsedMs = (): number => Math.round(performance.now() - startedAtMs);
+  const elapsed = (): string => `${(elapsedMs() / 1_000).toFixed(1)} s`;
+  const text = (): string => `backing up: ${elapsed()}`;
+  screen.follow({ text, lines: () => [text()] });
+  const { clusterId } = await cluster.backUpNow(flags["take-over"] !== undefined).finally(() => screen.end());
+  if (flags.json !== undefined)
+    screen.document(JSON.stringify({ clusterId, elapsedMs: elapsedMs() }, null, 2));
+  screen.print([`completed a full backup of cluster ${clusterId} in ${elapsed()}`]);
+  return 0;
+}
 
 async function backup(
   given: CommandArguments,
@@ -117,9 +177,7 @@ async function verifyFile(
   given: CommandArguments,
   { colours, stdout }: CommandContext,
 ): Promise<number> {
-  const { out, force, json } = given.flags;
-  if (out !== undefined || force !== undefined)
-    throw new UsageError("backup verify does not accept --out or --force");
+  const { json } = given.flags;
   const screen = new TransferScreen(stdout, colours, json !== undefined);
   const summary = await checkFile(path, await keysOf(given), screen);
   const { header, fileBytes, hasSettings: _, ...counts } = summary;

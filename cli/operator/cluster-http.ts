@@ -354,6 +354,18 @@ export class ClusterHttp {
     return this.#download("/backup/cut", "the backup");
   }
 
+  /** Resolves when the cluster has written a full backup to its `--backup-to`. */
+  async backUpNow(takesOver: boolean): Promise<{ readonly clusterId: string }> {
+    const request = {
+      path: `/backup/now?takeOver=${takesOver}`,
+      body: "{}",
+      contentType: "application/json",
+    };
+    return this.parse(
+      accepted(await this.#exchange({ ...request, method: "POST", timeoutMs: 3_600_000 })).toString(),
+    );
+  }
+
   async *#download(path: string, what: string): AsyncGenerator<Uint8Array> {
     const response = await this.#apis.stream({ method: "GET", path, timeoutMs: BACKUP_TIMEOUT_MS });
     if (response.statusCode !== 200) {

@@ -19,6 +19,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
   return [
     ...headlines(status, colours),
     ...warnings(troublesIn(status), colours),
+    ...backupLines(status),
     ...splitLines(status),
     ...differenceLines(status),
     ...suggestionLines(status),
@@ -100,6 +101,16 @@ function suggestionLines({ suggestedRules = [] }: ClusterStatus): readonly strin
     const quoted = `'${pattern.replaceAll("'", "'\\''")}'`;
     return `note: ${operations} recent operations crossed shards; to keep their keys together: crema placement add ${quoted}`;
   });
+}
+
+/** A problem with the backups is among the warnings. */
+function backupLines({ backup }: ClusterStatus): readonly string[] {
+  if (backup === undefined || backup.problem !== null) return [];
+  return [
+    backup.ageMs === null
+      ? "backup: none is complete yet"
+      : `backup: ${(backup.ageMs / 1_000).toFixed(1)} s old`,
+  ];
 }
 
 function warnings(troubles: readonly string[], colours: Colours): readonly string[] {

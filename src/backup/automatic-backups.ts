@@ -1,38 +1,45 @@
 /**
  * `--restore-from` and `--backup-to` on one node. The leader of the system group does the work, and starts again after a failure. The
- * other nodes only ask it for the age of the backup, and for a flush before they stop. @see docs/decisions/0056-backups.md
+ * other nodes only ask it for the state of the backup, and for a flush before they stop. @see docs/decisions/0056-backups.md
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { SYSTEM_GROUP } from "../base/ids.ts";
-import { isRestoring, PREDECESSOR, RESTORING } from "../cluster/settings/restore-state.ts";
+import { isRestoring, RESTORING } from "../cluster/settings/restore-state.ts";
+import type { BackupStatus } from "../contracts/status.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { BackupStores } from "../ports/object-store.ts";
 import { quorumLoss } from "../routing/group-quorum.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Archiver } from "./archive/archiver.ts";
-import { writerName } from "./archive/layout.ts";
+import type { BackupHealth } from "./archive/backup-health.ts";
 import type { RestoringNode } from "./eventual-restore.ts";
 import { FoundingRestore } from "./founding-restore.ts";
+import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
 
-/** The parameter says whether to flush. The result is the age of the backup, or null if the node writes none. */
-const METHOD_BACKUP_AGE = "node.backup-age";
 const TICK_MS = 100;
 const POLL_MS = 5_000;
 const RETRY_MS_MIN = 500;
 const RETRY_MS_MAX = 30_000;
-const FLUSH_CALL_MS = 3_000;
+const STATUS_CALL_MS = 800;
+const FULL_CALL_MS = 3_600_000;
+const RELEASE_MS = 2_000;
+/** A backup that is older than its interval by this much is a problem. */
+const STALE_MS = 15_000;
 
 export class AutomaticBackups {
   failures = 0;
   readonly #node: RestoringNode;
-  readonly #calls: Rpc;
+  readonly #writer: WriterCalls;
   readonly #stores: BackupStores;
   #timer: Timer | null = null;
   #task: { readonly term: number; readonly work: Archiver | FoundingRestore } | null = null;
-  #writers = 0;
-  /** When the backup was last known to be complete, or this node started. On the monotonic clock. */
-  #goodAtMs: number;
+  /** The writer's last report, on this node's monotonic clock. */
+  #known: Pick<BackupHealth, "asOfMs" | "failure"> = { asOfMs: null, failure: null };
+  readonly #startedAtMs: number;
+  /** When the cluster was first able to write backups, as far as this node has seen. */
+  #servesSinceMs: number | null = null;
+  #isReleased = false;
   #dueAtMs = 0;
   #polledAtMs = 0;
   #retryMs = RETRY_MS_MIN;
@@ -40,51 +47,95 @@ export class AutomaticBackups {
 
   constructor(node: RestoringNode, calls: Rpc, stores: BackupStores) {
     this.#node = node;
-    this.#calls = calls;
+    this.#writer = new WriterCalls(node, calls, () => this.#archiver);
     this.#stores = stores;
-    this.#goodAtMs = node.clock.nowMs();
-    calls.handle(METHOD_BACKUP_AGE, (flushes) => this.#answer(flushes === true));
+    this.#startedAtMs = node.clock.nowMs();
   }
 
-  /** How much would be lost with the whole fleet; 0 without `--backup-to`. */
+  /** How much would be lost with the whole fleet. While no backup is known, the time since this node started; 0 without `--backup-to`. */
   get ageMs(): number {
-    return this.#stores.backupTo === null ? 0 : this.#node.clock.nowMs() - this.#goodAtMs;
+    if (this.#stores.backupTo === null) return 0;
+    return this.#node.clock.nowMs() - (this.#known.asOfMs ?? this.#startedAtMs);
+  }
+
+  /** As of the writer's last report; null without `--backup-to`, and before the cluster serves. */
+  get lastStatus(): BackupStatus | null {
+    if (this.#stores.backupTo === null || this.#servesSinceMs === null) return null;
+    const { clock, options } = this.#node;
+    const { asOfMs, failure } = this.#known;
+    const ageMs = asOfMs === null ? null : Math.ceil(this.ageMs);
+    if (!this.#isAllowed) return { ageMs, problem: "backups need cluster version 3; run 'crema upgrade'" };
+    const state =
+      ageMs === null
+        ? "no restorable backup is known"
+        : `the latest backup is ${Math.round(ageMs / 1_000)} s old`;
+    const lateMs = ageMs === null ? clock.nowMs() - this.#servesSinceMs : ageMs - options.backupIntervalMs;
+    if (failure !== null) return { ageMs, problem: `${state}; ${failure}` };
+    return { ageMs, problem: lateMs > STALE_MS ? state : null };
+  }
+
+  /** {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
+  async status(): Promise<BackupStatus | null> {
+    if (this.lastStatus !== null && this.#isAllowed) await this.#ask("status", STATUS_CALL_MS);
+    return this.lastStatus;
+  }
+
+  /** Resolves when a new full backup is complete. `takesOver`: also in a location of another history, if its owner has stopped. */
+  async writeFull(takesOver: boolean): Promise<void> {
+    if (this.#stores.backupTo === null)
+      throw new CremaError(
+        "CREMA_NOT_READY",
+        "this node has no --backup-to; 'crema backup --out' writes a file",
+      );
+    const response = await this.#ask(takesOver ? "take-over" : "full", FULL_CALL_MS);
+    if (response instanceof Error) throw response;
   }
 
   /** Call for every new cluster map. */
   mapChanged(): void {
     const { control, router } = this.#node;
     const restores = isRestoring(control.map);
+    if (!restores) this.#servesSinceMs ??= this.#node.clock.nowMs();
     if (restores || router.refusal?.startsWith(RESTORING))
       router.refusal = restores ? this.#restoreStatus : null;
     if (restores || this.#stores.backupTo !== null)
       this.#timer ??= this.#node.clock.setTimer(0, () => this.#tick());
   }
 
-  /** Resolves when the backup has every write acknowledged so far, or that has become impossible, or after `timeoutMs`. */
-  async flush(timeoutMs: number): Promise<void> {
+  /** Tries until `deadlineMs` to store every write acknowledged so far. Resolves with the reason if that has failed. */
+  async flush(request: "flush" | "final", deadlineMs: number): Promise<string | null> {
     const node = this.#node;
-    const { clock, control } = node;
-    if (this.#stores.backupTo === null || timeoutMs <= 0 || !this.#isAllowed || isRestoring(control.map))
-      return;
-    // A node that the cluster has removed has handed everything over.
-    if (!control.isListed) return;
-    const deadlineMs = clock.nowMs() + timeoutMs;
-    const failures = this.failures;
-    this.#dueAtMs = 0;
-    do {
-      if ((await this.#ask(true)) !== null) return;
+    const { clock, control, lifecycle } = node;
+    if (this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map)) return null;
+    for (;;) {
+      const response = await this.#ask(request, Math.max(TICK_MS, deadlineMs - clock.nowMs()));
+      const { outcome, failure } =
+        response instanceof Error
+          ? { outcome: "failed", failure: this.#known.failure ?? response.message }
+          : response;
+      // A node that the cluster has removed has handed everything over.
+      if (outcome === "done" || !control.isListed) return null;
+      if (quorumLoss(node, SYSTEM_GROUP) !== null) return "the cluster has lost its majority";
+      if (outcome === "refused" || lifecycle.isClosed || clock.nowMs() >= deadlineMs)
+        return failure ?? "it was not completed within --drain-timeout";
       await node.waitFor(() => false, TICK_MS);
-    } while (
-      clock.nowMs() < deadlineMs &&
-      this.failures === failures &&
-      !node.lifecycle.isClosed &&
-      quorumLoss(node, SYSTEM_GROUP) === null
-    );
-    node.log(
-      "warn",
-      `the final backup was not confirmed; the last good one is ${Math.round(this.ageMs)} ms old`,
-    );
+    }
+  }
+
+  /** The cluster ends for good and is backed up. This node writes no more, and a successor need not wait for the lease. */
+  async release(): Promise<void> {
+    const { router, log } = this.#node;
+    this.#isReleased = true;
+    // A leader of release 0.3.0 would write on under a released claim.
+    if (this.#archiver === null || !router.allows(SINCE.backupClaims)) return;
+    let isOver = false;
+    void this.#archiver
+      .release()
+      .catch((error: Error) => log("warn", `failed to release the backup location: ${error.message}`))
+      .then(() => {
+        isOver = true;
+      });
+    await this.#node.waitFor(() => isOver, RELEASE_MS);
   }
 
   close(): void {
@@ -105,7 +156,7 @@ export class AutomaticBackups {
 
   #tick(): void {
     const { clock, groups, control, lifecycle } = this.#node;
-    if (lifecycle.isClosed) return;
+    if (lifecycle.isClosed || this.#isReleased) return;
     this.#timer = clock.setTimer(TICK_MS, () => this.#tick());
     const system = groups.get(SYSTEM_GROUP);
     const term = system?.isReadyLeader === true ? system.raft.term : null;
@@ -113,14 +164,14 @@ export class AutomaticBackups {
       this.#task.work.close();
       this.#task = null;
     }
-    const asOfMs = this.#archiver?.current?.asOfMs ?? 0;
-    if (asOfMs > 0) this.#noteAge(clock.wallMs() - asOfMs);
+    const health = this.#archiver?.health();
+    if (health !== undefined) this.#known = { asOfMs: health.asOfMs, failure: health.failure };
     if (term !== null && this.#task === null && clock.nowMs() >= this.#dueAtMs) this.#start(term);
     if (term !== null || this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map))
       return;
     if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
     this.#polledAtMs = clock.nowMs();
-    void this.#ask(false);
+    void this.status();
   }
 
   #start(term: number): void {
@@ -135,13 +186,7 @@ export class AutomaticBackups {
     }
     const work = restores
       ? new FoundingRestore(node, store)
-      : new Archiver({
-          node,
-          store,
-          newWriterName: () => writerName(term, ++this.#writers),
-          predecessor: node.control.map?.shared?.restore.get(PREDECESSOR) ?? null,
-          onFailure: (part, error) => this.#report(part, error),
-        });
+      : new Archiver({ node, store, term, asOfMs: this.#known.asOfMs, onFailure: () => this.failures++ });
     const task = { term, work };
     const startedAtMs = node.clock.nowMs();
     this.#task = task;
@@ -176,37 +221,28 @@ export class AutomaticBackups {
     return this.#task?.work instanceof Archiver ? this.#task.work : null;
   }
 
-  #noteAge(ageMs: number): void {
-    this.#goodAtMs = Math.max(this.#goodAtMs, this.#node.clock.nowMs() - Math.max(0, ageMs));
-  }
-
-  /** The leader's answer; null if there is none. */
-  async #ask(flushes: boolean): Promise<number | null> {
-    const leader = this.#node.leaderOf(SYSTEM_GROUP);
-    if (leader === null) return null;
-    const options = { timeoutMs: FLUSH_CALL_MS + 1_000, needs: SINCE.restoreAtFounding };
-    try {
-      const ageMs = await (leader === this.#node.nodeId
-        ? this.#answer(flushes)
-        : this.#calls.call(leader, METHOD_BACKUP_AGE, flushes, options));
-      if (typeof ageMs !== "number") return null;
-      this.#noteAge(ageMs);
-      return ageMs;
-    } catch (error) {
-      // The age goes on rising, which is how an unreachable leader is reported.
-      if (error instanceof CremaError) return null;
-      throw error;
-    }
-  }
-
-  async #answer(flushes: boolean): Promise<number | null> {
-    const writer = this.#archiver?.current ?? null;
-    if (writer === null || writer.isClosed) return null;
-    if (flushes) {
-      const isFlushed = writer.flush();
-      await this.#node.waitFor(() => isFlushed() || writer.isClosed, FLUSH_CALL_MS);
-      if (!isFlushed() || writer.isClosed) return null;
-    }
-    return writer.asOfMs === 0 ? null : this.#node.clock.wallMs() - writer.asOfMs;
+  /** The leader's response, or why there is none. The wait ends when another node leads. */
+  async #ask(request: WriterRequest, timeoutMs: number): Promise<WriterResponse | Error> {
+    const node = this.#node;
+    const unavailable = (message: string) => new CremaError("CREMA_NOT_READY", message, { retryable: true });
+    const leader = node.leaderOf(SYSTEM_GROUP);
+    if (leader === null) return unavailable("the system group has no leader");
+    const sentAtMs = node.clock.nowMs();
+    let isOver = false;
+    const isPointless = (): boolean =>
+      isOver || node.lifecycle.isClosed || node.leaderOf(SYSTEM_GROUP) !== leader;
+    const response = await Promise.race([
+      this.#writer.send(leader, request, timeoutMs).catch((error: Error) => error),
+      node
+        .waitFor(isPointless, timeoutMs)
+        .then(() => unavailable(`the system leader ${leader} did not confirm the backup`)),
+    ]);
+    isOver = true;
+    if (request === "status" && !(response instanceof Error))
+      this.#known = {
+        asOfMs: response.ageMs === null ? null : sentAtMs - response.ageMs,
+        failure: response.failure,
+      };
+    return response;
   }
 }

@@ -1,4 +1,7 @@
 /** Encrypts whole objects in the format of encrypted backup files. */
+
+import { KeyMismatch } from "../backup/archive/key-mismatch.ts";
+import { CLAIMS } from "../backup/archive/layout.ts";
 import { HistoryDamage } from "../backup/history/restore-point.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import {
@@ -23,12 +26,19 @@ const HEADER_BYTES = HEADER_START_BYTES + HEADER_BODY_BYTES + CRC_BYTES;
 /** The first of `keys` encrypts, and all decrypt. Without keys, objects are stored as they are, and encrypted ones are refused. */
 export function encryptedStore(store: ObjectStore, keys: readonly Buffer[]): ObjectStore {
   const [key] = keys;
+  // Claims hold no data, and must be readable by a writer with another key.
+  const isClaim = (name: string): boolean => name.startsWith(`${CLAIMS}/`);
+  const sealed = (name: string, bytes: Uint8Array): Uint8Array =>
+    key === undefined || isClaim(name) ? bytes : encryptObject(bytes, key);
   return {
-    put: (name, bytes) => store.put(name, key === undefined ? bytes : encryptObject(bytes, key)),
-    async get(name) {
+    put: (name, bytes) => store.put(name, sealed(name, bytes)),
+    create: (name, bytes) => store.create(name, sealed(name, bytes)),
+    async get(name, accepts) {
       const bytes = await store.get(name);
-      return bytes === null ? null : decryptObject(name, bytes, keys);
+      if (bytes === null || isClaim(name)) return bytes;
+      return decryptObject(name, bytes, accepts === "current-key" ? keys.slice(0, 1) : keys);
     },
+    describe: (folder) => store.describe(folder),
     list: (folder) => store.list(folder),
     delete: (folder, names) => store.delete(folder, names),
   };
@@ -43,23 +53,25 @@ export function encryptObject(bytes: Uint8Array, key: Buffer): Uint8Array {
   return Buffer.concat([sealer.header, ...chunks]);
 }
 
-/** Throws {@link HistoryDamage}, or a plain error if the keys do not fit: older backups are no substitute then. */
+/** Throws {@link HistoryDamage} or {@link KeyMismatch}. */
 export function decryptObject(name: string, stored: Uint8Array, keys: readonly Buffer[]): Uint8Array {
   const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
   const isEncrypted = bytes.subarray(0, BACKUP_MAGIC.length).equals(BACKUP_MAGIC);
   if (keys.length === 0) {
-    if (isEncrypted) throw new Error(`${name} is encrypted, and no key file was given`);
+    if (isEncrypted) throw new KeyMismatch(`${name} is encrypted, and no key file was given`, false);
     return bytes;
   }
   if (!isEncrypted && passes(() => openFrame(new FrameSplitter().push(bytes)[0] ?? bytes)))
-    throw new Error(
+    throw new KeyMismatch(
       `${name} is not encrypted, so its origin cannot be verified; omit the key file if you trust it`,
+      true,
     );
   const damage = () => new HistoryDamage(`${name} is truncated or modified`);
   if (bytes.length < HEADER_BYTES || !passes(() => checkedBackupFormat(bytes.subarray(0, HEADER_BYTES))))
     throw damage();
   const opener = ChunkOpener.find(bytes.subarray(HEADER_START_BYTES, HEADER_BYTES - CRC_BYTES), keys);
-  if (opener === null) throw new Error(`${name} was encrypted with a key that is not in the key file`);
+  if (opener === null)
+    throw new KeyMismatch(`${name} was encrypted with a key that is not in the key file`, true);
   const chunks: Uint8Array[] = [];
   for (let rest = bytes.subarray(HEADER_BYTES); ; ) {
     const head = rest.length < CHUNK_HEAD_BYTES ? null : readChunkHead(rest);

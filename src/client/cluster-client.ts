@@ -22,6 +22,7 @@ import { Watches } from "../changes/watches.ts";
 import { type ClusterMap, likelyReplicas } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import { ancestorsOf } from "../cluster/settings/restore-state.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { BatchSink } from "../contracts/attempt.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
@@ -142,6 +143,7 @@ export class ClusterClient {
           replicas: surroundings.replicas,
           hashModulo: ports.keyHash.modulo,
           cluster: () => this.#follower.map,
+          ancestors: () => ancestorsOf(this.#follower.map),
           leaderOf: (shard) => this.#leaders.get(groupOfShard(shard)).leader,
           ask: (node, request, timeoutMs) => {
             if (this.links.addressOf(node) === null) this.#follower.doubt();

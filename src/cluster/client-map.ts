@@ -2,6 +2,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import { withoutSplits } from "./legacy/unsplit-map.ts";
+import { ANCESTORS } from "./settings/restore-state.ts";
 import { settingsForClients } from "./settings/rule-state.ts";
 
 /** Whether {@link mapForClient} differs from `map`. */
@@ -13,9 +14,13 @@ export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
 export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
   const { shared, raisedFrom: _, ...forClients } = map;
   const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
+  const ancestors = speaks >= SINCE.backupClaims ? shared?.restore.get(ANCESTORS) : undefined;
+  const restore = new Map(ancestors === undefined ? [] : [[ANCESTORS, ancestors]]);
   return {
     ...(speaks >= SINCE.shardSplits ? forClients : withoutSplits(forClients)),
-    ...(hasRules ? { shared: settingsForClients(shared) } : {}),
+    ...(shared !== undefined && (hasRules || restore.size > 0)
+      ? { shared: { ...settingsForClients(shared), restore } }
+      : {}),
     ...(speaks >= SINCE.workers ? {} : { members: map.members.map(({ worker: _, ...member }) => member) }),
     clusterVersion: Math.min(speaks, map.clusterVersion),
   };

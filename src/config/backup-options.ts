@@ -1,5 +1,5 @@
 /** The options of automatic backups, which are part of `NODE_OPTIONS`. */
-import { duration, file, text } from "./option-kinds.ts";
+import { duration, file, integer, text } from "./option-kinds.ts";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -21,6 +21,19 @@ export const BACKUP_OPTIONS = Object.freeze({
     group: "backup",
     meaning: "a new cluster first loads the latest backup from here",
     placeholder: "location",
+  }),
+  /** With `restoreFrom`: the moment to restore instead of the latest state, such as `2030-01-31T09:15:00Z`. */
+  restoreAt: text(64, {
+    flag: "restore-at",
+    group: "backup",
+    meaning: "with --restore-from: the moment to restore, with its zone",
+    placeholder: "time",
+  }),
+  /** With `restoreFrom`: the generation to restore, as `crema backup list` shows it. 0: the latest. */
+  restoreGeneration: integer(0, [0, 999_999], {
+    flag: "restore-generation",
+    group: "backup",
+    meaning: "with --restore-from: the generation to restore; 0 is the latest",
   }),
   /** The URL of an S3 server other than AWS, for `backupTo` and `restoreFrom`. */
   backupEndpoint: text(1_024, {

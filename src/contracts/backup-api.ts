@@ -30,6 +30,8 @@ export interface RestoredSettings {
 
 /** `packed` is the content of a block. The methods reject with `WireError` if it is damaged. */
 export interface BackupApi {
+  /** Resolves when `--backup-to` has a new full backup. `takesOver`: also if it holds the history of another, stopped cluster. */
+  writeFull(takesOver: boolean): Promise<void>;
   /** Writes the history of one consistent cut, with the settings of `kinds`. Resolves with its last frame, which reports a late failure. */
   sendCut(kinds: readonly SettingKind[], sink: BackupSink): Promise<Uint8Array>;
   /** Resolves with the number of records. */

@@ -105,14 +105,24 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
-  /** Human-readable problems with the responding node's address, network or seeds. Absent if there are none. */
+  /** Human-readable problems with the responding node's address, network or seeds, and with the cluster's backups and exports. Absent if there are none. */
   readonly problems?: readonly string[];
+  /** Absent without `backupTo`. */
+  readonly backup?: BackupStatus;
   /** Absent if all responding members agree. Members of releases before 0.3.0 are not compared. */
   readonly differences?: readonly SettingDifference[];
   /** Placement rules that would avoid frequent cross-shard work. Absent if there are none. */
   readonly suggestedRules?: readonly PlacementSuggestion[];
   /** Only from a read replica, which reports no members and no shards. */
   readonly replica?: ReplicaStatus;
+}
+
+/** The state of the automatic backups. */
+export interface BackupStatus {
+  /** The age of the newest restorable state; null if none is known. */
+  readonly ageMs: number | null;
+  /** null unless the backups fail or are overdue. */
+  readonly problem: string | null;
 }
 
 /** The state of rebalancing. Any node reports it for the whole cluster. */

@@ -15,6 +15,8 @@ import { jsonFrame, serveExport } from "./export-connection.ts";
 
 const CONNECT_MS_MAX = 5_000;
 const RETRY_MS = Object.freeze({ min: 100, max: 5_000 });
+/** While the collector fails, some node fails this often. An older failure means that another node has taken over. */
+const FAILURE_KEPT_MS = 20_000;
 
 export interface PusherDeps {
   readonly collector: Collector;
@@ -24,6 +26,8 @@ export interface PusherDeps {
   readonly logger: Logger;
   /** Called for each connection, so that renewed files are used. */
   tlsOptions(): Promise<SecureContextOptions>;
+  /** The whole cluster is stopping. Its locks are released before the end of the stream is sent. */
+  isClusterStopping(): boolean;
   /** Waits for a cluster-wide lock. Its `signal` aborts when it is lost. */
   lock(
     name: string,
@@ -37,10 +41,17 @@ export class ExportPusher {
   #retryMs: number = RETRY_MS.min;
   /** The last failure that was logged. It is not logged again until a connection has worked. */
   #reported = "";
+  #failedAtMs = 0;
 
   constructor(deps: PusherDeps) {
     this.#deps = deps;
     void this.#run();
+  }
+
+  /** Why the collector gets no changes; null if it does, as far as this node knows. */
+  get problem(): string | null {
+    if (this.#reported === "" || performance.now() - this.#failedAtMs > FAILURE_KEPT_MS) return null;
+    return `the export of the change stream to ${formatAddress(this.#deps.collector)} has stalled: ${this.#reported}`;
   }
 
   /** The lock is released in the background, or when the node closes. */
@@ -61,8 +72,12 @@ export class ExportPusher {
   /** The lock is given up after each failure, because another node may be able to reach the collector. */
   async #takeTurn(closing: AbortSignal): Promise<void> {
     const lock = await this.#deps.lock(`crema:changes-to:${formatAddress(this.#deps.collector)}`, closing);
+    const lost = new AbortController();
+    lock.signal.addEventListener("abort", () => {
+      if (!this.#deps.isClusterStopping()) lost.abort();
+    });
     try {
-      this.#report(await this.#push(AbortSignal.any([closing, lock.signal])));
+      this.#report(await this.#push(AbortSignal.any([closing, lost.signal])));
     } finally {
       await lock.release();
     }
@@ -108,6 +123,7 @@ export class ExportPusher {
 
   #report({ message: reason }: Error): void {
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
+    this.#failedAtMs = performance.now();
     if (this.#closing.signal.aborted || reason === this.#reported) return;
     this.#reported = reason;
     this.#deps.logger.warn(

@@ -46,6 +46,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     changes_snapshots_total: "Snapshots of a shard that this node began for consumers.",
     changes_misses_total:
       "Reads from a position that was no longer in this node's backlog. If no other replica has it, the consumer gets a snapshot, a gap or an error.",
+    changes_exports_stalled:
+      "Exports from this node whose collector fails, or whose receiver has taken no data for 10 s.",
     changes_slowed_shards:
       "Shards led by this node whose writes wait for a consumer that asked to slow the writers.",
   },
@@ -205,10 +207,11 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Backups delivered to crema backup through this node; below cluster version 3, shards.",
     backups_failed_total:
       "Attempts of crema backup through this node that failed. The command retries for 15 s.",
+    backup_failing: "1 while automatic backups fail or are 15 s overdue. crema status has the reason.",
     backup_age_seconds:
-      "Age of the last good automatic backup: the writes that losing the whole fleet would cost. Nodes that do not write it report up to 5 s more. 0 without --backup-to.",
+      "Age of the newest restorable automatic backup: the writes that losing the whole fleet would cost. Nodes that do not write it report up to 5 s more. 0 without --backup-to.",
     automatic_backup_failures_total:
-      "Failed attempts of this node to write, prune or restore automatic backups. The log has the reasons.",
+      "Failed attempts of this node to write, check, prune or restore automatic backups. The log has the reasons.",
   },
   Disk: {
     checkpoints_total: "Checkpoints written, which allow the log to be truncated. Requires a data directory.",

@@ -20,7 +20,7 @@ import { ListenerSlot } from "./assembly/listener-slot.ts";
 import { createMembershipLayer } from "./assembly/membership-layer.ts";
 import { createRequestLayer } from "./assembly/request-layer.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
-import type { DrainOptions } from "./lifecycle/shutdown.ts";
+import type { CloseServers, DrainOptions } from "./lifecycle/shutdown.ts";
 import { startNode } from "./lifecycle/startup.ts";
 import type { NodePorts } from "./node-ports.ts";
 import { collectMetrics } from "./status/node-metrics.ts";
@@ -41,9 +41,9 @@ export interface ClusterNode extends NodeLayers {
   notReadyReason(): string | null;
   metrics(): NodeMetrics;
   /** @see Shutdown.leave */
-  leave(closeServers: () => Promise<void>, options?: DrainOptions): Promise<void>;
+  leave(closeServers: CloseServers, options?: DrainOptions): Promise<void>;
   /** @see Shutdown.stop */
-  stop(closeServers: () => Promise<void>): Promise<void>;
+  stop(closeServers: CloseServers): Promise<void>;
   /** Closes the node and its ports at once. Pending calls fail with CREMA_CLOSED. Idempotent. */
   close(): Promise<void>;
 }

@@ -12,6 +12,7 @@ import { formatPosition, parsePosition, reaches } from "../changes/stream/positi
 import type { StreamBatch } from "../changes/stream/stream-batch.ts";
 import type { ClientPorts, ClusterClient } from "../client/cluster-client.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { ancestorsOf } from "../cluster/settings/restore-state.ts";
 import { isSplitting } from "../cluster/split-commands.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { CallOptions } from "../contracts/call-options.ts";
@@ -314,7 +315,13 @@ export class ReadReplica {
   #accept(map: ClusterMap): void {
     const { copy } = this;
     const copied = copy.source?.clusterId;
-    this.#replacedBy = copied !== map.clusterId && copy.wasComplete ? map.clusterId : null;
+    const isRestored = copied !== undefined && ancestorsOf(map).includes(copied);
+    if (isRestored)
+      this.#ports.log(
+        "warn",
+        `cluster ${copied} was restored from its backup as cluster ${map.clusterId}; copying it again`,
+      );
+    this.#replacedBy = copied !== map.clusterId && copy.wasComplete && !isRestored ? map.clusterId : null;
     if (this.#replacedBy !== null)
       throw new CremaError(
         "CREMA_CLUSTER_MISMATCH",

@@ -45,7 +45,7 @@ export class ReplicaCopy {
   position: Position | null = null;
   /** The position that {@link shard} shows; null: the shards must not be read. */
   served: Position | null = null;
-  /** Whether the copy was ever complete. From then on it may be the only one, and is not given up for another cluster's data. */
+  /** Whether the copy was ever complete. From then on it may be the only one, and is given up only for a restore of its cluster. */
   wasComplete = false;
   /** The highest version and the latest time that the source is known to have used. */
   versionMax = 0;

@@ -33,6 +33,7 @@ export function openFeed(node: ClusterNode, options: FeedOptions): Feed {
 export function backupApi(current: () => ClusterNode, settings: ClusterSettings): BackupApi {
   let cuts = 0;
   return {
+    writeFull: (takesOver) => current().automaticBackups.writeFull(takesOver),
     async sendCut(kinds, sink) {
       if (cuts >= CUTS_MAX) {
         const message = `this node is already serving ${cuts} backups`;

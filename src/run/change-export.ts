@@ -23,6 +23,8 @@ export interface ChangeExportDeps {
   readonly usersKnown: Promise<void>;
   readonly requests: RequestLog;
   readonly lock: PusherDeps["lock"];
+  readonly isClusterStopping: PusherDeps["isClusterStopping"];
+  readonly onPusher: (pusher: ExportPusher) => void;
   readonly listen?: SharedListen;
   readonly log: NodeLog;
   readonly resources: CloseStack;
@@ -30,7 +32,7 @@ export interface ChangeExportDeps {
 
 /** Resolves with the address for subscribers; null if there is none. */
 export async function openChangeExport(deps: ChangeExportDeps): Promise<Address | null> {
-  const { options, admin, users, usersKnown, requests, lock, log, resources } = deps;
+  const { options, admin, users, usersKnown, requests, lock, isClusterStopping, log, resources } = deps;
   const {
     host,
     changesPort: port,
@@ -51,7 +53,9 @@ export async function openChangeExport(deps: ChangeExportDeps): Promise<Address 
       ...(certificate && { cert: certificate.current.cert, key: certificate.current.key }),
       ...(ca === null ? {} : { ca: await readFile(ca) }),
     });
-    resources.add(new ExportPusher({ ...shared, collector, token, lock, tlsOptions }));
+    deps.onPusher(
+      resources.add(new ExportPusher({ ...shared, collector, token, lock, isClusterStopping, tlsOptions })),
+    );
   }
   if (port === null) return null;
   const onRefused = (describe: () => string): void => requests.notLetIn(describe);

@@ -1,16 +1,23 @@
 /** Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set. */
 import { readFile } from "node:fs/promises";
 import type { CloseStack } from "../base/close-stack.ts";
+import { parseZonedTime } from "../base/zoned-time.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { BackupStores } from "../ports/object-store.ts";
 import type { NodeLog } from "./node-log.ts";
 
-/** Rejects with `TypeError` for an invalid location, endpoint or key file. */
+/** Rejects with `TypeError` for an invalid location, endpoint, key file or choice of backup. */
 export async function openBackupStores(
-  { backupTo, restoreFrom, backupEndpoint, backupKeyFile }: NodeOptions,
+  { backupTo, restoreFrom, backupEndpoint, backupKeyFile, restoreAt, restoreGeneration }: NodeOptions,
   log: NodeLog,
   resources: CloseStack,
 ): Promise<BackupStores> {
+  if (restoreFrom === "" && (restoreAt !== "" || restoreGeneration !== 0))
+    throw new TypeError("--restore-at and --restore-generation need --restore-from");
+  if (restoreAt !== "" && !(parseZonedTime(restoreAt) <= Date.now()))
+    throw new TypeError(
+      `--restore-at: '${restoreAt}' is not a past time with a zone, such as 2025-01-31T09:15:00Z`,
+    );
   if (backupTo === "" && restoreFrom === "") return { backupTo: null, restoreFrom: null };
   const { openLocation } = await import("../buckets/open-location.ts");
   const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);

@@ -8,7 +8,6 @@ import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
-import { ChangeReader } from "../changes/feed/change-reader.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import { isRestoring, RESTORING } from "../cluster/settings/restore-state.ts";
@@ -114,7 +113,11 @@ export class RunningNode {
     resources.defer(async () => void (await lives.change));
 
     this.servers = servers;
-    this.shutdown = new ShutdownRequests({ lifecycle, current, closeServers: () => servers.closeInOrder() });
+    this.shutdown = new ShutdownRequests({
+      lifecycle,
+      current,
+      closeServers: (endStreams) => servers.closeInOrder(endStreams),
+    });
     this.keyspaces = new LocalKeyspaces(current);
     this.#lifecycle = lifecycle;
     this.#lives = lives;
@@ -274,6 +277,7 @@ export class RunningNode {
     node.clients.ofProcess = (user, type) => this.servers.namedClients(user, type);
     node.links.logins = () =>
       node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
+    node.exportProblems.ofCollector = () => this.servers.pusher?.problem ?? null;
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => this.settings.mapChanged();
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
@@ -334,6 +338,7 @@ export class RunningNode {
       durable: groups.durable,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
+      isClusterStopping: () => this.node.shutdown.isClusterStopping,
     });
     this.#advertisePorts(node);
   }
@@ -383,7 +388,8 @@ export class RunningNode {
       unsafeToStopReason: () => this.node.view.unsafeToStopReason(),
       clusterStatus: async () => {
         const status = await this.node.view.status();
-        return problems().length === 0 ? status : { ...status, problems: problems() };
+        const all = [...(status.problems ?? []), ...(worker?.machineState.problems ?? [])];
+        return all.length === 0 ? status : { ...status, problems: all };
       },
       members: () => this.node.view.members(),
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
@@ -402,7 +408,7 @@ export class RunningNode {
       upgrade: (by) => this.upgrade(by),
       backupShard: (shard, sink, signal) => this.#restored().backups.send(shard, sink, signal),
       openFeed: (wishes) => openFeed(this.#restored(), wishes),
-      openChanges: (options, rights) => new ChangeReader(this.#restored().changes, options, rights),
+      openChanges: (options, rights) => this.#restored().changes.export(options, rights),
       setRebalancePaused: (paused, by) => this.setRebalancePaused(paused, by),
       rebalanceStatus: () => this.node.rebalancing.status(),
       reshardPlan: (target) => this.node.resharding.plan(target),

@@ -39,9 +39,12 @@ export interface ServersDeps {
   readonly durable: boolean;
   readonly settings: Pick<ClusterSettings, "attach" | "known">;
   readonly lock: ChangeExportDeps["lock"];
+  readonly isClusterStopping?: () => boolean;
 }
 
 export class Servers {
+  /** null without `--changes-to`. */
+  pusher: { readonly problem: string | null } | null = null;
   #resp: RespServer | null = null;
   #http: HttpServer | null = null;
   /** Authenticates `CremaClient` programs on the cluster port; null: the node has no server certificate. */
@@ -74,6 +77,7 @@ export class Servers {
     durable,
     settings,
     lock,
+    isClusterStopping = () => false,
   }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
     const { clock, connections, turns, log, serverCertificate } = world;
@@ -158,6 +162,10 @@ export class Servers {
         options,
         users: access.users,
         lock,
+        isClusterStopping,
+        onPusher: (pusher) => {
+          this.pusher = pusher;
+        },
         log,
         resources,
       });
@@ -179,9 +187,10 @@ export class Servers {
     return this.#resp?.namedClients(user, type) ?? [];
   }
 
-  /** Takes no new requests; what was read is answered. */
-  async closeInOrder(): Promise<void> {
+  /** Takes no new requests; what was read is answered. Receivers of the change stream stay connected during `endStreams`. */
+  async closeInOrder(endStreams?: () => Promise<void>): Promise<void> {
     await this.#resp?.close({ graceful: true });
+    await endStreams?.();
     await this.close();
   }
 

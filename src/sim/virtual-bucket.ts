@@ -10,6 +10,8 @@ export class VirtualBucket {
   readonly objects = new Map<string, Uint8Array>();
   /** The share of requests that fail, before or after they take effect. */
   failureRate = 0;
+  /** Whether `create` refuses to overwrite. Set it before any node starts. */
+  hasConditions = true;
   readonly #clock: Pick<Clock, "setTimer">;
   readonly #random: Random;
 
@@ -19,21 +21,13 @@ export class VirtualBucket {
   }
 
   storesFor(process: Clock, { backupTo, restoreFrom }: NodeOptions): BackupStores {
-    const { objects } = this;
-    const store: ObjectStore = {
-      put: (name, bytes) => this.#request(process, () => void objects.set(name, bytes)),
-      get: (name) => this.#request(process, () => objects.get(name) ?? null),
-      list: (folder) =>
-        this.#request(process, () => {
-          const inside = [...objects.keys()].filter((name) => name.startsWith(`${folder}/`));
-          return [...new Set(inside.map((name) => name.slice(folder.length + 1).split("/")[0] ?? ""))];
-        }),
-      delete: (folder, names) =>
-        this.#request(process, () => {
-          for (const name of names) objects.delete(`${folder}/${name}`);
-        }),
-    };
+    const store = storeOver(this.objects, (effect) => this.#request(process, effect), this.hasConditions);
     return { backupTo: backupTo === "" ? null : store, restoreFrom: restoreFrom === "" ? null : store };
+  }
+
+  /** A copy of the present contents that responds at once, for checkers. */
+  snapshot(): ObjectStore {
+    return storeOver(new Map(this.objects), async (effect) => effect(), true);
   }
 
   #request<Result>(process: Clock, effect: () => Result): Promise<Result> {
@@ -51,4 +45,34 @@ export class VirtualBucket {
       );
     });
   }
+}
+
+function storeOver(
+  objects: Map<string, Uint8Array>,
+  request: <Result>(effect: () => Result) => Promise<Result>,
+  hasConditions: boolean,
+): ObjectStore {
+  const inside = (folder: string) =>
+    [...objects].flatMap(([name, bytes]) =>
+      name.startsWith(`${folder}/`) ? [{ name: name.slice(folder.length + 1), bytes: bytes.length }] : [],
+    );
+  return {
+    put: (name, bytes) => request(() => void objects.set(name, bytes)),
+    create: (name, bytes) =>
+      request(() => {
+        if (hasConditions && objects.has(name)) return false;
+        objects.set(name, bytes);
+        return true;
+      }),
+    get: (name) => request(() => objects.get(name) ?? null),
+    list: (folder) => request(() => [...new Set(inside(folder).map(({ name }) => name.split("/")[0] ?? ""))]),
+    describe: (folder) =>
+      request(
+        () => new Map(inside(folder).map(({ name, bytes }) => [name, { bytes, version: String(bytes) }])),
+      ),
+    delete: (folder, names) =>
+      request(() => {
+        for (const name of names) objects.delete(`${folder}/${name}`);
+      }),
+  };
 }

@@ -67,7 +67,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "crema-client": deterministic("crema-cache run client node"),
 
   sim: deterministic(
-    `crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
+    `backup crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
      shard store raft swim placement crdt base`,
   ),
   run: system(
@@ -105,7 +105,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      commands/command-table.ts commands/permission-check.ts wire shard raft swim placement crdt base`,
   ),
   buckets: system(
-    "backup/history/history-item.ts backup/history/restore-point.ts discovery/load-package.ts config ports wire base",
+    "backup/archive/key-mismatch.ts backup/archive/layout.ts backup/history/history-item.ts backup/history/restore-point.ts discovery/load-package.ts config ports wire base",
     "node:* @aws-sdk/client-s3",
   ),
   backup: deterministic(

@@ -3,18 +3,17 @@ import {
   chainOf,
   folderOf,
   headOf,
-  listChains,
-  listHeads,
   listPath,
   type Segment,
   segmentAfter,
+  writerAfter,
   writerName,
 } from "../../src/backup/archive/layout.ts";
-import { prune } from "../../src/backup/archive/retention.ts";
+import { Retention } from "../../src/backup/archive/retention.ts";
 import { directoryStore } from "../../src/buckets/directory-store.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 
-const [OLD, OWN, OTHER] = ["c", "b", "a"].map((digit) => digit.repeat(16)) as [string, string, string];
+const OWN = "b".repeat(16);
 const EMPTY = new Uint8Array(0);
 
 it("a chain follows its newest writer, whatever deposed ones append", async () => {
@@ -36,22 +35,36 @@ it("a chain follows its newest writer, whatever deposed ones append", async () =
   expect((await listPath(store, chain)).missing).toContain("is missing");
 });
 
-it("pruning keeps what the retention needs, later chains, and those of a cluster that is no ancestor", async () => {
+it("a writer follows all recorded ones, even if the term has gone back", () => {
+  expect(writerAfter([writerName(7, 3), writerName(2, 9)], 1)).toBe(writerName(7, 4));
+  expect(writerAfter([writerName(7, 3)], 8)).toBe(writerName(8, 1));
+});
+
+it("a chain expires only by both clocks, and running time passes to the next writer", () => {
+  const time = { nowMs: 0, wallMs: 0 };
+  const clock = { nowMs: () => time.nowMs, wallMs: () => time.wallMs };
+  const chains = [1, 2, 3, 4].map((counter) => chainOf(1, OWN, writerName(1, counter)));
+  const view = {
+    chains,
+    heads: chains.slice(0, 3).map((chain, at) => headOf(chain, chain.firstWriter, at * 100)),
+  };
+  const [first, second] = [new Retention(clock, 1_000), new Retention(clock, 1_000)];
+  const expired = (retention: Retention, nowMs: number, wallMs: number) => {
+    Object.assign(time, { nowMs, wallMs });
+    return retention.expired(view);
+  };
+  expect(expired(first, 0, 1e9)).toEqual([]);
+  expect(expired(first, 999, 1e9)).toEqual([]);
+  second.adopt(first.headAges);
+  expect(expired(second, 1_000, 500)).toEqual([]);
+  expect(expired(second, 1_000, 1_150)).toEqual(chains.slice(0, 1));
+  expect(expired(second, 1_000, 1e9)).toEqual(chains.slice(0, 2));
+});
+
+it("of concurrent creations of one file, one succeeds", async () => {
   const store = directoryStore(await testFolder());
-  const chains = [
-    [1, OLD],
-    [2, OTHER],
-    [2, OWN],
-    [2, OWN],
-    [2, OWN],
-    [2, OWN],
-  ].map(([generation, cluster], at) => chainOf(generation as number, cluster as string, writerName(1, at)));
-  for (const [at, chain] of chains.entries()) {
-    await store.put(`${folderOf(chain)}/${segmentAfter(null, chain.firstWriter).name}`, EMPTY);
-    if (at < 5) await store.put(`heads/${headOf(chain, chain.firstWriter, at * 100).name}`, EMPTY);
-  }
-  await prune(store, await listHeads(store), 350);
-  expect(await listChains(store)).toEqual([1, 3, 4, 5].map((at) => chains[at]));
-  await prune(store, await listHeads(store), 10_000);
-  expect(await listChains(store)).toEqual([1, 4, 5].map((at) => chains[at]));
+  const created = await Promise.all([0, 1, 2].map((at) => store.create("claims/1", Buffer.of(at))));
+  expect(created.filter(Boolean)).toHaveLength(1);
+  expect(await store.get("claims/1")).toEqual(Buffer.of(created.indexOf(true)));
+  expect(await store.list("claims")).toEqual(["1"]);
 });

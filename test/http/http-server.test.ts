@@ -65,6 +65,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /config",
       "GET /backup",
       "GET /backup/cut",
+      "POST /backup/now",
       "GET /backup/shards/<shard>",
       "POST /backup/entries",
       "POST /backup/counters",

@@ -1,145 +1,180 @@
 /**
- * One attempt of the system leader to keep the backup location up to date: it continues the latest chain, starts new ones on schedule
- * and prunes old ones. It ends when it is closed or the current chain fails. @see docs/decisions/0056-backups.md
+ * The backup work of the system leader during one term. It starts a new session whenever one fails, and deletes expired chains
+ * independently of them, so that a full store gets room again. @see docs/decisions/0056-backups.md
  */
 import { CremaError } from "../../base/errors.ts";
+import type { KeyedRecord } from "../../eventual/replica.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { BackupNode } from "../cut.ts";
-import { encodeItem } from "../history/history-item.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
-import { ChainWriter } from "./chain-writer.ts";
-import { type Chain, chainOf, HEADS, type Head, headOf, listChains, listHeads } from "./layout.ts";
-import { prune } from "./retention.ts";
+import { lastBatch } from "./archive-reader.ts";
+import { ArchiveSession, type SessionDeps } from "./archive-session.ts";
+import { BackupHealth } from "./backup-health.ts";
+import { ChainCheck } from "./chain-check.ts";
+import { type LocationView, viewLocation } from "./claims.ts";
+import { KeyMismatch } from "./key-mismatch.ts";
+import { type Chain, listHeads, listPath } from "./layout.ts";
+import { Ownership } from "./ownership.ts";
+import { deleteChain, Retention } from "./retention.ts";
+import { LocationRefused } from "./succession.ts";
 
 export interface ArchiverDeps {
   readonly node: BackupNode;
   readonly store: ObjectStore;
-  /** Each name is higher than all that this cluster has used. */
-  readonly newWriterName: () => string;
-  /** The cluster whose history this one has restored, or null. */
-  readonly predecessor: string | null;
-  readonly onFailure: (what: string, error: unknown) => void;
+  readonly term: number;
+  /** What the previous leader has reported. @see BackupHealth.asOfMs */
+  readonly asOfMs: number | null;
+  readonly onFailure: () => void;
 }
 
-/** How often the archiver looks for a successor and for expired chains, and repeats a failed full backup. */
-const CHECK_MS = 60_000;
+/** Each session renews the lease, so the longest pause is well below it. */
+const RETRY_MS = Object.freeze({ min: 250, max: 4_000 });
+const PRUNE_MS_MAX = 60_000;
+const READ_BACK_MS = 10_000;
 
 export class Archiver {
-  /** Writes the chain that a restore would use; null before there is one. */
-  current: ChainWriter | null = null;
-  readonly #deps: ArchiverDeps;
-  readonly #cluster: string;
-  #next: ChainWriter | null = null;
-  #head: Head | null = null;
-  #fullAtMs = Number.NEGATIVE_INFINITY;
-  #failure: unknown = null;
+  /** The last session ended with {@link LocationRefused}. */
+  isRefused = false;
+  readonly #deps: SessionDeps;
+  readonly #retention: Retention;
+  #session: ArchiveSession | null = null;
+  /** The latest failure of a session or a full backup. */
+  #writeFailure: { readonly reason: string } | null = null;
+  /** A caller waits for the next session. */
+  #isUrgent = false;
+  #isClosed = false;
 
-  constructor(deps: ArchiverDeps) {
-    this.#deps = deps;
-    this.#cluster = deps.node.control.clusterId ?? "";
+  constructor({ node, store, term, asOfMs, onFailure }: ArchiverDeps) {
+    this.#retention = new Retention(node.clock, node.options.backupRetentionMs);
+    this.#deps = {
+      node,
+      store,
+      ownership: new Ownership(node, store, term, this.#retention),
+      check: new ChainCheck(store, node.clock),
+      health: new BackupHealth(node, asOfMs, (what, reason) => {
+        if (what === "the backup" || what === "the full backup") this.#writeFailure = { reason };
+        onFailure();
+      }),
+      fulls: { requested: 0, completed: 0, takeOvers: 0, isChainBroken: false },
+    };
   }
 
-  /** It only ends by rejecting. */
-  async run(): Promise<never> {
-    const { node, store, onFailure } = this.#deps;
-    const { clock, options } = node;
-    const generation = await this.#begin();
-    for (;;) {
-      if (clock.wallMs() - this.#fullAtMs >= options.backupFullIntervalMs)
-        await this.#writeFull(generation).catch((error: unknown) => {
-          if (this.current === null || this.#failure !== null) throw this.#failure ?? error;
-          onFailure("the full backup", error);
-        });
-      const heads = await this.#ownHeads();
-      if (heads.at(-1)?.name !== this.#head?.name)
-        throw new Error("the latest backup is no longer this node's");
-      await prune(store, heads, clock.wallMs() - options.backupRetentionMs).catch((error: unknown) =>
-        onFailure("deleting old backups", error),
-      );
-      await node.waitFor(() => this.#failure !== null, Math.min(CHECK_MS, options.backupFullIntervalMs));
-      this.#throwIfEnded();
-    }
+  /** Up to date as of this call. */
+  health(): Pick<BackupHealth, "asOfMs" | "failure"> {
+    this.#session?.report();
+    return this.#deps.health;
   }
 
-  close(failure: unknown = new CremaError("CREMA_CLOSED", "the backup was stopped")): void {
-    this.#failure ??= failure;
-    this.current?.close();
-    this.#next?.close();
+  /** Resolves after {@link close}. */
+  async run(): Promise<void> {
+    await Promise.all([this.#keepWriting(), this.#keepPruning()]);
   }
 
-  /** Takes the latest chain over if it is this cluster's. Returns the cluster's generation. */
-  async #begin(): Promise<number> {
-    const { node, store } = this.#deps;
-    const heads = await this.#ownHeads();
-    const chain = heads.at(-1)?.chain;
-    if (chain?.cluster !== this.#cluster)
-      return Math.max(chain?.generation ?? 0, (await listChains(store)).at(-1)?.generation ?? 0) + 1;
-    const writer = this.#newWriter(() => chain);
+  /** One attempt. @see ArchiveSession.flush */
+  async flush(records: AsyncIterable<KeyedRecord> | readonly KeyedRecord[]): Promise<boolean> {
+    this.#isUrgent = true;
     try {
-      await writer.resume();
+      return (await this.#session?.flush(records)) ?? false;
     } catch (error) {
-      if (!(error instanceof HistoryDamage)) throw error;
-      node.log("error", `the latest backup cannot be continued, so a full backup follows: ${error.message}`);
-      writer.close();
-      return chain.generation;
+      this.#deps.health.failed("checking the backup", error);
+      return false;
     }
-    await this.#announce(writer);
-    // A deposed writer may have announced another chain meanwhile, and then prunes this one.
-    const isAlone = (await listHeads(store)).at(-2)?.name === heads.at(-1)?.name;
-    if (isAlone) this.#fullAtMs = heads.find((head) => head.chain.name === chain.name)?.timeMs ?? 0;
-    return chain.generation;
   }
 
-  /** Rejects if the location holds the history of a cluster that this one does not continue. */
-  async #ownHeads(): Promise<readonly Head[]> {
-    const heads = await listHeads(this.#deps.store);
-    const owner = heads.at(-1)?.chain.cluster;
-    if (owner === undefined || owner === this.#cluster || owner === this.#deps.predecessor) return heads;
-    throw new Error(
-      `the location holds the backups of cluster ${owner}, which this cluster was not restored from; use another prefix, or found the cluster with --restore-from`,
-    );
+  /** Resolves when a full backup that began after this call is complete. Rejects with the first failure. */
+  async writeFull(takesOver: boolean): Promise<void> {
+    const { node, fulls } = this.#deps;
+    const request = ++fulls.requested;
+    const before = this.#writeFailure;
+    const hasFailed = (): boolean => this.#isClosed || this.#writeFailure !== before;
+    this.#isUrgent = true;
+    if (takesOver) fulls.takeOvers++;
+    await node.waitFor(() => fulls.completed >= request || hasFailed(), Number.POSITIVE_INFINITY);
+    if (takesOver) fulls.takeOvers--;
+    if (fulls.completed >= request) return;
+    const reason = this.#isClosed ? "its node no longer leads the cluster" : this.#writeFailure?.reason;
+    throw new CremaError("CREMA_NOT_READY", `the backup failed: ${reason}`);
   }
 
-  /** The current chain goes on meanwhile, so a long full backup does not widen the loss window. */
-  async #writeFull(generation: number): Promise<void> {
-    const { node } = this.#deps;
-    const writer = this.#newWriter((name) => chainOf(generation, this.#cluster, name));
-    try {
-      await writer.writeFull();
-      await this.#ownHeads();
-    } catch (error) {
-      writer.close();
-      throw error;
+  /** Closes the archiver, and lets a successor take the location at once. */
+  async release(): Promise<void> {
+    this.close();
+    await this.#deps.ownership.renew(true);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#deps.health.close();
+    this.#session?.close();
+  }
+
+  async #keepWriting(): Promise<void> {
+    const { node, health, ownership } = this.#deps;
+    for (let retryMs: number = RETRY_MS.min; !this.#isClosed; retryMs = Math.min(RETRY_MS.max, 2 * retryMs)) {
+      const session = new ArchiveSession(this.#deps);
+      const startedAtMs = node.clock.nowMs();
+      this.#session = session;
+      this.isRefused = false;
+      const error: unknown = await session.run().catch((failure: unknown) => failure);
+      session.close();
+      health.failed("the backup", error);
+      this.isRefused = error instanceof LocationRefused;
+      // The latest backup is another cluster's.
+      if (this.isRefused && !ownership.isAdmitted) health.asOfMs = null;
+      if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY_MS.max) retryMs = RETRY_MS.min;
+      this.#isUrgent = false;
+      await node.waitFor(() => this.#isClosed, RETRY_MS.min);
+      await node.waitFor(() => this.#isClosed || this.#isUrgent, retryMs - RETRY_MS.min);
     }
-    // The head may be stored even if this fails, and the current chain is then no longer the latest.
-    await this.#announce(writer).catch((error: unknown) => this.close(error));
-    this.#throwIfEnded();
-    this.#fullAtMs = node.clock.wallMs();
-    node.log("info", `completed the full backup ${writer.chain.name}`);
   }
 
-  #newWriter(chainFor: (name: string) => Chain): ChainWriter {
-    this.#throwIfEnded();
-    const { node, store, newWriterName } = this.#deps;
-    const name = newWriterName();
-    this.#next = new ChainWriter(node, store, chainFor(name), name);
-    return this.#next;
+  async #keepPruning(): Promise<void> {
+    const { node, health, ownership } = this.#deps;
+    const { backupFullIntervalMs, backupRetentionMs } = node.options;
+    const pauseMs = Math.min(PRUNE_MS_MAX, backupFullIntervalMs, backupRetentionMs / 4);
+    // The first round follows the first backup, so that a cluster with short lives prunes too.
+    await node.waitFor(() => this.#isClosed || (ownership.isAdmitted && health.asOfMs !== null), pauseMs);
+    while (!this.#isClosed) {
+      if (ownership.isAdmitted) await health.attempt("deleting old backups", () => this.#prune());
+      await node.waitFor(() => this.#isClosed, pauseMs);
+    }
   }
 
-  async #announce(writer: ChainWriter): Promise<void> {
-    this.#throwIfEnded();
-    const head = headOf(writer.chain, writer.name, this.#deps.node.clock.wallMs());
-    const name = `${HEADS}/${head.name}`;
-    await this.#deps.store.put(name, encodeItem({ type: "end", name }));
-    this.#head = head;
-    this.current?.close();
-    this.current = writer;
-    writer.follow().catch((error: unknown) => {
-      if (this.current === writer) this.close(error);
-    });
+  /** Deletes only chains that come before a verified one. */
+  async #prune(): Promise<void> {
+    const { store, ownership } = this.#deps;
+    const view = await viewLocation(store);
+    if (!ownership.mayPrune(view)) return;
+    await ownership.deleteOldClaims(view);
+    const expired = this.#retention.expired(view);
+    const kept = expired.length === 0 ? null : await this.#latestVerified(view);
+    if (kept === null) return;
+    for (const chain of expired.filter(({ name }) => name < kept.name)) {
+      // A successor may have continued an earlier chain meanwhile.
+      const latest = (await listHeads(store)).at(-1)?.chain.name ?? "";
+      if (this.#isClosed || latest < kept.name) return;
+      await deleteChain(store, chain, view.heads);
+    }
   }
 
-  #throwIfEnded(): void {
-    if (this.#failure !== null) throw this.#failure;
+  /** The latest chain that was read back whole and holds a restorable state; null if there is none, or reading needs another round. */
+  async #latestVerified({ heads }: LocationView): Promise<Chain | null> {
+    const { store, check } = this.#deps;
+    for (const chain of new Map([...heads].reverse().map(({ chain }) => [chain.name, chain])).values()) {
+      try {
+        if (!(await check.run(chain, 1, READ_BACK_MS))) return null;
+        await lastBatch(
+          store,
+          chain,
+          (await listPath(store, chain)).path,
+          ({ position }) => position.isConsistent,
+        );
+        return chain;
+      } catch (error) {
+        // The session reports these, and replaces the chain.
+        if (!(error instanceof HistoryDamage || error instanceof KeyMismatch)) throw error;
+      }
+    }
+    return null;
   }
 }

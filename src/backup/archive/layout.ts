@@ -3,15 +3,17 @@
  *
  *   chains/<chain>/<sequence>-<writer>-<previous writer>    segments: a full backup, then its changes
  *   heads/<generation>-<cluster>-<writer>-<time>-<first writer>    a writer has completed or taken over a chain
+ *   claims/<number>    the right to write; see `claims.ts`
  *
- * A chain is `<generation>-<cluster>-<first writer>`. A writer is a term of the system group and a counter. The generation rises when a
- * restored cluster continues the history. Numbers have a fixed width, so the last head by name is the latest.
+ * A chain is `<generation>-<cluster>-<first writer>`. Each claim gives out a writer above all that the location records, and a higher
+ * generation if the cluster changes. Numbers have a fixed width, so the order of names is the order of succession.
  * @see docs/decisions/0056-backups.md
  */
 import type { ObjectStore } from "../../ports/object-store.ts";
 
 export const HEADS = "heads";
 export const CHAINS = "chains";
+export const CLAIMS = "claims";
 
 export interface Chain {
   readonly name: string;
@@ -23,6 +25,7 @@ export interface Chain {
 export interface Head {
   readonly name: string;
   readonly chain: Chain;
+  readonly writer: string;
   readonly timeMs: number;
 }
 
@@ -46,6 +49,13 @@ export function writerName(term: number, counter: number): string {
   return `${digits(term, 16)}.${digits(counter, 9)}`;
 }
 
+/** A writer above all of `used`. It follows the system group's `term` where it can, because release 0.3.0 orders its writers by that. */
+export function writerAfter(used: readonly string[], term: number): string {
+  const highest = used.reduce((most, name) => (name > most ? name : most), writerName(term, 0));
+  const [major = 0, counter = 0] = highest.split(".").map(Number);
+  return writerName(major, counter + 1);
+}
+
 export function chainOf(generation: number, cluster: string, firstWriter: string): Chain {
   return { name: `${digits(generation, 6)}-${cluster}-${firstWriter}`, generation, cluster, firstWriter };
 }
@@ -55,6 +65,7 @@ export function headOf(chain: Chain, writer: string, timeMs: number): Head {
   return {
     name: [digits(generation, 6), cluster, writer, digits(timeMs, 14), firstWriter].join("-"),
     chain,
+    writer,
     timeMs,
   };
 }
@@ -68,40 +79,45 @@ export function segmentAfter(last: Segment | null, writer: string): Segment {
 export const folderOf = (chain: Chain): string => `${CHAINS}/${chain.name}`;
 
 /** Oldest first. */
-export function listHeads(store: ObjectStore): Promise<Head[]> {
-  return listed(store, HEADS, HEAD, ([name = "", generation, cluster = "", , time, first = ""]) => ({
-    name,
-    chain: chainOf(Number(generation), cluster, first),
-    timeMs: Number(time),
-  }));
+export async function listHeads(store: ObjectStore): Promise<Head[]> {
+  return parsed(
+    await store.list(HEADS),
+    HEAD,
+    ([name = "", generation, cluster = "", writer = "", time, first = ""]) => ({
+      name,
+      chain: chainOf(Number(generation), cluster, first),
+      writer,
+      timeMs: Number(time),
+    }),
+  );
 }
 
 /** Oldest first, incomplete ones included. */
-export function listChains(store: ObjectStore): Promise<Chain[]> {
-  return listed(store, CHAINS, CHAIN, ([, generation, cluster = "", first = ""]) =>
+export async function listChains(store: ObjectStore): Promise<Chain[]> {
+  return parsed(await store.list(CHAINS), CHAIN, ([, generation, cluster = "", first = ""]) =>
     chainOf(Number(generation), cluster, first),
   );
 }
 
-/**
- * The segments of `chain` from its start to the last one of the newest writer, without what deposed writers appended. If a missing
- * segment cuts later ones off, the path ends before it and `missing` describes it.
- */
-export async function listPath(
-  store: ObjectStore,
-  chain: Chain,
-): Promise<{ readonly path: readonly Segment[]; readonly missing: string | null }> {
-  const all = await listed(
-    store,
-    folderOf(chain),
-    SEGMENT,
-    ([name = "", sequence, writer = "", previous = ""]) => ({
-      name,
-      sequence: Number(sequence),
-      writer,
-      previous,
-    }),
-  );
+export interface ChainPath {
+  /** From the start to the last segment of the newest writer, without what deposed writers appended. */
+  readonly path: readonly Segment[];
+  /** Describes a missing segment that cuts later ones off. The path ends before it. */
+  readonly missing: string | null;
+}
+
+export async function listPath(store: ObjectStore, chain: Chain): Promise<ChainPath> {
+  return pathOf(chain, await store.list(folderOf(chain)));
+}
+
+/** `names` is the listing of the chain's folder. */
+export function pathOf(chain: Chain, names: Iterable<string>): ChainPath {
+  const all = parsed(names, SEGMENT, ([name = "", sequence, writer = "", previous = ""]) => ({
+    name,
+    sequence: Number(sequence),
+    writer,
+    previous,
+  }));
   const reachable = new Map<string, Segment>();
   const before = ({ sequence, previous }: Segment) => reachable.get(`${sequence - 1}-${previous}`);
   for (const segment of all)
@@ -125,12 +141,11 @@ function newest(segments: Iterable<Segment>): Segment | undefined {
 }
 
 /** Other names are ignored. */
-async function listed<Item>(
-  store: ObjectStore,
-  folder: string,
+function parsed<Item>(
+  names: Iterable<string>,
   pattern: RegExp,
   parse: (match: RegExpExecArray) => Item,
-): Promise<Item[]> {
-  const matches = [...(await store.list(folder))].sort().map((name) => pattern.exec(name));
+): Item[] {
+  const matches = [...names].sort().map((name) => pattern.exec(name));
   return matches.flatMap((match) => (match === null ? [] : [parse(match)]));
 }

@@ -1,27 +1,68 @@
-/** Deletes the chains that no restore within the retention period needs. */
-import type { ObjectStore } from "../../ports/object-store.ts";
-import { folderOf, HEADS, type Head, listChains } from "./layout.ts";
-
 /**
- * `heads` is a listing that ends with the caller's own head, so no successor existed. A later one continues that head's chain, which is
- * kept. Restoring `fromMs` needs the last head before it.
+ * Finds the chains that no restore within the retention period needs. Two clocks must agree on that: the wall clock, and the running time
+ * of the writers, which is monotonic and passes from one to the next in their claims. Time without a writer does not count.
  */
-export async function prune(store: ObjectStore, heads: readonly Head[], fromMs: number): Promise<void> {
-  const own = heads.at(-1)?.chain;
-  const firstRecent = heads.findIndex(({ timeMs }) => timeMs > fromMs);
-  const keptFrom = (firstRecent < 0 ? heads.length : firstRecent) - 1;
-  if (own === undefined) return;
-  const isOwnOrAncestor = ({ cluster, generation }: Head["chain"]): boolean =>
-    cluster === own.cluster || generation < own.generation;
-  const expired = heads.slice(0, Math.max(0, keptFrom)).filter(({ chain }) => isOwnOrAncestor(chain));
-  const kept = new Set(heads.slice(Math.max(0, keptFrom)).map(({ chain }) => chain.name));
-  // Heads go first, so that an interruption leaves none that names a partly deleted chain.
+import type { Clock } from "../../ports/clock.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { HeadAge, LocationView } from "./claims.ts";
+import { type Chain, folderOf, HEADS, type Head } from "./layout.ts";
+
+/** Heads that are timed per retention period. The others expire with the next one that is. */
+const TIMED_HEADS = 32;
+
+export class Retention {
+  readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
+  readonly #periodMs: number;
+  /** By head, on the monotonic clock. */
+  readonly #seenAtMs = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, "nowMs" | "wallMs">, periodMs: number) {
+    this.#clock = clock;
+    this.#periodMs = periodMs;
+  }
+
+  /** Oldest first, from the latest head that has outlived the period. */
+  get headAges(): readonly HeadAge[] {
+    const nowMs = this.#clock.nowMs();
+    const ages = Array.from(this.#seenAtMs, ([head, atMs]) => [head, Math.floor(nowMs - atMs)] as const);
+    ages.sort(([one], [other]) => (one < other ? -1 : 1));
+    return ages.slice(
+      Math.max(
+        0,
+        ages.findLastIndex(([, ageMs]) => ageMs >= this.#periodMs),
+      ),
+    );
+  }
+
+  /** Continues the measurements of an earlier writer. */
+  adopt(ages: readonly HeadAge[]): void {
+    for (const [head, ageMs] of ages)
+      if (!this.#seenAtMs.has(head)) this.#seenAtMs.set(head, this.#clock.nowMs() - ageMs);
+  }
+
+  /** Never includes the chain of the latest head, or a later one. Call it regularly, since it also begins to time new heads. */
+  expired({ heads, chains }: Pick<LocationView, "heads" | "chains">): readonly Chain[] {
+    const latest = heads.at(-1);
+    if (latest === undefined) return [];
+    const ages = this.headAges;
+    const [oldest, oldestMs] = ages[0] ?? ["", 0];
+    for (const head of this.#seenAtMs.keys()) if (head < oldest) this.#seenAtMs.delete(head);
+    if (ages.every(([, ageMs]) => ageMs >= this.#periodMs / TIMED_HEADS)) this.adopt([[latest.name, 0]]);
+    const hasOutlived = ({ name }: Head): boolean => oldestMs >= this.#periodMs && name <= oldest;
+    const fromMs = this.#clock.wallMs() - this.#periodMs;
+    // Restoring the first moment of the period needs the last head before it.
+    const first = heads.findLastIndex((head) => hasOutlived(head) && head.timeMs <= fromMs);
+    const kept = new Set(heads.slice(Math.max(0, first)).map(({ chain }) => chain.name));
+    const all = new Map([...chains, ...heads.map(({ chain }) => chain)].map((chain) => [chain.name, chain]));
+    return [...all.values()].filter(({ name }) => name < latest.chain.name && !kept.has(name));
+  }
+}
+
+/** Its `heads` go first, so that an interruption leaves none that names a partly deleted chain. */
+export async function deleteChain(store: ObjectStore, chain: Chain, heads: readonly Head[]): Promise<void> {
   await store.delete(
     HEADS,
-    expired.map(({ name }) => name),
+    heads.filter((head) => head.chain.name === chain.name).map(({ name }) => name),
   );
-  const oldestKept = [...kept].sort()[0] ?? "";
-  for (const chain of await listChains(store))
-    if (chain.name < oldestKept && isOwnOrAncestor(chain))
-      await store.delete(folderOf(chain), await store.list(folderOf(chain)));
+  await store.delete(folderOf(chain), await store.list(folderOf(chain)));
 }

@@ -37,7 +37,7 @@ export interface RestorePoint {
 }
 
 /** Commits carry their leaders' time and cuts the consumer's, so reading goes on for this long after the requested time. */
-const CLOCK_SKEW_MS = 5_000;
+export const CLOCK_SKEW_MS = 5_000;
 
 /**
  * Selects the events up to a time. Commits are in causal order, not by time. So a commit is skipped if it is too late or touches a
@@ -118,6 +118,9 @@ class Scan {
 
   /** Returns whether later batches matter. */
   #take(batch: StreamBatch): boolean {
+    // After the clock was set back, later changes would pass for earlier ones.
+    const isSetBack = batch.asOfMs > 0 && batch.asOfMs < (this.point?.asOfMs ?? 0) - CLOCK_SKEW_MS;
+    if (isSetBack && Number.isFinite(this.#atMs)) return false;
     const events = this.#selection.select(batch);
     if (events === null) return false;
     for (const event of events) this.#note(event);

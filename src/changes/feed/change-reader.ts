@@ -12,6 +12,7 @@ import { type HashModulo, ShardMapCache } from "../../placement/shard-map.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
 import { formatPosition } from "../stream/position.ts";
 import { type RecordFilter, recordFilter } from "../stream/record-filter.ts";
+import type { StreamBatch } from "../stream/stream-batch.ts";
 import type { StreamOptions } from "../stream/stream-options.ts";
 import { resolveChangeOptions } from "./change-options.ts";
 import { plainChanges } from "./plain-change.ts";
@@ -26,7 +27,10 @@ interface StreamOpener {
 
 export class ChangeReader implements ChangeFeed {
   readonly started: Promise<void>;
-  readonly #stream: ChangeStream;
+  readonly #changes: StreamOpener;
+  /** Its `from` is the last position, once there is one. */
+  #options: StreamOptions;
+  #stream: ChangeStream;
   readonly #filter: RecordFilter | null;
   readonly #shardMaps: ShardMapCache;
   readonly #signal: AbortSignalLike | undefined;
@@ -37,7 +41,9 @@ export class ChangeReader implements ChangeFeed {
 
   /** Throws for invalid options, and as `Changes.open` does. `rights`: null if everything may be read. */
   constructor(changes: StreamOpener, options: ChangeOptions = {}, rights: ReadRights | null = null) {
-    this.#stream = changes.open(resolveChangeOptions(options));
+    this.#changes = changes;
+    this.#options = resolveChangeOptions(options);
+    this.#stream = changes.open(this.#options);
     this.#filter = recordFilter(null, rights);
     this.#shardMaps = new ShardMapCache(changes.hashModulo);
     this.#signal = options.signal;
@@ -60,9 +66,10 @@ export class ChangeReader implements ChangeFeed {
     if (this.#isReading) throw new TypeError("a change feed allows only one reader at a time");
     this.#isReading = true;
     try {
-      const batch = await this.#stream.next();
+      const batch = await this.#nextBatch();
       if (batch === null) return await this.return();
       const { events, position, asOfMs } = batch;
+      this.#options = { ...this.#options, from: position };
       const value: ChangeBatch = {
         changes: plainChanges(events, this.#filter),
         position: formatPosition(position),
@@ -95,5 +102,18 @@ export class ChangeReader implements ChangeFeed {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
+  }
+
+  /** When the cluster is replaced, opening the position again succeeds only in one that was restored from it. */
+  async #nextBatch(): Promise<StreamBatch | null> {
+    try {
+      return await this.#stream.next();
+    } catch (error) {
+      const isReplaced = error instanceof CremaError && error.code === "CREMA_CLUSTER_MISMATCH";
+      if (!isReplaced || this.#isEnded || this.#signal?.aborted || typeof this.#options.from === "string")
+        throw error;
+      this.#stream = this.#changes.open(this.#options);
+      return this.#nextBatch();
+    }
   }
 }

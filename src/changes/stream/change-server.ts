@@ -137,6 +137,27 @@ export class ChangeServer {
     return null;
   }
 
+  /** Whether a replica on this node records changes, which all do while the cluster has a consumer. */
+  get isRecording(): boolean {
+    return [...this.#taps.keys()].some(
+      (shard) => (this.#deps.shards.machine(shard)?.cache.recordsUntilMs ?? 0) > 0,
+    );
+  }
+
+  /** Before a stop. The returned function says whether the consumers that still read have all that this node's leaders hold now. */
+  finish(): () => boolean {
+    const { shards, clock } = this.#deps;
+    const heads = [...this.#taps.keys()].map(
+      (shard) => [shard, this.#logOf(shard)?.head.sequence ?? 0] as const,
+    );
+    const isBehind = ({ received, readAtMs }: ServedConsumer): boolean =>
+      clock.nowMs() - readAtMs < 2 * READ_WAIT_MS &&
+      heads.some(
+        ([shard, head]) => shards.group(shard)?.isLeader === true && (received.get(shard) ?? 0) < head,
+      );
+    return () => ![...this.consumers.values()].some(isBehind);
+  }
+
   gauges(): Record<string, number> {
     return {
       changes_backlog_bytes: this.memory.bytes,
@@ -157,7 +178,9 @@ export class ChangeServer {
   ): Promise<ShardResponse[]> {
     const { clock } = this.#deps;
     consumer.waiting?.wake();
+    consumer.readAtMs = clock.nowMs();
     for (const { shard, sequence } of request.shards) {
+      consumer.received.set(shard, sequence);
       if (request.slowsWriters) this.#hold(consumer, shard, sequence);
       if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
     }

@@ -12,6 +12,8 @@ export interface ChangeSource {
   readonly hashModulo: HashModulo;
   /** null until a cluster map is known. */
   cluster(): (ShardLayout & { readonly clusterId: ClusterId }) | null;
+  /** The clusters that this one descends from by restores. */
+  ancestors(): readonly string[];
   /** A hint. */
   leaderOf(shard: ShardId): NodeId | null;
   replicas(shard: ShardId): readonly NodeId[];

@@ -5,7 +5,7 @@
  */
 import { assert } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { ClusterId } from "../../base/ids.ts";
+import { type ClusterId, shardId } from "../../base/ids.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { descendsFrom, type Position } from "./position.ts";
@@ -38,21 +38,36 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
   #failure: Error | null = null;
   #wake: (() => void) | null = null;
   #isReading = false;
+  #readAtMs: number;
+  /** Batches no longer wait to be filled, and there are no heartbeats. */
+  #isHurried = false;
+  #firstEvents: StreamEvent[] = [];
   /** Of the last batch. */
   #cut = 0;
   #cutAtMs: number | null = null;
 
   /** Use `Changes.open`. `name` is unique in the cluster. */
   constructor(source: ChangeSource, name: string, options: StreamOptions, onClosed: () => void) {
-    const { from } = options;
     const cluster = source.cluster();
     if (cluster === null)
       throw new CremaError("CREMA_NOT_READY", "no cluster map is known yet", { retryable: true });
+    const founding = cluster.foundingShards ?? cluster.shardCount;
+    let { from } = options;
+    const isForeign = typeof from !== "string" && from.cluster !== cluster.clusterId;
+    // The position is from before a restore, which is a gap in every shard.
+    if (
+      typeof from !== "string" &&
+      isForeign &&
+      options.onGap !== "fail" &&
+      source.ancestors().includes(from.cluster)
+    ) {
+      this.#firstEvents = endsOfShards(founding, from.shards.length, options.onGap, source.clock.wallMs());
+      from = { cluster: cluster.clusterId, isConsistent: false, shards: Array(founding).fill(null) };
+    }
     if (typeof from !== "string" && from.cluster !== cluster.clusterId) {
       const message = `the position belongs to cluster ${from.cluster}, but this is cluster ${cluster.clusterId}`;
       throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
     }
-    const founding = cluster.foundingShards ?? cluster.shardCount;
     if (typeof from !== "string" && !descendsFrom(from.shards, founding)) {
       const message = `the position has other shards than cluster ${cluster.clusterId} can have had`;
       throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
@@ -60,8 +75,14 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     this.#options = options;
     this.#cluster = cluster.clusterId;
     this.#onClosed = onClosed;
+    this.#readAtMs = source.clock.nowMs();
     this.#session = new StreamSession(source, name, founding, (error) => this.close(error));
-    this.#intake = new StreamIntake(this.#session, options, () => this.#wake?.());
+    this.#intake = new StreamIntake(
+      this.#session,
+      { ...options, from },
+      () => this.#wake?.(),
+      isForeign ? "forked" : "start",
+    );
     this.opened = from === "now" ? this.#skipToConsistent() : Promise.resolve(this.#position);
     this.#session.run(this.opened);
   }
@@ -83,6 +104,18 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     return this.#intake.requestRound();
   }
 
+  /** How long the consumer has not asked for a batch. */
+  get unreadMs(): number {
+    return this.#isReading ? 0 : this.#session.source.clock.nowMs() - this.#readAtMs;
+  }
+
+  /** Delivers without delay from now on. The returned function says whether the consumer has handled every write acknowledged so far. */
+  hurry(): () => boolean {
+    const cut = this.requestCut();
+    this.#isHurried = true;
+    return () => this.#session.isClosed || (this.#cut >= cut && this.#isReading);
+  }
+
   /** The next batch; null after {@link close}. One call at a time. Nothing is read far ahead of these calls. */
   async next(): Promise<StreamBatch | null> {
     assert(!this.#isReading, "a change stream has one reader");
@@ -96,6 +129,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
       throw error;
     } finally {
       this.#isReading = false;
+      this.#readAtMs = this.#session.source.clock.nowMs();
     }
   }
 
@@ -140,9 +174,10 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
         this.#throwIfClosed();
         const isFull = this.#fill(draft);
         const { cuts, gap } = this.#intake;
+        if (this.#isHurried && draft.events.length === 0) this.#cut = cuts.reached?.id ?? 0;
         const hasNews =
           draft.events.length > 0 || (cuts.isConsistent && (cuts.reached?.id ?? 0) !== this.#cut);
-        if (isFull || (hasNews && (isDue || gap !== null))) return this.#finish(draft);
+        if (isFull || (hasNews && (isDue || this.#isHurried || gap !== null))) return this.#finish(draft);
         if (gap !== null) throw gap;
         if (hasNews)
           timer ??= clock.setTimer(this.#options.delayMs, () => {
@@ -157,7 +192,11 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
   }
 
   #newDraft(): Draft {
-    return { events: [], startBytes: this.#intake.merger.deliveredBytes, records: 0 };
+    return {
+      events: this.#firstEvents.splice(0),
+      startBytes: this.#intake.merger.deliveredBytes,
+      records: 0,
+    };
   }
 
   /** Adds what can be delivered. Returns whether the batch must end: it is full, a shard has split, or the state has just become consistent. */
@@ -207,4 +246,15 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     if (this.#session.isClosed)
       throw this.#failure ?? new CremaError("CREMA_CLOSED", "the change stream is closed");
   }
+}
+
+/** Makes a consumer discard the shards `first` to `end`, exclusive, which only an earlier cluster had. */
+function endsOfShards(first: number, end: number, onGap: "snapshot" | "skip", wallMs: number): StreamEvent[] {
+  const events: StreamEvent[] = [];
+  for (let id = first; id < end; id++) {
+    const gap = { shard: shardId(id), reason: "forked", timeMs: Math.floor(wallMs) } as const;
+    if (onGap === "skip") events.push({ type: "gap", ...gap });
+    else events.push({ type: "snapshot-begin", ...gap }, { type: "snapshot-end", shard: gap.shard });
+  }
+  return events;
 }

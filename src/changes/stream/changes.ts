@@ -4,7 +4,7 @@ import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
 import type { CallOptions } from "../../contracts/call-options.ts";
-import type { ChangeFeed, ChangeOptions } from "../../contracts/change-feed.ts";
+import type { ChangeFeed, ChangeOptions, ReadRights } from "../../contracts/change-feed.ts";
 import type { HashModulo } from "../../placement/shard-map.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ChangeReader } from "../feed/change-reader.ts";
@@ -14,10 +14,16 @@ import { formatPosition } from "./position.ts";
 import { type ChangeRequest, METHOD_CHANGES } from "./protocol.ts";
 import { DEFAULT_STREAM_OPTIONS, type StreamOptions } from "./stream-options.ts";
 
+/** `program`: a caller of `changes()`. `export`: a receiver over TCP or HTTP. */
+type Consumer = "internal" | "program" | "export";
+
+/** A consumer that has not asked for a batch for this long has stalled. A program may be stopping the node from within its loop. */
+const STALL_MS = Object.freeze({ program: 500, export: 10_000 });
+
 export class Changes {
   readonly #source: ChangeSource;
   readonly #boot: BootNonce;
-  readonly #open = new Set<ChangeStream>();
+  readonly #open = new Map<ChangeStream, Consumer>();
   #opened = 0;
   #closedBy: CremaError | null = null;
 
@@ -35,8 +41,8 @@ export class Changes {
     return this.#source.version.allows(SINCE.changeStream);
   }
 
-  /** Throws `CREMA_NOT_READY`, `CREMA_PROTOCOL` before the upgrade, and `CREMA_CLUSTER_MISMATCH` for another cluster's position. */
-  open(options: Partial<StreamOptions> = {}): ChangeStream {
+  /** Throws `CREMA_NOT_READY`, `CREMA_PROTOCOL` before the upgrade, and `CREMA_CLUSTER_MISMATCH` for an unrelated cluster's position. */
+  open(options: Partial<StreamOptions> = {}, consumer: Consumer = "internal"): ChangeStream {
     if (this.#closedBy !== null) throw this.#closedBy;
     if (this.#source.cluster() !== null && !this.isAvailable) {
       const needed = `cluster version ${SINCE.changeStream} (release ${firstRelease(SINCE.changeStream)})`;
@@ -47,13 +53,45 @@ export class Changes {
     const stream: ChangeStream = new ChangeStream(this.#source, name, settings, () =>
       this.#open.delete(stream),
     );
-    this.#open.add(stream);
+    this.#open.set(stream, consumer);
     return stream;
   }
 
-  /** A consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. */
-  feed(options?: ChangeOptions): ChangeFeed {
-    return new ChangeReader(this, options);
+  /**
+   * A consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. It continues through `current` when
+   * a restored cluster has replaced this one.
+   */
+  feed(options?: ChangeOptions, current: () => Changes = () => this): ChangeFeed {
+    return new ChangeReader(
+      { hashModulo: this.hashModulo, open: (resolved) => current().open(resolved, "program") },
+      options,
+    );
+  }
+
+  /** As {@link feed}, for a receiver on the network. `rights`: null if it may read everything. */
+  export(options: ChangeOptions, rights: ReadRights | null): ChangeFeed {
+    return new ChangeReader(
+      { hashModulo: this.hashModulo, open: (resolved) => this.open(resolved, "export") },
+      options,
+      rights,
+    );
+  }
+
+  /** The number of receivers that are connected and take no data. */
+  get stalledExports(): number {
+    return [...this.#open].filter(
+      ([{ unreadMs }, consumer]) => consumer === "export" && unreadMs > STALL_MS.export,
+    ).length;
+  }
+
+  /** Before a stop. The returned function says whether every feed has delivered all writes acknowledged so far, or has stalled. */
+  finish(): () => boolean {
+    const conditions = [...this.#open].flatMap(([stream, consumer]) => {
+      if (consumer === "internal") return [];
+      const isDelivered = stream.hurry();
+      return () => isDelivered() || stream.unreadMs > STALL_MS[consumer];
+    });
+    return () => conditions.every((holds) => holds());
   }
 
   /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
@@ -80,7 +118,7 @@ export class Changes {
   /** Fails all streams with `reason`. */
   close(reason = new CremaError("CREMA_CLOSED", "the node or client was closed")): void {
     this.#closedBy ??= reason;
-    for (const stream of this.#open) stream.close(this.#closedBy);
+    for (const stream of this.#open.keys()) stream.close(this.#closedBy);
   }
 }
 

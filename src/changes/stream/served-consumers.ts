@@ -24,11 +24,15 @@ interface OpenSnapshot {
 
 export class ServedConsumer {
   heardAtMs = 0;
+  /** Of its last request for entries. */
+  readAtMs = Number.NEGATIVE_INFINITY;
   isForgotten = false;
   /** The shards of the waiting read, and how to end its wait. */
   waiting: { readonly shards: ReadonlySet<ShardId>; readonly wake: () => void } | null = null;
   /** For a consumer that slows the writers: how far it has read each shard here. */
   readonly holds = new Map<ShardId, number>();
+  /** The sequence after which it last asked for each shard. */
+  readonly received = new Map<ShardId, number>();
   readonly snapshots = new Map<ShardId, OpenSnapshot>();
 
   closeSnapshot(shard: ShardId): void {

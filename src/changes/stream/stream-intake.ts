@@ -32,8 +32,8 @@ export class StreamIntake {
   #roundTimer: Timer | null = null;
   #isRoundWanted = false;
 
-  /** `onNews`: the merger may be able to deliver something. */
-  constructor(session: StreamSession, options: StreamOptions, onNews: () => void) {
+  /** `onNews`: the merger may be able to deliver something. `startReason`: why a shard has no watermark at the start. */
+  constructor(session: StreamSession, options: StreamOptions, onNews: () => void, startReason: GapReason) {
     const { from, prefixes, slowsWriters } = options;
     this.#session = session;
     this.#options = options;
@@ -64,7 +64,7 @@ export class StreamIntake {
     for (const [id, watermark] of watermarks.entries()) {
       if (watermark === INHERITED) continue;
       const ahead = watermark?.ahead ?? null;
-      if (watermark === null) this.#detach(shardId(id), "start");
+      if (watermark === null) this.#detach(shardId(id), startReason);
       else
         this.#readers.follow(
           shardId(id),

@@ -6,11 +6,20 @@ import { NO_SHARED_SETTINGS, type SharedSettings, withChanges } from "./shared-s
 export const PENDING = "pending";
 /** The cluster whose history was the latest in the location. */
 export const PREDECESSOR = "predecessor";
+/** The state of the location before it was read. If that has changed since, the predecessor was alive and this cluster is a copy. */
+export const LOCATION_MARK = "location-mark";
+/** The ids of the predecessor and of its ancestors, separated by commas. */
+export const ANCESTORS = "ancestors";
 
 export const RESTORING = "the cluster is restoring its backup";
 
 export function pendingRestore(): SharedSettings {
   return withChanges(NO_SHARED_SETTINGS, [{ kind: "restore", name: PENDING, value: "0" }]);
+}
+
+/** The clusters that this one descends from by restores, latest first. */
+export function ancestorsOf(map: Pick<ClusterMap, "shared"> | null): readonly string[] {
+  return map?.shared?.restore.get(ANCESTORS)?.split(",") ?? [];
 }
 
 /** Such a cluster serves no data. */

@@ -1,7 +1,7 @@
 /**
  * The users and configuration values that belong to the cluster. They are part of the cluster map, so the system group orders their
  * changes, durable nodes store them, and a new node receives them with the map that admits it. This module treats the values as opaque.
- * They include password hashes: a client is sent only the placement rules.
+ * They include password hashes: a client is sent only the placement rules and the cluster's ancestors.
  */
 import type { ByteReader } from "../../wire/byte-reader.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";

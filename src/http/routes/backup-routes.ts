@@ -70,6 +70,19 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       },
     },
     {
+      method: "POST",
+      path: "/backup/now",
+      right: "crema|backup",
+      takes: "application/json",
+      async run(request) {
+        const takeOver = request.query("takeOver") ?? "false";
+        if (takeOver !== "true" && takeOver !== "false") throw badRequest("takeOver must be true or false");
+        if (takeOver === "true") request.caller.check("crema|manage", "");
+        await admin.backups.writeFull(takeOver === "true");
+        return { body: { clusterId: admin.clusterId } };
+      },
+    },
+    {
       method: "GET",
       path: "/backup/shards/:shard",
       right: "crema|backup",

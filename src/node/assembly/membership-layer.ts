@@ -24,6 +24,7 @@ import { SplitDriver } from "../reshard/split-driver.ts";
 import { SplitWatch } from "../reshard/split-watch.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
+import { ExportProblems } from "../status/export-problems.ts";
 import { MemberClients } from "../status/member-clients.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
 import { MemberReleases } from "../status/member-releases.ts";
@@ -64,6 +65,7 @@ export interface MembershipLayer {
   readonly sweep: NodeSweep;
   readonly shutdown: Shutdown;
   readonly automaticBackups: AutomaticBackups;
+  readonly exportProblems: ExportProblems;
   /** Problems with the node's address, network or seeds that do not keep it from serving. */
   problems(): readonly string[];
 }
@@ -72,7 +74,7 @@ export interface MembershipLayerDeps {
   readonly node: BaseLayer &
     ConsensusLayer &
     Pick<DataLayer, "eventual" | "capacity" | "shardClocks" | "quarantines"> &
-    Pick<RequestLayer, "router" | "changes" | "watches" | "messageApi">;
+    Pick<RequestLayer, "router" | "changes" | "changeServer" | "watches" | "messageApi">;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;
   readonly resources: CloseStack;
@@ -142,7 +144,11 @@ export function createMembershipLayer({
   const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
-  const view = new ClusterView({ ...serving, releases, settings, suggestions, problems }, calls);
+  const exportProblems = new ExportProblems(node, calls);
+  const view = new ClusterView(
+    { ...serving, releases, settings, suggestions, problems, exportProblems },
+    calls,
+  );
   const oldClients = new OldClientRequests(node, calls);
   const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
   const resharding = new Resharding({ ...node, view, splits }, calls);
@@ -174,6 +180,7 @@ export function createMembershipLayer({
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, autoSplit, oldClients })),
     shutdown: new Shutdown(serving),
     automaticBackups,
+    exportProblems,
     problems,
   };
 }

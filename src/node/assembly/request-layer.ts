@@ -14,6 +14,7 @@ import { Changes, callChanges } from "../../changes/stream/changes.ts";
 import { METHOD_CHANGES, readRequest } from "../../changes/stream/protocol.ts";
 import { Watches } from "../../changes/watches.ts";
 import { likelyReplicas } from "../../cluster/cluster-map.ts";
+import { ancestorsOf } from "../../cluster/settings/restore-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -106,6 +107,7 @@ export function createRequestLayer({
         replicas,
         hashModulo: ports.keyHash.modulo,
         cluster: () => control.map,
+        ancestors: () => ancestorsOf(control.map),
         leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
         ask: (peer, request, timeoutMs) =>
           peer === self ? changeServer.answer(request, null) : callChanges(calls, peer, request, timeoutMs),

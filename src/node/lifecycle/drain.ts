@@ -60,7 +60,7 @@ export class Drain {
   }
 
   /** Resolves when the node may close. */
-  async run(releaseClients: () => Promise<void>): Promise<void> {
+  async run(releaseClients: (untilMs: number) => Promise<void>): Promise<void> {
     const node = this.#node;
     if (this.#budgetMs <= 0 && acceptsLoss(this.#policy)) return;
     if (node.control.isListed && otherMembers(node).length > 0) {
@@ -74,7 +74,7 @@ export class Drain {
       await this.#drain();
     }
     await logLoss(node);
-    await releaseClients();
+    await releaseClients(this.#deadlineMs);
     const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
     this.hasHandedOver =
       (await handOverEventual(node, { keepsDisk: false, untilMs })) && !node.control.isListed;

@@ -11,13 +11,14 @@ import type { DrainPolicy } from "./drain-policy.ts";
 import { goingWith } from "./going-together.ts";
 import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
 import type { Lifecycle } from "./lifecycle.ts";
+import type { CloseServers } from "./shutdown.ts";
 
 export interface ShutdownRequestsDeps {
   /** Of the running node, which outlives its instances. */
   readonly lifecycle: Lifecycle;
   /** The current instance. */
   readonly current: () => ClusterNode;
-  readonly closeServers: () => Promise<void>;
+  readonly closeServers: CloseServers;
 }
 
 export class ShutdownRequests {

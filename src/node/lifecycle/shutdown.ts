@@ -1,9 +1,11 @@
 /**
  * The two orderly ways of a node instance to `closed`: through `draining` (it leaves for good, see `drain.ts`) or
  * through `stopping` (it stays a member and keeps its disk). Both release clients while requests can still be forwarded.
+ * Both reject, after closing the node, if the final backup has failed.
  */
 
 import type { MessageApi } from "../../api/message-api.ts";
+import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Watches } from "../../changes/watches.ts";
 import { StopNotice } from "../../cluster/stop-notice.ts";
@@ -16,6 +18,7 @@ import { Drain } from "./drain.ts";
 import type { DrainPolicy } from "./drain-policy.ts";
 import { shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
+import { LastWrites, type LastWritesDeps } from "./last-writes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
 import { isWholeStop, otherMembers } from "./whole-stop.ts";
@@ -31,12 +34,14 @@ export interface DrainOptions {
   readonly policy?: DrainPolicy;
 }
 
+/** Closes the servers for clients. It calls `endStreams` before it disconnects receivers of the change stream. */
+export type CloseServers = (endStreams: () => Promise<void>) => Promise<void>;
+
 export interface ShutdownDeps extends DrainingMember {
   readonly lifecycle: Lifecycle;
   readonly standing: NodeStanding;
   readonly calls: Rpc;
   readonly background: Pick<Background, "hurry">;
-  readonly automaticBackups: { flush(timeoutMs: number): Promise<void> };
   readonly membership: Pick<Membership, "leaves">;
   readonly watches: Pick<Watches, "finish">;
   readonly messageApi: Pick<MessageApi, "finish">;
@@ -45,11 +50,15 @@ export interface ShutdownDeps extends DrainingMember {
 export class Shutdown {
   readonly #node: ShutdownDeps;
   readonly #stopNotice: StopNotice;
+  readonly #lastWrites: LastWrites;
+  /** Why the final backup failed. */
+  #backupFailure: string | null = null;
   /** The longest wait that a drain may still use. */
   #policyLimit: DrainPolicy = "until-safe";
   #drain: Drain | null = null;
 
-  constructor(node: ShutdownDeps) {
+  constructor(node: ShutdownDeps & LastWritesDeps) {
+    this.#lastWrites = new LastWrites(node);
     this.#node = node;
     this.#stopNotice = new StopNotice(node.nodeId, node.groups, node.calls);
     node.calls.handle(METHOD_ACCEPT_LOSS, () => {
@@ -59,22 +68,19 @@ export class Shutdown {
   }
 
   /** Drains the node and closes it. Does nothing if it is draining or closed already. */
-  async leave(
-    closeServers: () => Promise<void>,
-    { policy = "until-timeout" }: DrainOptions = {},
-  ): Promise<void> {
+  async leave(closeServers: CloseServers, { policy = "until-timeout" }: DrainOptions = {}): Promise<void> {
     const node = this.#node;
     if (!node.lifecycle.enter("draining")) return;
     this.#drain = new Drain(node, shorterPolicy(this.#policyLimit, policy));
     node.background.hurry();
     node.membership.leaves();
     node.events.emit({ type: "leaving" });
-    await this.#drain.run(() => this.#releaseClients(closeServers));
+    await this.#drain.run((untilMs) => this.#releaseClients(closeServers, untilMs));
     await this.#close();
   }
 
   /** Hands over the node's leaderships and closes it. Does nothing if it is ending already. */
-  async stop(closeServers: () => Promise<void>): Promise<void> {
+  async stop(closeServers: CloseServers): Promise<void> {
     const node = this.#node;
     if (!node.lifecycle.enter("stopping")) return;
     node.events.emit({ type: "stopping" });
@@ -82,12 +88,17 @@ export class Shutdown {
     const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
     const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
     if (budgetMs > 0) await node.waitFor(() => !isNeeded(node) || !hasSuccessor(node), budgetMs);
-    await this.#releaseClients(closeServers);
+    await this.#releaseClients(closeServers, untilMs);
     if (budgetMs > 0) {
       await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
       await this.#stopNotice.give();
     }
     await this.#close();
+  }
+
+  /** @see LastWrites.isClusterStopping */
+  get isClusterStopping(): boolean {
+    return this.#lastWrites.isClusterStopping;
   }
 
   /** @see Drain.hasHandedOver */
@@ -116,22 +127,29 @@ export class Shutdown {
       );
   }
 
-  async #releaseClients(closeServers: () => Promise<void>): Promise<void> {
-    await Promise.all([this.#node.router.locks.releaseAll(), closeServers()]);
-    const { options, router, automaticBackups, worker } = this.#node;
+  async #releaseClients(closeServers: CloseServers, untilMs: number): Promise<void> {
+    const node = this.#node;
+    const { options, router, worker, lifecycle } = node;
+    this.#lastWrites.begin(
+      isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node)),
+      untilMs,
+    );
+    const released = router.locks.releaseAll();
+    const endStreams = (): Promise<void> => released.then(() => this.#lastWrites.endStreams());
+    await closeServers(endStreams);
+    await endStreams();
     if (worker !== undefined) await worker.together("clients-released");
-    if (options.backupTo === "") return;
-    // A write that the last nodes acknowledged after the final backup would be lost.
-    if (isWholeStop(this.#node)) router.refusal ??= "the cluster is stopping";
-    await automaticBackups.flush(options.drainTimeoutMs);
-    if (worker !== undefined) await worker.together("backup-flushed");
+    this.#backupFailure = await this.#lastWrites.backUp();
+    if (worker !== undefined && options.backupTo !== "") await worker.together("backup-flushed");
   }
 
   /** Watches and subscriptions end without an error, unlike in an abrupt close. */
-  #close(): Promise<void> {
+  async #close(): Promise<void> {
     this.#node.watches.finish();
     this.#node.messageApi.finish();
-    return this.#node.lifecycle.close();
+    await this.#node.lifecycle.close();
+    if (this.#backupFailure !== null)
+      throw new CremaError("CREMA_STORE_UNWRITABLE", `the final backup failed: ${this.#backupFailure}`);
   }
 }
 

@@ -3,6 +3,7 @@
  * their groups. Every shard of the cluster, whichever node is asked.
  */
 
+import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import { formatAddress } from "../../base/address.ts";
 import type { ClusterVersion } from "../../base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
@@ -15,6 +16,7 @@ import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { RuleSuggestions } from "../placement/rule-suggestions.ts";
+import type { ExportProblems } from "./export-problems.ts";
 import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
@@ -27,6 +29,8 @@ export interface ReportingMember extends ServingMember {
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
   readonly shards: ShardService;
+  readonly automaticBackups: Pick<AutomaticBackups, "status">;
+  readonly exportProblems: ExportProblems;
   problems(): readonly string[];
 }
 
@@ -76,15 +80,17 @@ export class ClusterView {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [[reports, quarantined], troubles, settings, suggestedRules] = await Promise.all([
+    const [[reports, quarantined], troubles, settings, suggestedRules, backup, exports] = await Promise.all([
       this.#reports(),
       this.#troubles.gather(),
       this.#node.settings.gather(),
       this.#node.suggestions.gather(),
+      this.#node.automaticBackups.status(),
+      this.#node.exportProblems.gather(),
     ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
-    const problems = this.#node.problems();
+    const problems = [this.#node.problems(), backup?.problem ?? [], exports].flat();
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
     const isSplitting = (group: GroupId) =>
       reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
@@ -110,6 +116,7 @@ export class ClusterView {
         ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
       })),
       ...(problems.length === 0 ? {} : { problems }),
+      ...(backup === null ? {} : { backup }),
       ...(differences.length === 0 ? {} : { differences }),
       ...(suggestedRules.length === 0 ? {} : { suggestedRules }),
     };

@@ -21,6 +21,7 @@ import type { NodeStanding } from "../lifecycle/standing.ts";
 import type { SplitWatch } from "../reshard/split-watch.ts";
 import type { CacheCounters } from "./cache-counters.ts";
 import type { ClusterView } from "./cluster-view.ts";
+import type { ExportProblems } from "./export-problems.ts";
 import type { PortWatch } from "./port-watch.ts";
 import type { ShardMoves } from "./shard-moves.ts";
 
@@ -40,6 +41,7 @@ export interface MeteredNode extends Member {
   readonly transfers: SnapshotTransfer;
   readonly backups: Backups;
   readonly automaticBackups: AutomaticBackups;
+  readonly exportProblems: ExportProblems;
   readonly moves: ShardMoves;
   readonly splitWatch: SplitWatch;
   readonly portWatch: PortWatch;
@@ -163,6 +165,8 @@ function gauges(node: MeteredNode): Record<string, number> {
     answers_waiting: node.forwarding.answersWaiting,
     requests_outstanding: node.router.outstanding,
     rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,
+    backup_failing: node.automaticBackups.lastStatus?.problem == null ? 0 : 1,
+    changes_exports_stalled: node.exportProblems.own().length,
     backup_age_seconds: node.automaticBackups.ageMs / 1_000,
     watches_open: node.watches.open,
     ...node.changeServer.gauges(),

@@ -1,0 +1,106 @@
+/**
+ * Claims record who may write to a location. Each writer creates the claim with the next number, and so deposes all earlier writers.
+ * It rewrites its claim as a heartbeat. Locations of release 0.3.0 have none. @see docs/decisions/0056-backups.md
+ */
+import { Buffer } from "node:buffer";
+import { ANCESTORS, LOCATION_MARK, PREDECESSOR } from "../../cluster/settings/restore-state.ts";
+import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { crc32 } from "../../wire/crc32.ts";
+import { type Chain, CLAIMS, type Head, listChains, listHeads, listPath } from "./layout.ts";
+
+/** A head, and how long writers have run since they first saw it, by their monotonic clocks. */
+export type HeadAge = readonly [head: string, ageMs: number];
+
+export interface Claim {
+  readonly cluster: string;
+  readonly node: string;
+  readonly generation: number;
+  readonly writer: string;
+  /** Rises with every rewrite. */
+  readonly heartbeat: number;
+  /** The cluster has stopped for good, so its successor need not wait. */
+  readonly isReleased: boolean;
+  /** The cluster's `--restore-from`, if that is another location. */
+  readonly origin: string | null;
+  /** The clusters that this one descends from by restores, latest first. */
+  readonly ancestors: readonly string[];
+  /** The last segment that was stored. A listing cannot reveal its loss. */
+  readonly tail: { readonly chain: string; readonly sequence: number } | null;
+  readonly headAges: readonly HeadAge[];
+}
+
+/** What a location records at one moment. */
+export interface LocationView {
+  /** Of all claims, ascending. */
+  readonly numbers: readonly number[];
+  /** The owner's latest intact claim. */
+  readonly claim: Claim | null;
+  /** The cluster of the highest generation; null in an empty location. */
+  readonly owner: string | null;
+  readonly heads: readonly Head[];
+  readonly chains: readonly Chain[];
+}
+
+const ANCESTORS_MAX = 32;
+
+export const claimName = (number: number): string => String(number).padStart(12, "0");
+
+/** One line of JSON, and one with its CRC-32. */
+export function encodeClaim(claim: Claim): Uint8Array {
+  const json = JSON.stringify(claim);
+  return Buffer.from(`${json}\n${crc32(Buffer.from(json))}\n`);
+}
+
+/** null if the claim is missing or damaged. */
+export async function readClaim(store: ObjectStore, number: number): Promise<Claim | null> {
+  const bytes = await store.get(`${CLAIMS}/${claimName(number)}`);
+  const [json = "", check] = bytes === null ? [] : Buffer.from(bytes).toString().split("\n");
+  return check === String(crc32(Buffer.from(json))) ? JSON.parse(json) : null;
+}
+
+/** Their numbers, ascending. */
+export async function listClaims(store: ObjectStore): Promise<number[]> {
+  return (await store.list(CLAIMS))
+    .filter((name) => /^\d{12}$/.test(name))
+    .sort()
+    .map(Number);
+}
+
+/** The claim is read first, so everything that it names was stored before the listings. */
+export async function viewLocation(store: ObjectStore): Promise<LocationView> {
+  const numbers = await listClaims(store);
+  let claim: Claim | null = null;
+  for (const number of [...numbers].reverse()) claim ??= await readClaim(store, number);
+  const heads = await listHeads(store);
+  const latest = heads.at(-1)?.chain;
+  // A cluster of release 0.3.0 takes over without a claim.
+  if (claim !== null && claim.generation < (latest?.generation ?? 0)) claim = null;
+  const owner = claim?.cluster ?? latest?.cluster ?? null;
+  return { numbers, claim, owner, heads, chains: await listChains(store) };
+}
+
+/** A text that changes whenever a writer of any release does something in the location. */
+export async function markOf(store: ObjectStore, { numbers, claim, heads }: LocationView): Promise<string> {
+  const head = heads.at(-1);
+  const segment = head && (await listPath(store, head.chain)).path.at(-1);
+  return [numbers.at(-1), claim?.heartbeat, head?.name, segment?.name].join(" ");
+}
+
+/** The settings with which a restored cluster proves that it continues the history of `predecessor`. */
+export function successionOf(
+  { claim, heads }: LocationView,
+  mark: string,
+  predecessor: string,
+): readonly SettingChange[] {
+  const ancestors = new Set([
+    predecessor,
+    ...(claim === null ? [] : [claim.cluster, ...claim.ancestors]),
+    ...heads.map(({ chain }) => chain.cluster).reverse(),
+  ]);
+  return [
+    { kind: "restore", name: PREDECESSOR, value: predecessor },
+    { kind: "restore", name: LOCATION_MARK, value: mark },
+    { kind: "restore", name: ANCESTORS, value: [...ancestors].slice(0, ANCESTORS_MAX).join() },
+  ];
+}

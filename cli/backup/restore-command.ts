@@ -2,6 +2,7 @@
  * `crema restore`: the keys of a backup into a cluster of any size, once the whole file has proved to be in order.
  */
 import { stat } from "node:fs/promises";
+import { parseZonedTime } from "../../src/base/zoned-time.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { type CommandArguments, JSON_FLAG, type OperatorCommand } from "../operator/command.ts";
 import { counted, countText } from "../sim/figures.ts";
@@ -189,9 +190,7 @@ function existingOf({ flags: { merge, existing } }: CommandArguments): "skip" | 
 /** A time without a zone is refused, since the operator's machine and the logs often differ. */
 function momentOf({ flags: { at } }: CommandArguments): number {
   if (at === undefined) return Number.POSITIVE_INFINITY;
-  const atMs = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/.test(at)
-    ? Date.parse(at)
-    : Number.NaN;
+  const atMs = parseZonedTime(at);
   if (Number.isNaN(atMs))
     throw new UsageError(`--at: '${at}' is not a time with a zone, such as 2030-01-31T09:15:00Z`);
   if (atMs > Date.now()) throw new UsageError(`--at: ${at} is in the future`);

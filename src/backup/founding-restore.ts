@@ -5,14 +5,15 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
-import { PENDING, PREDECESSOR } from "../cluster/settings/restore-state.ts";
+import { PENDING } from "../cluster/settings/restore-state.ts";
 import { entriesOf, type SettingChange, type SharedSettings } from "../cluster/settings/shared-settings.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import { type LogOp, NO_TTL } from "../shard/log-op.ts";
 import type { FencedOp } from "../shard/ops/fenced.ts";
 import type { BackupEntry } from "../wire/backup/backup-codec.ts";
-import { type ArchivedState, findArchivedState } from "./archive/archive-reader.ts";
+import type { ArchivedState } from "./archive/archive-reader.ts";
+import { findChosenState } from "./archive/chosen-state.ts";
 import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
 import { restoredState } from "./history/restored-state.ts";
 
@@ -35,7 +36,7 @@ export class FoundingRestore {
   /** Resolves when the cluster serves. */
   async run(): Promise<void> {
     const { log, router, control, events } = this.#node;
-    const state = await findArchivedState(this.#store, undefined, () => this.#pause());
+    const state = await findChosenState(this.#store, this.#node.options, () => this.#pause());
     if (state === null) {
       await this.#change(({ restore }) => {
         if (restore.get(PENDING) !== "0") throw new Error("the backup has disappeared during the restore");
@@ -45,7 +46,7 @@ export class FoundingRestore {
       if (control.clusterId !== null) events.emit({ type: "cold-start", clusterId: control.clusterId });
       return;
     }
-    const { point, damages, owner } = state;
+    const { point, damages, succession } = state;
     const what = `the state of cluster ${point.clusterId} as of ${new Date(point.asOfMs).toISOString()}`;
     for (const damage of damages) log("error", `${damage}; restoring the last complete state before it`);
     log("info", `restoring ${what}`);
@@ -58,10 +59,7 @@ export class FoundingRestore {
     await this.#change(({ restore }) => {
       if (restore.get(PENDING) !== String(this.#limit))
         throw new Error("another node has taken the restore over");
-      return [
-        { kind: "restore", name: PENDING, value: null },
-        { kind: "restore", name: PREDECESSOR, value: owner },
-      ];
+      return [{ kind: "restore", name: PENDING, value: null }, ...succession];
     });
     log("info", `restored ${what}: ${keys} keys`);
   }

@@ -10,6 +10,7 @@ import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { eventualKeyspaces } from "./eventual-keyspaces.ts";
 import { failingEntry } from "./failing-entry.ts";
+import { faultyBucket } from "./faulty-bucket.ts";
 import { fieldExpiry } from "./field-expiry.ts";
 import { fleetFromBucket } from "./fleet-from-bucket.ts";
 import { freshFleet } from "./fresh-fleet.ts";
@@ -81,6 +82,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   automaticRecovery,
   recoveryInPartition,
   fleetFromBucket,
+  faultyBucket,
   eventualKeyspaces,
   workers,
 ]);

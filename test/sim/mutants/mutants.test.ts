@@ -14,6 +14,7 @@ import { WORLDS } from "./worlds.ts";
 const CHECKERS = readdirSync("src/sim/checkers").map((file) => file.replace(/\.ts$/, ""));
 /** What finds things without being a checker of its own. */
 const OTHER_FINDERS = [
+  "backup-age",
   "linearizability",
   "liveness",
   "local-reads",

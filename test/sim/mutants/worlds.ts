@@ -178,6 +178,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Hash fields expire while clocks jump and leaders change. */
   "field-expiry": { patience: 8, scenario: "field-expiry", options: {} },
   /** Several nodes die at once under `--auto-recover`. */
+  "faulty-bucket": { patience: 1, scenario: "faulty-bucket", options: {} },
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
   "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },

@@ -1,0 +1,54 @@
+/**
+ * At any moment, a restore contains every write that the reported age of the backup promises. This checker restores a copy of the
+ * bucket, which is asynchronous, so its scenario calls it rather than the judge.
+ */
+import { findArchivedState } from "../../backup/archive/archive-reader.ts";
+import { HistoryDamage } from "../../backup/history/restore-point.ts";
+import { restoredState } from "../../backup/history/restored-state.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
+import type { FleetLife } from "../machine.ts";
+import type { VirtualBucket } from "../virtual-bucket.ts";
+
+export class BackupAge {
+  readonly name = "backup-age";
+  readonly #bucket: VirtualBucket;
+  readonly #hashModulo: HashModulo;
+  /** In virtual time, by key. */
+  readonly #acknowledgedAtMs = new Map<string, number>();
+
+  constructor(bucket: VirtualBucket, hashModulo: HashModulo) {
+    this.#bucket = bucket;
+    this.#hashModulo = hashModulo;
+  }
+
+  /** `key` is never deleted. */
+  acknowledged(key: string, atMs: number): void {
+    this.#acknowledgedAtMs.set(key, atMs);
+  }
+
+  /** How the lowest age that one of `lives` reports is wrong; null if it is right. */
+  violation(lives: readonly FleetLife[], nowMs: number): Promise<string | null> {
+    const ages = lives.flatMap(({ node }) => node.automaticBackups.lastStatus?.ageMs ?? []);
+    return this.lacking(nowMs - Math.min(...ages));
+  }
+
+  /** Describes a write acknowledged before `beforeMs` that a restore lacks. `wallMs`: the moment to restore, if not the latest. */
+  async lacking(beforeMs: number, wallMs?: number): Promise<string | null> {
+    const promised = new Map([...this.#acknowledgedAtMs].filter(([, atMs]) => atMs < beforeMs));
+    if (promised.size === 0) return null;
+    try {
+      const state = await findArchivedState(this.#bucket.snapshot(), wallMs);
+      if (state === null) return "the bucket holds no backup";
+      for await (const piece of restoredState(state.history, state.point, this.#hashModulo)) {
+        if (piece.type === "keys") for (const { key } of piece.entries) promised.delete(key);
+      }
+    } catch (error) {
+      if (error instanceof HistoryDamage || error instanceof RangeError) return error.message;
+      throw error;
+    }
+    const [first] = promised;
+    return first === undefined
+      ? null
+      : `${promised.size} writes before ${beforeMs.toFixed(0)} ms are missing, such as ${first[0]} of ${first[1].toFixed(0)} ms`;
+  }
+}

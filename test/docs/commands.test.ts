@@ -38,7 +38,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
   ],
   [/^npx crema promote/, "test/integration/read-replica.test.ts runs it"],
   [
-    /^npx crema(-node)? .*--(backup-to|from) s3:/,
+    /^npx crema(-node)? .*(--backup-to|--from|backup list|backup verify) s3:/,
     "needs an S3 server; test/integration/durability/automatic-backups.test.ts runs it",
   ],
   [/^npx crema import/, "needs a Redis or its file; the tests in test/import run each mode"],

@@ -38,7 +38,7 @@ const FULL = [
   // Real processes, other programs, earlier releases and privileges.
   ...entries(`
     chaos/ ecosystem/ examples/ fuzz/ import/ integration/ packaging/ platforms/ upgrade/
-    backup/rdb-cut discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
+    backup/location backup/rdb-cut backup/s3-store discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
   `),
   // These create certificates with openssl.
   ...entries(`

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { openLocation } from "../../../src/buckets/open-location.ts";
 import { lacksPrograms } from "../../support/requirements.ts";
 import { TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
@@ -21,6 +22,10 @@ it.for(["a directory", "S3"])(
     await writeFile(keyFile, randomBytes(32).toString("base64"), { mode: 0o600 });
     const endpoint = isS3 ? await startS3() : "";
     const location = isS3 ? "s3://backups/bank" : await testFolder();
+    const objects = openLocation(location, endpoint, []);
+    const created = await Promise.all([0, 1, 2].map((at) => objects.create("probe/once", Buffer.of(at))));
+    objects.close();
+    expect(created.filter(Boolean)).toHaveLength(1);
     const flags = {
       "backup-to": location,
       "restore-from": location,
@@ -71,6 +76,7 @@ it.for(["a directory", "S3"])(
 
     await redis.flushall();
     const from = ["--from", location, "--key-file", keyFile, ...(endpoint ? ["--endpoint", endpoint] : [])];
+    expect(await crema(node, "backup", "verify", ...from)).toMatchObject({ code: 0 });
     const at = new Date(killedAtMs - 4_000).toISOString();
     expect(await crema(node, "restore", ...from, "--at", at)).toMatchObject({ code: 0 });
     const [earlier, ...then] = (await redis.mget("transfers", ...ACCOUNTS)).map(Number);

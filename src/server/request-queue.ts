@@ -15,7 +15,7 @@ import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import type { Request, RequestOwner } from "./request.ts";
 import { ScriptChain } from "./scripts/script-chain.ts";
 import type { StartRule } from "./start-rule.ts";
-import { requestSteps, TurnAllowance, turnTimeMs } from "./turn-allowance.ts";
+import { requestSteps, TurnAllowance } from "./turn-allowance.ts";
 
 /** What the connection does for its queue. */
 export interface RequestHandler {
@@ -137,6 +137,11 @@ export class RequestQueue implements RequestOwner {
     return true;
   }
 
+  /** @see TurnAllowance.turnTimeMs */
+  turnTimeMs(): number {
+    return this.#allowance.turnTimeMs();
+  }
+
   /** Updates the estimates that limit how many requests run at once. */
   noteAnswerSize(bytes: number): void {
     this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
@@ -149,7 +154,7 @@ export class RequestQueue implements RequestOwner {
     this.#answerBytes += bytes;
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
     if (request === this.#head) this.advance();
-    else request.answeredMs = turnTimeMs();
+    else request.answeredMs = this.turnTimeMs();
   }
 
   /** A new turn of the event loop has time for as much again, if its allowance was renewed. */
@@ -189,7 +194,7 @@ export class RequestQueue implements RequestOwner {
       const request = this.#head;
       if (this.#handler.outputFull) {
         // How long a client takes to read is no matter of the request.
-        if (request.answeredMs === 0) request.answeredMs = turnTimeMs();
+        if (request.answeredMs === 0) request.answeredMs = this.turnTimeMs();
         return;
       }
       if (!this.#turnHasTime()) return;

@@ -220,11 +220,11 @@ export class Request implements CommandContext {
 
   waitOn(shard: ShardId, call: CommandInvocation, forMs: number, form: ReplyForm): void {
     const { client, timeoutMs } = this;
-    const { shardApi } = client.services;
-    const beganMs = performance.now();
+    const { shardApi, clock } = client.services;
+    const beganMs = clock.nowMs();
     client.unblockedWith = null;
     const ended = (answer: () => void): void => {
-      this.waitedMs = performance.now() - beganMs;
+      this.waitedMs = clock.nowMs() - beganMs;
       client.waitEnded(answer);
     };
     this.form = form;

@@ -5,17 +5,17 @@
  * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
 
-import type { Socket } from "node:net";
 import { CremaError } from "../base/errors.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import { fullName } from "../commands/subcommands.ts";
-import type { SharedInput } from "../net/shared-input.ts";
+import type { Timer } from "../ports/clock.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { RespRequestParser } from "../wire/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../wire/resp/resp-writer.ts";
 import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
 import { Client, type ClientConnection } from "./client.ts";
+import type { ClientSocket, SocketOpener } from "./client-socket.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { Request } from "./request.ts";
@@ -44,8 +44,6 @@ export interface ConnectionOwner {
   readonly services: RespServices;
   readonly limits: RespLimits;
   readonly logger: Logger;
-  /** Reads the sockets of all connections. */
-  readonly input: SharedInput;
   /** What all of them may do in one turn of the event loop. */
   readonly allowance: TurnAllowance;
   /** Calls {@link RespConnection.flush} at the end of this turn of the event loop. */
@@ -61,7 +59,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** Waiting for its flush; the owner's own mark. */
   flushPending = false;
   readonly #owner: ConnectionOwner;
-  readonly #socket: Socket;
+  readonly #socket: ClientSocket;
   readonly #parser: RespRequestParser;
   readonly #queue: RequestQueue;
   readonly #bytePath: BytePath;
@@ -79,12 +77,11 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** No more requests are taken; the socket ends once everything taken is answered. */
   #finishing = false;
   #dead = false;
-  #linger: NodeJS.Timeout | null = null;
+  #linger: Timer | null = null;
 
-  /** `accepted`: a socket from which nothing was read yet. */
-  constructor(id: number, accepted: Socket, owner: ConnectionOwner) {
+  constructor(id: number, open: SocketOpener, owner: ConnectionOwner) {
     this.#owner = owner;
-    const socket = owner.input.read(accepted, (chunk) => this.#onData(chunk));
+    const socket = open((chunk) => this.#onData(chunk));
     this.#socket = socket;
     this.remoteAddress = `${socket.remoteAddress}:${socket.remotePort}`;
     this.localAddress = `${socket.localAddress}:${socket.localPort}`;
@@ -171,7 +168,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   later(request: Request, step: () => void): void {
-    setImmediate(() => {
+    this.#owner.services.clock.defer(() => {
       // A write is finished for whoever reads its keys.
       if (this.#dead && !request.entry.writes) return;
       this.#owner.services.turns.begins("command", request.entry.spec.name);
@@ -217,10 +214,10 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   #write(request: Request): void {
-    const { stats, slowLog, latency, times } = this.#owner.services;
+    const { stats, slowLog, latency, times, clock } = this.#owner.services;
     this.#pendingBytes -= request.argumentBytes;
     if (request.entry !== PROTOCOL_ERROR && request.form !== queuedForm) {
-      const nowMs = performance.now();
+      const nowMs = clock.nowMs();
       const tookMs = nowMs - request.startedMs - request.waitedMs;
       stats.record(request, tookMs);
       if (request.entry.index >= 0) times.record(request.entry.spec, request.args, tookMs);
@@ -344,14 +341,14 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #end(): void {
     if (this.#linger !== null) return;
     this.#socket.end();
-    this.#linger = setTimeout(() => this.destroy(), LINGER_MS);
+    this.#linger = this.#owner.services.clock.setTimer(LINGER_MS, () => this.destroy());
   }
 
   #onData(chunk: Buffer): void {
     const { services } = this.#owner;
     services.stats.bytesRead += chunk.length;
     if (this.#finishing) return;
-    this.#arrivedMs = performance.now();
+    this.#arrivedMs = services.clock.nowMs();
     this.client.lastRequestAtMs = services.shardApi.wallMs();
     this.#bytePath.beginInput(this.#arrivedMs);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
@@ -386,7 +383,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   #onClose(): void {
     this.#dead = true;
-    if (this.#linger !== null) clearTimeout(this.#linger);
+    this.#linger?.cancel();
     this.#bytePath.handOver();
     this.#queue.dropWaiting();
     this.#owner.closed(this);

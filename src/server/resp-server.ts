@@ -16,11 +16,14 @@ import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import { Accepting } from "../net/accepting.ts";
 import { SharedInput } from "../net/shared-input.ts";
+import { SystemClock } from "../net/system-clock.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../node/logging/request-log.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
+import type { SocketOpener } from "./client-socket.ts";
 import { namedClientLines } from "./cluster/named-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
@@ -127,9 +130,22 @@ const SOCKETS = Object.freeze({
 
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openRespServer(options: RespServerOptions): Promise<RespServer> {
-  const shardApi = new RedisServer(options);
+  const shardApi = new RedisServer(options, new SystemClock());
   await shardApi.open(options);
   return shardApi;
+}
+
+type UnboundOptions = Omit<RespServerOptions, "host" | "port" | "listen">;
+
+/** A server without a port. */
+export interface UnboundRespServer extends Pick<RespServer, "stats" | "settings"> {
+  /** Serves a connection that the caller has accepted. */
+  connect(open: SocketOpener): void;
+}
+
+/** For the simulator. Connections, data commands, transactions and scripts use no other time than that of `clock`. */
+export function createUnboundRespServer(options: UnboundOptions, clock: Clock): UnboundRespServer {
+  return new RedisServer(options, clock);
 }
 
 class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
@@ -137,8 +153,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly limits: RespLimits;
   readonly logger: Logger;
   readonly stats: RespStats;
-  readonly input = new SharedInput();
-  readonly allowance = new TurnAllowance();
+  readonly #input = new SharedInput();
+  readonly allowance: TurnAllowance;
   readonly #server: Server;
   /** null: nothing is encrypted. */
   readonly #tls: TlsListener | null;
@@ -156,7 +172,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   /** Accepted before the users are known; null afterwards. */
   #held: Set<Socket> | null = null;
 
-  constructor(options: RespServerOptions) {
+  constructor(options: UnboundOptions, clock: Clock) {
+    this.allowance = new TurnAllowance(clock);
     const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
     if (!(requestTimeoutMs > 0))
       throw new RangeError(`requestTimeoutMs must be > 0, got ${requestTimeoutMs}`);
@@ -171,6 +188,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const turns = options.turns ?? NO_TURN_NOTES;
     const latency = new LatencyEvents(turns, () => options.shardApi.wallMs(), options.slowRequestMs);
     this.services = {
+      clock,
       shardApi: options.shardApi,
       admin: options.admin,
       workers: options.workers ?? null,
@@ -286,7 +304,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   #scheduleFlush(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
-    setImmediate(() => this.#flushAll());
+    this.services.clock.defer(() => this.#flushAll());
   }
 
   closed(connection: RespConnection): void {
@@ -313,13 +331,13 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       socket.destroySoon();
       return;
     }
+    this.connect((onChunk) => this.#input.read(socket, onChunk));
+  }
+
+  connect(open: SocketOpener): void {
     this.stats.connectionsAccepted++;
     this.stats.connectionsOpen++;
-    const connection = new RespConnection(
-      clientId(this.services.workers, ++this.#lastClientId),
-      socket,
-      this,
-    );
+    const connection = new RespConnection(clientId(this.services.workers, ++this.#lastClientId), open, this);
     this.#connections.add(connection);
     this.#clients.set(connection.client.id, connection.client);
   }

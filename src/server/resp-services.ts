@@ -10,6 +10,7 @@ import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { AccessLog } from "./access-log.ts";
@@ -34,6 +35,7 @@ export function redisVersionOf(gate: VersionGate): string {
 }
 
 export interface RespServices {
+  readonly clock: Clock;
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;
   /** null: this process is alone behind its port. */

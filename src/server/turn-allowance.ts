@@ -4,6 +4,8 @@
  *
  * What is counted are steps, of half a microsecond or so each.
  */
+import { SystemClock } from "../net/system-clock.ts";
+import type { Clock } from "../ports/clock.ts";
 
 /** Of a turn. */
 const STEPS_MAX = 80_000;
@@ -17,6 +19,24 @@ export const WRITE_STEPS = 12;
 export class TurnAllowance {
   #left = STEPS_MAX;
   #share = STEPS_MAX;
+  readonly #clock: Clock;
+  #turnTimeMs: number | null = null;
+
+  constructor(clock: Clock = new SystemClock()) {
+    this.#clock = clock;
+  }
+
+  /** The monotonic time at the first call in this turn, rounded up. */
+  turnTimeMs(): number {
+    if (this.#turnTimeMs === null) {
+      // Every request stores it, and V8 allocates an object for each stored fraction.
+      this.#turnTimeMs = Math.ceil(this.#clock.nowMs());
+      this.#clock.defer(() => {
+        this.#turnTimeMs = null;
+      });
+    }
+    return this.#turnTimeMs;
+  }
 
   /** A turn begins in which so many connections have waited for something. */
   renew(connections: number): void {
@@ -42,22 +62,4 @@ export class TurnAllowance {
 /** What it costs to start, or to answer, a request with so many arguments. */
 export function requestSteps(args: number): number {
   return REQUEST_STEPS + args;
-}
-
-let turnMs = 0;
-let isPresent = false;
-
-/** When this turn began to ask, in whole milliseconds, rounded up. */
-export function turnTimeMs(): number {
-  if (!isPresent) {
-    // Every request notes it, and V8 makes an object of each fraction that is noted.
-    turnMs = Math.ceil(performance.now());
-    isPresent = true;
-    setImmediate(endTurn);
-  }
-  return turnMs;
-}
-
-function endTurn(): void {
-  isPresent = false;
 }

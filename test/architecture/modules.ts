@@ -8,7 +8,7 @@
  * - `deterministic`: may use Node.js for computation, but takes time, randomness, network and disk from ports.
  * - `system`: talks to the operating system.
  *
- * Everything that the simulator runs is pure or deterministic.
+ * The simulator runs pure and deterministic modules, and the request path of the Redis server. `test/sim/determinism.test.ts` checks the latter.
  */
 export type Purity = "pure" | "deterministic" | "system";
 
@@ -68,7 +68,9 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   sim: deterministic(
     `backup crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
+     run/cluster-settings.ts run/order-log.ts run/runtime-config.ts import/resp/reply-parser.ts server access/users.ts pubsub/listeners.ts
      shard store raft swim placement crdt base`,
+    "node:buffer",
   ),
   run: system(
     `export buckets backup http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
@@ -88,7 +90,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // Servers know the requests and replies of a shard, never its state.
   server: system(
     `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
-     net/shared-input.ts transport/logins.ts pubsub scheduler scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
+     net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
      ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),

@@ -73,7 +73,7 @@ export class BytePath implements RingOwner {
   endInput(): void {
     if (this.#uncounted === 0) return;
     this.#localReplies.flush();
-    this.#count(performance.now());
+    this.#count(this.#client.services.clock.nowMs());
     this.#owner.advanceLater();
   }
 
@@ -110,7 +110,7 @@ export class BytePath implements RingOwner {
   deliver(): void {
     const ring = this.#ring;
     if (ring.first?.isSettled !== true) return;
-    const nowMs = performance.now();
+    const nowMs = this.#client.services.clock.nowMs();
     const startedMsMin = nowMs - this.#slowMs;
     const writerBytesMax = this.#owner.writerBytesMax;
     for (let slot: RingSlot | null = ring.first; slot?.isSettled === true; slot = ring.first) {
@@ -130,6 +130,10 @@ export class BytePath implements RingOwner {
 
   noteReply(bytes: number): void {
     this.#queue.noteAnswerSize(bytes);
+  }
+
+  turnTimeMs(): number {
+    return this.#queue.turnTimeMs();
   }
 
   adopt({ entry, source, offset, startedMs, form }: RingSlot): Request {

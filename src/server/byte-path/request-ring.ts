@@ -12,7 +12,6 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { Request } from "../request.ts";
 import { UNKNOWN_COMMAND } from "../stand-in-commands.ts";
-import { turnTimeMs } from "../turn-allowance.ts";
 
 const REPLY_BYTES_MAX = 32 * 1024;
 
@@ -20,6 +19,7 @@ export interface RingOwner {
   /** The oldest request has its reply. */
   onHeadSettled(): void;
   noteReply(bytes: number): void;
+  turnTimeMs(): number;
   /** Creates the request of `slot` and adds it to the queue as a running one. */
   adopt(slot: RingSlot): Request;
 }
@@ -110,7 +110,7 @@ export class RequestRing {
     slot.isSettled = true;
     this.#owner.noteReply(typeof value === "number" ? 0 : replyBytes(value));
     const isHead = slot === this.#at(0);
-    slot.answeredMs = isHead ? 0 : turnTimeMs();
+    slot.answeredMs = isHead ? 0 : this.#owner.turnTimeMs();
     if (isHead) this.#owner.onHeadSettled();
   }
 

@@ -33,7 +33,7 @@ export class Execution implements RequestOwner, ReplySink {
     this.#exec = exec;
     const steps = new RecordedSteps(exec.shardApi);
     this.#steps = steps;
-    const nowMs = performance.now();
+    const nowMs = exec.client.services.clock.nowMs();
     this.#requests = commands.map((command) => new QueuedRequest(exec.client, command, nowMs, this, steps));
     this.#unsettled = commands.length;
   }
@@ -85,7 +85,8 @@ export class Execution implements RequestOwner, ReplySink {
 
   settled(request: Request): void {
     this.#countWork();
-    this.#exec.client.services.stats.record(request, performance.now() - request.startedMs);
+    const { stats, clock } = this.#exec.client.services;
+    stats.record(request, clock.nowMs() - request.startedMs);
     if (--this.#unsettled === 0 && this.#isDecided) this.#answer();
   }
 

@@ -1,0 +1,21 @@
+/** What a Redis connection needs of its socket. A `net.Socket` provides it, and so does the simulator. */
+
+/** The members have the meaning that `net.Socket` gives them. */
+export interface ClientSocket {
+  readonly remoteAddress?: string | undefined;
+  readonly remotePort?: number | undefined;
+  readonly localAddress?: string | undefined;
+  readonly localPort?: number | undefined;
+  readonly writableLength: number;
+  on(event: "drain" | "end" | "error" | "close", listener: (error?: unknown) => void): void;
+  write(text: string, encoding: "latin1"): void;
+  cork(): void;
+  uncork(): void;
+  pause(): void;
+  resume(): void;
+  end(): void;
+  destroy(): void;
+}
+
+/** Starts to read an accepted socket, and returns it. A chunk is valid only during the call of `onChunk`. */
+export type SocketOpener = (onChunk: (chunk: Buffer) => void) => ClientSocket;

@@ -12,6 +12,7 @@ import { familyOf } from "../base/key-family.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey, hasOneKey } from "../commands/command-facts.ts";
 import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import { LateReads } from "./late-reads.ts";
 import type { Request, RequestOwner } from "./request.ts";
 import { ScriptChain } from "./scripts/script-chain.ts";
 import type { StartRule } from "./start-rule.ts";
@@ -82,6 +83,7 @@ export class RequestQueue implements RequestOwner {
    * else, and to note each key costs them a twentieth.
    */
   #holders: Map<string, Request> | null = null;
+  #lateReads: LateReads | null = null;
   #advancing = false;
   /** What this connection has taken of the allowance in this turn. */
   #steps = 0;
@@ -199,13 +201,22 @@ export class RequestQueue implements RequestOwner {
       }
       if (!this.#turnHasTime()) return;
       this.#spendOn(request);
+      this.#answerBytes -= request.answerBytes;
+      if (this.#lateReads?.takeIfOutdated(request) === true) {
+        request.repeat();
+        continue;
+      }
       this.#head = request.next;
       // One that the garbage collector has taken for old would keep all that came after it.
       request.next = null;
       if (this.#head === null) this.#tail = null;
       this.#size--;
       this.#running--;
-      this.#answerBytes -= request.answerBytes;
+      if (this.#running === 0) this.#lateReads = null;
+      else if (request.hasReadLate) {
+        this.#lateReads ??= new LateReads();
+        this.#lateReads.add(request);
+      }
       if (request.writes) this.#writing--;
       if (request === this.#alone) this.#alone = null;
       if (this.#wide > 0 && request.order === "wide") this.#wide--;
@@ -225,6 +236,7 @@ export class RequestQueue implements RequestOwner {
     const request = this.#cursor;
     if (request === null || this.#alone !== null || !this.#hasRoom(this.#running) || !this.#turnHasTime())
       return false;
+    if (this.#lateReads !== null) return false;
     request.refreshOrder();
     const { rule } = this;
     const isFirst = request === this.#head;
@@ -257,7 +269,7 @@ export class RequestQueue implements RequestOwner {
     // Its order may have changed. @see CommandContext.holdKeys
     if (request.order === "wide") this.#wide++;
     if (rule !== null) rule.starts(request, isFirst);
-    if (this.#holders !== null && isHolding(request)) hold(request, this.#holders);
+    if (this.#holders !== null && holdsKeys(request)) hold(request, this.#holders);
     return true;
   }
 
@@ -312,7 +324,7 @@ export class RequestQueue implements RequestOwner {
   #findHolders(): Map<string, Request> {
     const holders = new Map<string, Request>();
     for (let at = this.#head; at !== null && at !== this.#cursor; at = at.next)
-      if (isHolding(at)) hold(at, holders);
+      if (holdsKeys(at)) hold(at, holders);
     return holders;
   }
 
@@ -339,11 +351,7 @@ function firstFamilyOf({ entry: { spec }, sent }: Request): string {
   return familyOf(first ?? "");
 }
 
-/** Whether others that name its keys may have to wait for `request`, which has started. */
-function isHolding(request: Request): boolean {
-  return !request.settled && holdsKeys(request);
-}
-
+/** Whether others that name its keys may have to wait for a started request. A read may be repeated until its reply is written. */
 function holdsKeys({ order, writes }: Request): boolean {
   return order === "wide" || (order === "keys" && !writes);
 }

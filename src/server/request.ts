@@ -43,7 +43,7 @@ export interface RequestOwner {
   settled(request: Request): void;
 }
 
-/** A request and, later, its answer. Settled exactly once; what comes after that is ignored. */
+/** A request and, later, its answer. Settled once, unless it is repeated; what comes after that is ignored. */
 export class Request implements CommandContext {
   readonly client: Client;
   readonly entry: CommandEntry;
@@ -77,6 +77,8 @@ export class Request implements CommandContext {
   /** It was refused before it ran. */
   isRejected = false;
   settled = false;
+  /** Its reply may be newer than those of later reads. @see late-reads.ts */
+  hasReadLate = false;
   /** Monotonic time at which the answer was there, to within a turn, if it had to wait before it was written; else 0. */
   answeredMs = 0;
   /** How long it waited until somebody wrote, or its time was over: that does not make it slow. */
@@ -256,6 +258,23 @@ export class Request implements CommandContext {
 
   holdKeys(): void {
     this.#holdsKeys = this.writes;
+  }
+
+  onLateRead(): void {
+    this.hasReadLate = true;
+  }
+
+  /** Discards the reply of a read, and runs it again. */
+  repeat(): void {
+    this.hasReadLate = true;
+    this.settled = false;
+    this.#arrayBytes = -1;
+    this.value = null;
+    try {
+      this.spec.run(this);
+    } catch (error) {
+      this.threw(error);
+    }
   }
 
   momentOf(key: string, remainingMs: number, askedMs: number): number {

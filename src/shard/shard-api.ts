@@ -28,6 +28,8 @@ export interface ReplySink {
   overdue?(error: CremaError): void;
   /** Called for each attempt of a write that is sent to its shard outside a batch. */
   onAttempt?(number: CommandNumber): void;
+  /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
+  onLateRead?(): void;
 }
 
 /**

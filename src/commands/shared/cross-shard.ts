@@ -44,7 +44,11 @@ export function reading(
     askAll: isWide
       ? (parts, sink) => {
           const questions = parts.map((part) => ({ shard: part.shard, query: queryFor(part) }));
-          readAcrossShards.call(shardApi, questions, timeoutMs, sink);
+          readAcrossShards.call(shardApi, questions, timeoutMs, {
+            reply: (value) => sink.reply(value),
+            fail: (error) => sink.fail(error),
+            onLateRead: () => context.onLateRead?.(),
+          });
         }
       : null,
   };

@@ -176,7 +176,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     command: LogOp,
     clients: readonly BlockedClient[],
     timeoutMs: number,
-    sink: Required<Omit<ReplySink, "onAttempt">>,
+    sink: Required<Pick<ReplySink, "reply" | "fail" | "overdue">>,
   ): void {
     const settle = (): void => {
       for (const client of clients) this.#unanswered.delete(client);

@@ -30,6 +30,8 @@ export class CrossShardRead {
   readonly #deadlineMs: number;
   readonly #sink: ReplySink;
   #rounds = 0;
+  /** Of the first round, which alone has its place among the requests of the caller; null if it has failed. */
+  #firstAnswers: Reply = null;
 
   constructor(
     shardApi: CrossShardReadDeps,
@@ -54,10 +56,11 @@ export class CrossShardRead {
     let isWhole = true;
     const answered = (): void => {
       if (--left > 0) return;
+      if (this.#rounds === 1 && failure === null) this.#firstAnswers = answers;
       // A transaction follows its keys over a split.
       if (failure?.code === "CREMA_MISPLACED") this.#transact();
       else if (failure !== null) this.#sink.fail(failure);
-      else if (isWhole) this.#sink.reply(answers);
+      else if (isWhole) this.#reply(answers);
       else if (this.#rounds < ROUNDS) this.begin();
       else this.#transact();
     };
@@ -84,14 +87,24 @@ export class CrossShardRead {
   #transact(): void {
     const steps = this.#questions.map(({ shard, query }) => ({ shard, command: null, query }));
     this.#shardApi.transact(steps, [], this.#leftMs, {
-      reply: (replies) => this.#sink.reply(replies),
+      reply: (replies) => this.#reply(replies),
       fail: (error) => this.#sink.fail(error.ambiguous ? unanswered(error) : error),
     });
+  }
+
+  #reply(answers: Reply): void {
+    if (!areEqual(answers, this.#firstAnswers)) this.#sink.onLateRead?.();
+    this.#sink.reply(answers);
   }
 
   get #leftMs(): number {
     return Math.max(1, this.#deadlineMs - this.#shardApi.nowMs());
   }
+}
+
+function areEqual(one: Reply, other: Reply): boolean {
+  if (one === other) return true;
+  return Array.isArray(one) && Array.isArray(other) && one.every((each, at) => areEqual(each, other[at]));
 }
 
 /** Whatever became of the transaction, it has changed nothing. */

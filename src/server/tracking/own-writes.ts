@@ -53,7 +53,7 @@ export class OwnWrites extends CurrentRequestApi {
 
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     assert(isSingle(command), "clients ask for single commands");
-    this.transact([{ shard, command, query: null }], [], timeoutMs, {
+    this.#transactWithRevisions([{ shard, command, query: null }], [], timeoutMs, {
       reply: (value) => sink.reply(value instanceof ErrorReply ? value : (replyArray(value)[0] ?? null)),
       fail: (error) => sink.fail(error),
     });
@@ -65,12 +65,21 @@ export class OwnWrites extends CurrentRequestApi {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
+    // A script in MULTI may need cross-shard execution. One outside MULTI is sent there again by its request.
+    if (steps.some(({ command }) => command !== null && "order" in command))
+      super.transact(steps, conditions, timeoutMs, sink);
+    else this.#transactWithRevisions(steps, conditions, timeoutMs, sink);
+  }
+
+  #transactWithRevisions(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
     const shards = [...new Set(steps.map(({ shard }) => shard))];
-    // Cross-shard execution learns no revisions, so the client is told of these changes. A script in MULTI may need it.
-    if (
-      shards.includes(ANY_SHARD) ||
-      (steps.length > 1 && steps.some(({ command }) => command !== null && "order" in command))
-    ) {
+    // Cross-shard execution learns no revisions, so the client is told of these changes.
+    if (shards.includes(ANY_SHARD)) {
       super.transact(steps, conditions, timeoutMs, sink);
       return;
     }

@@ -3,10 +3,10 @@ import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { heirsOf } from "../../placement/shard-tree.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
+import { isSupported } from "../../shard/cross-shard/workspace.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { logOpSpec } from "../../shard/log-op-table.ts";
-import type { VersionsQuery } from "../../shard/queries/versions.ts";
 import type { Query } from "../../shard/query.ts";
 import { querySpec } from "../../shard/query-table.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
@@ -78,7 +78,9 @@ export function replan<Request extends Addressed>(
   map: ShardMap,
   commands: ShardCommands,
 ): Plan<Request> {
-  if (request.query?.type === "versions") return divideVersions(request, request.query, formerCount, map);
+  // The copies of cross-shard execution have versions of their own.
+  const divided = request.query?.type === "versions" ? divide(request, formerCount, map) : null;
+  if (divided !== null) return divided;
   const merge = mergeOf(request);
   if (merge === undefined)
     return { requests: [readdress(request, formerCount, map, commands)], merge: first };
@@ -95,22 +97,40 @@ function unlessRefused(merge: Merge): Merge {
   return (replies) => replies.find((reply) => reply instanceof ErrorReply) ?? merge(replies);
 }
 
-/** The copies of cross-shard execution have versions of their own, so each run of keys on one shard is read there. */
-function divideVersions<Request extends Addressed>(
+/** One request for each run of keys on one shard; null unless `request` treats each of its keys alone. */
+function divide<Request extends Addressed>(
   request: Request,
-  query: VersionsQuery,
   formerCount: number,
   map: ShardMap,
-): Plan<Request> {
-  const runs: { readonly shard: ShardId; readonly keys: string[] }[] = [];
-  for (const key of query.keys) {
-    const shard = heirOf(map, request.shard, key, formerCount);
-    const last = runs.at(-1);
-    if (last?.shard === shard) last.keys.push(key);
-    else runs.push({ shard, keys: [key] });
-  }
-  const requests = runs.map(({ shard, keys }) => ({ ...request, shard, query: { ...query, keys } }));
-  return { requests: runs.length === 0 ? [request] : requests, merge: unlessRefused(concat) };
+): Plan<Request> | null {
+  const { command, query } = request;
+  const inRuns = (
+    keys: readonly string[],
+    merge: Merge,
+    slice: (start: number, end: number) => Partial<Addressed>,
+  ): Plan<Request> | null => {
+    const shards = keys.map((key) => heirOf(map, request.shard, key, formerCount));
+    const starts = [...shards.keys()].filter((at) => shards[at] !== shards[at - 1]);
+    const requests = starts.map((start, run) => ({
+      ...request,
+      ...slice(start, starts[run + 1] ?? keys.length),
+      shard: shards[start] as ShardId,
+    }));
+    return requests.length === 0 ? null : { requests, merge: unlessRefused(merge) };
+  };
+  if (query?.type === "versions" || query?.type === "get-many" || query?.type === "exists")
+    return inRuns(query.keys, query.type === "exists" ? sum : concat, (...range) => ({
+      query: { ...query, keys: query.keys.slice(...range) },
+    }));
+  if (command?.type === "delete")
+    return inRuns(command.keys, sum, (...range) => ({
+      command: { ...command, keys: command.keys.slice(...range) },
+    }));
+  if (command?.type !== "set-many" || command.onlyIfAllAbsent) return null;
+  const keys = command.pairs.map(([key]) => key);
+  return inRuns(keys, first, (...range) => ({
+    command: { ...command, pairs: command.pairs.slice(...range) },
+  }));
 }
 
 /** `request` for the shard that has its keys now. */
@@ -139,8 +159,14 @@ export function replanJob(
   map: ShardMap,
   commands: ShardCommands,
 ): { readonly job: Job; readonly merge: Merge } {
+  // Cross-shard execution cannot run SWAPDB or FUNCTION, so a step beside them must not come to need it.
+  const divides = steps.some((step) => step.query?.type !== "stats" && !isSupported(step, { commands }));
   const plans = withoutRevisions(
-    steps.map((step) => replan<TransactionStep>(step, formerCount, map, commands)),
+    steps.map(
+      (step) =>
+        (divides && step.shard !== ANY_SHARD ? divide(step, formerCount, map) : null) ??
+        replan<TransactionStep>(step, formerCount, map, commands),
+    ),
   );
   return {
     job: {

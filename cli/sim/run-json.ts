@@ -24,6 +24,7 @@ export function runDocument(ended: Ended, version: string, shrunk: RunReport | n
     operations: tally.operations,
     evictions: tally.evictions,
     faults: Object.fromEntries(faults.map((kind) => [kind, tally.injected(kind)])),
+    neverMet: tally.neverMet(faults),
     reports: (plan.single && last !== null ? [last] : tally.failures).map(withReplay),
     shrunk: shrunk === null ? null : withReplay(shrunk),
   };

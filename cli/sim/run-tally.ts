@@ -2,6 +2,13 @@
  * What many runs add up to.
  */
 import { FAULT_KINDS, type FaultKind } from "../../src/sim/fault-kind.ts";
+import {
+  FEATURES,
+  type Feature,
+  type Meeting,
+  TRANSITIONS,
+  type Transition,
+} from "../../src/sim/mix/features.ts";
 import type { RunReport } from "../../src/sim/run-report.ts";
 
 /** Whole reports are kept of so many failing seeds; the others are counted. */
@@ -20,6 +27,7 @@ export class RunTally {
   durable = 0;
   readonly #failures: RunReport[] = [];
   readonly #injected = new Map<FaultKind, { times: number; seeds: number }>();
+  readonly #met = new Map<Meeting, number>();
 
   add(report: RunReport): void {
     this.done++;
@@ -31,6 +39,7 @@ export class RunTally {
     this.evictions.memory += report.evictions.memory;
     this.evictions.idle += report.evictions.idle;
     if (report.durable) this.durable++;
+    for (const meeting of report.met) this.#met.set(meeting, (this.#met.get(meeting) ?? 0) + 1);
     for (const kind of FAULT_KINDS) {
       const enabled = report.enabled.includes(kind);
       const times = report.injected[kind] ?? 0;
@@ -48,6 +57,18 @@ export class RunTally {
   /** Failing runs by ascending seed: threads finish in any order. */
   get failures(): readonly RunReport[] {
     return this.#failures.toSorted((left, right) => (left.options.seed < right.options.seed ? -1 : 1));
+  }
+
+  /** In how many seeds `feature` was in use during `transition`. */
+  met(feature: Feature, transition: Transition): number {
+    return this.#met.get(`${feature} ${transition}`) ?? 0;
+  }
+
+  /** The pairs that met in no seed, for the features among `kinds`. */
+  neverMet(kinds: readonly FaultKind[]): readonly { feature: Feature; transition: Transition }[] {
+    return FEATURES.filter((feature) => kinds.includes(feature))
+      .flatMap((feature) => TRANSITIONS.map((transition) => ({ feature, transition })))
+      .filter(({ feature, transition }) => this.met(feature, transition) === 0);
   }
 
   /** How often `kind` was injected, and in how many seeds it was switched on. */

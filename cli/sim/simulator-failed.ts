@@ -15,6 +15,7 @@ export function simulatorFailed(options: RunOptions, error: unknown): RunReport 
     durable: false,
     enabled: [],
     injected: {},
+    met: [],
     virtualMs: 0,
     events: 0,
     evictions: { memory: 0, idle: 0 },

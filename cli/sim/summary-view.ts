@@ -2,6 +2,7 @@
  * What is shown when seeds have been run: what they suffered, what it came to, and what to do about failures. Pure.
  */
 import type { FaultKind } from "../../src/sim/fault-kind.ts";
+import { FEATURES, TRANSITIONS } from "../../src/sim/mix/features.ts";
 import { replayCommand } from "../../src/sim/run-options.ts";
 import type { RunReport } from "../../src/sim/run-report.ts";
 import type { Colours } from "../terminal/colours.ts";
@@ -22,6 +23,7 @@ export function summaryLines(ended: Ended, colours: Colours): readonly string[] 
   return [
     ...faultLines(faults, ended.tally, colours),
     "",
+    ...meetingLines(faults, ended.tally, colours),
     ...figureLines(ended, colours),
     "",
     ...verdictLines(ended, colours),
@@ -56,6 +58,25 @@ function faultCells(kind: FaultKind | undefined, tally: RunTally, colours: Colou
   // A fault that was switched on and never came has tested nothing.
   const paint = times > 0 ? (text: string) => text : seeds > 0 ? colours.yellow : colours.dim;
   return [kind, { text: countText(seeds), paint }, { text: countText(times), paint }];
+}
+
+/** In how many seeds each feature among `kinds` was in use during each transition. */
+function meetingLines(kinds: readonly FaultKind[], tally: RunTally, colours: Colours): readonly string[] {
+  const features = FEATURES.filter((feature) => kinds.includes(feature));
+  if (features.length === 0) return [];
+  const columns = TRANSITIONS.map((name) => ({ title: name.toUpperCase(), align: "right" }) as const);
+  const cellOf = (seeds: number): Cell =>
+    seeds === 0 ? { text: "never", paint: colours.yellow } : countText(seeds);
+  const rows = features.map((feature) => [
+    feature,
+    ...TRANSITIONS.map((transition) => cellOf(tally.met(feature, transition))),
+  ]);
+  const pairs = features.length * TRANSITIONS.length;
+  return [
+    ...textTable([{ title: "FEATURE" }, ...columns], rows, colours.dim),
+    `${tally.neverMet(kinds).length} of ${pairs} pairs of feature and transition never met`,
+    "",
+  ];
 }
 
 function figureLines({ plan, tally, elapsedMs }: Ended, colours: Colours): readonly string[] {

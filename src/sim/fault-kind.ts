@@ -2,6 +2,7 @@
  * Everything that can go wrong in a simulated world, by name. A run is allowed some of these and switches a random part
  * of them on, so that rare combinations get their turn ("swarm testing").
  */
+import { FEATURES } from "./mix/features.ts";
 
 export const FAULT_KINDS = [
   // What happens to single messages; a rate for a while.
@@ -81,6 +82,11 @@ export const FAULT_KINDS = [
   "reshard",
   // The shards split.
   "split",
+  // A placement rule is added or removed.
+  "rule-change",
+  // Several transitions begin together.
+  "overlap",
+  ...FEATURES,
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -9,6 +9,7 @@ import type { DataBounds } from "../ports/machine.ts";
 import type { Resolver } from "../ports/network.ts";
 import type { WorkerPlace } from "../ports/worker.ts";
 import type { Life } from "./life.ts";
+import type { Machine } from "./machine.ts";
 
 /** Who watches the lives of a fleet. */
 export interface FleetObserver {
@@ -47,6 +48,8 @@ export interface FleetParts {
   /** For every node; seeds and names are added. */
   readonly nodeOptions: Partial<NodeOptions>;
   readonly host?: Partial<HostOptions>;
+  /** The worker that runs at a place, unless its command line names one. Default: none. */
+  readonly workerAt?: (place: Machine) => WorkerPlace | undefined;
   /** How much data each process can hold. Default: any amount. */
   readonly memory?: DataBounds;
   /** Whether machines have disks, and so nodes a memory. Default false. */

@@ -187,7 +187,7 @@ export class Fleet {
   ): FleetLife {
     if (machine.life !== null) throw new Error(`machine ${machine.number} runs a process already`);
     machine.speaks = speaks;
-    machine.worker = worker;
+    machine.worker = worker ?? this.#parts.workerAt?.(machine);
     machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
       ...this.#parts.nodeOptions,

@@ -15,7 +15,19 @@ import type { History } from "./workload/history.ts";
 /** Lines of the story that a failure carries. */
 const LAST_EVENTS = 120;
 
+/** The checks that hold although a recovery has discarded committed entries. */
+const WITHOUT_HISTORY = [
+  "election-safety",
+  "group-alive",
+  "whole-entries",
+  "liveness",
+  "split",
+  "backups",
+  "crash",
+];
+
 export class Judge {
+  #hasLostHistory = false;
   readonly #fleet: Fleet;
   /** Who tells what is done to the fleet, in the trace. */
   readonly #teller: string;
@@ -56,6 +68,11 @@ export class Judge {
     };
   }
 
+  /** A forced recovery begins. From now on, checks that rely on one unbroken history are ignored. */
+  allowLostHistory(): void {
+    this.#hasLostHistory = true;
+  }
+
   /** What is left to compare when nothing moves any more. */
   compareAtEnd(): void {
     if (this.#observer !== null) checkAtEnd(this.#observer.checkers, this.#fleet.lives);
@@ -86,6 +103,7 @@ export class Judge {
 
   /** `lives`: names of those concerned; their last events are kept. Only the first failure counts. */
   fail(checker: string, message: string, details: string, lives: readonly string[]): void {
+    if (this.#hasLostHistory && !WITHOUT_HISTORY.includes(checker)) return;
     const { trace, nowMs } = this.#fleet;
     const lastEvents = trace.lastLines([this.#teller, ...lives], LAST_EVENTS);
     this.failure ??= { checker, message, details, atMs: nowMs, lastEvents };

@@ -2,6 +2,7 @@
  * What a run came to. Plain data: it crosses the border between threads.
  */
 import type { FaultKind } from "./fault-kind.ts";
+import type { Meeting } from "./mix/features.ts";
 import type { RunOptions } from "./run-options.ts";
 
 /** Why a run failed. */
@@ -29,6 +30,8 @@ export interface RunReport {
   readonly enabled: readonly FaultKind[];
   /** How often each kind was injected; for kinds that concern messages, how many messages. */
   readonly injected: Readonly<Partial<Record<FaultKind, number>>>;
+  /** The features that were in use during a transition, sorted. */
+  readonly met: readonly Meeting[];
   readonly virtualMs: number;
   readonly events: number;
   /** Keys that leaders chose and removed: because nodes were at their limits, and because nobody used them. */

@@ -8,8 +8,9 @@ import { Random } from "../base/random.ts";
 import { loadKeyHash } from "../placement/key-hash.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import type { Eviction } from "./checkers/evictions.ts";
+import { drawFaults } from "./drawn-faults.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";
-import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
+import type { FaultKind } from "./fault-kind.ts";
 import { ADDRESS_FAULTS } from "./faults/address-faults.ts";
 import { AMPLIFYING_WRITES } from "./faults/amplifying-writes.ts";
 import { ChangeWorkload } from "./faults/change-workload.ts";
@@ -47,6 +48,8 @@ import { Fleet } from "./fleet.ts";
 import { describeThrown, Judge } from "./judge.ts";
 import { becomesWhole, holdsKeys, keepsLimits, servesEverywhere } from "./liveness.ts";
 import type { FleetLife, Machine } from "./machine.ts";
+import { FeatureMix, nodeOptionsOf, workerAt } from "./mix/feature-mix.ts";
+import { FEATURES } from "./mix/features.ts";
 import { memberProgram } from "./program.ts";
 import type { RunOptions } from "./run-options.ts";
 import type { RunReport } from "./run-report.ts";
@@ -67,33 +70,8 @@ const FOUNDING_LIMIT_MS = 60_000;
 /** Machines that start at the same time do so within this. */
 const STARTS_WITHIN_MS = 3_000;
 const SEEDS_MAX = 3;
-/** Kinds of faults that came later have coins from a source of their own: where they do not happen, a seed keeps its history. */
-const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
-  "late-network",
-  "crash-loop",
-  "founder-restart",
-  "address-change",
-  "resolver-failure",
-  "shortage",
-  "transactions",
-  "collections",
-  "locks",
-  "waiting",
-  "streams",
-  "queues",
-  "groups",
-  "scripts",
-  "computed-values",
-  "impatient-calls",
-  "feeds",
-  "amplifying-writes",
-  "changes",
-  "read-replicas",
-  "cross-shard",
-  "reshard",
-  "split",
-]);
-const LATER_KINDS_SALT = 0x1a7e5;
+/** The feature mix has a random source of its own, so a run without features keeps its history. */
+const MIX_SALT = 0xfea7;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
 const CLIENTS_LIMIT_MS = 10_000;
 const RECKONING_LIMIT_MS = 30_000;
@@ -116,6 +94,7 @@ class Run {
   readonly #storm: Storm;
   readonly #workload: Workload;
   readonly #judge: Judge;
+  readonly #mix: FeatureMix;
   readonly #reshards: ReshardWorkload;
   readonly #splits: SplitWorkload;
   readonly #books = new LoadBooks();
@@ -125,7 +104,7 @@ class Run {
   readonly #feeds = new FeedBooks();
   readonly #waiting = new WaitingBooks();
   readonly #streams = new StreamBooks(() => this.#fleet.nowMs);
-  readonly #checked: readonly CheckedWorkload[] = [
+  readonly #checked: CheckedWorkload[] = [
     new QueueWorkload(),
     new GroupWorkload(() => this.#fleet.clock),
     new ScriptWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
@@ -154,7 +133,7 @@ class Run {
     const hasDisks = random.nextBelow(2) === 0;
     this.#durable = options.storage === "disk" || (options.storage === "either" && hasDisks);
     this.#enabled = drawFaults(random, options);
-    this.#limits = drawLimits(options);
+    this.#limits = drawLimits(options, this.#enabled.includes("eviction"));
     this.#memory = this.#limits === null ? null : smallMemory(this.#limits);
     this.#fleet = new Fleet({
       seed: options.seed,
@@ -170,7 +149,9 @@ class Run {
         // So small that consumers of the change stream often fall out of it.
         changeBacklogBytes: 64 * 1024,
         ...this.#limits,
+        ...nodeOptionsOf(this.#enabled),
       },
+      ...(this.#enabled.includes("workers") ? { workerAt } : {}),
       host: drawHost(random),
       ...(this.#memory === null ? {} : { memory: this.#memory }),
       durable: this.#durable,
@@ -188,6 +169,15 @@ class Run {
         [life.name],
       ),
     );
+    this.#mix = new FeatureMix({
+      fleet: this.#fleet,
+      judge: this.#judge,
+      random: new Random(Number(options.seed & 0xffff_ffffn) ^ MIX_SALT, Number(options.seed >> 32n)),
+      enabled: this.#enabled,
+      mayBeFull: options.limits !== "none",
+      storm: () => this.#storm,
+    });
+    this.#checked.push(...this.#mix.workloads);
     this.#storm = new Storm({
       fleet: this.#fleet,
       random: random.fork(),
@@ -220,6 +210,7 @@ class Run {
       durable: this.#durable,
       enabled: this.#enabled,
       injected: this.#storm.injected,
+      met: [...this.#mix.meetings.met].sort(),
       virtualMs: this.#fleet.nowMs,
       events: this.#fleet.clock.events,
       evictions: this.#evictions,
@@ -236,6 +227,7 @@ class Run {
     if (this.#judge.failure !== null) return;
     await this.#during(this.#options.chaosMs);
     this.#storm.end();
+    this.#mix.end();
     this.#workload.stop();
     if (this.#judge.failure !== null) return;
     await this.#becomeWhole("the cluster is healthy after the faults");
@@ -254,6 +246,14 @@ class Run {
     this.#judge.compareAtEnd();
     if (this.#judge.failure !== null) return;
     this.#judge.judgeHistory(this.#workload.history, this.#drifts ? EXPIRY_TOLERANCE_MS : 0);
+    if (this.#judge.failure === null && this.#enabled.includes("auto-recovery")) await this.#recover();
+  }
+
+  async #recover(): Promise<void> {
+    if (!(await this.#mix.loseMajority())) return;
+    await this.#becomeWhole("lost shards are rebuilt without a command");
+    if (this.#judge.failure === null) await this.#judgeSplits();
+    if (this.#judge.failure === null) await this.#serve();
   }
 
   async #found(): Promise<void> {
@@ -278,6 +278,7 @@ class Run {
 
   #begin(): void {
     this.#storm.begin();
+    this.#mix.begin();
     this.#workload.start();
   }
 
@@ -343,6 +344,7 @@ class Run {
     if (this.#judge.failure === null && this.#enabled.includes("collections"))
       await this.#judgeCollections(life);
     await this.#judgeQueues(life);
+    if (this.#judge.failure === null) await this.#mix.check(life);
   }
 
   /** What was open has an end first, and what was taken for the dead is back. */
@@ -361,7 +363,11 @@ class Run {
       })),
     ] as const;
     const played = queues.filter(({ kind }) => this.#enabled.includes(kind));
-    if (played.length > 0 && this.#judge.failure === null) await this.#during(QUEUES_SETTLE_MS);
+    // The workloads of the mix wait by themselves.
+    const mayWait = played.some(
+      ({ kind }) => kind in this.#storm.injected && !FEATURES.some((each) => each === kind),
+    );
+    if (mayWait && this.#judge.failure === null) await this.#during(QUEUES_SETTLE_MS);
     for (const { kind, books, promise } of played) {
       if (this.#judge.failure !== null) return;
       const reckoning = books.reckon(life);
@@ -412,6 +418,7 @@ class Run {
       AMPLIFYING_WRITES,
       this.#reshards.fault,
       this.#splits.fault,
+      ...this.#mix.faults,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }
@@ -456,7 +463,10 @@ class Run {
         onEviction: (eviction: Eviction) => this.#keyEvicted(eviction),
       },
     };
-    this.#judge.watch(options, (life) => this.#workload.lifeEnded(life));
+    this.#judge.watch(options, (life) => {
+      this.#workload.lifeEnded(life);
+      this.#mix.redis.lifeEnded(life);
+    });
   }
 
   #keyEvicted(eviction: Eviction): void {
@@ -468,23 +478,8 @@ class Run {
     this.#waiting.evicted(eviction.key);
     this.#streams.evicted(eviction.key);
     for (const workload of this.#checked) workload.evicted(eviction.key);
+    this.#mix.evicted(eviction.key);
     this.#feeds.evicted(eviction.key);
     this.#workload.evicted(eviction);
   }
-}
-
-/**
- * A coin for every kind there is, whether or not it may be used: so that leaving one out changes nothing else. A network is late
- * only for those who found on it together, and only who founded alone is started again without a seed: it is expected by its address, so
- * that has to stay.
- */
-function drawFaults(random: Random, { seed, faults, swarm }: RunOptions): readonly FaultKind[] {
-  const later = new Random(Number(seed & 0xffff_ffffn) ^ LATER_KINDS_SALT, Number(seed >> 32n));
-  const enabled = FAULT_KINDS.filter((kind) => {
-    const heads = (LATER_KINDS.has(kind) ? later : random).nextBelow(2) === 0;
-    return faults.includes(kind) && (heads || !swarm);
-  });
-  if (enabled.includes("simultaneous-founding")) return enabled.filter((kind) => kind !== "founder-restart");
-  const moves = !enabled.includes("founder-restart");
-  return enabled.filter((kind) => kind !== "late-network" && (moves || kind !== "address-change"));
 }

@@ -54,9 +54,18 @@ function drawVolatileLimits(seed: bigint): LimitOptions {
   return { ...small, maxEntries: small.maxEntries || ENTRIES_MAX, evictionPolicy, idleTtlMs: 0 };
 }
 
+/** For the feature `eviction`: most keys live long enough for their workloads to check them. */
+function drawRoomyLimits(seed: bigint): LimitOptions {
+  const maxEntries = 2 * (drawSmallLimits(seed).maxEntries || ENTRIES_MAX);
+  return { maxEntries, maxMemoryBytes: 0, evictionPolicy: seed % 2n === 0n ? "lru" : "lfu", idleTtlMs: 0 };
+}
+
 /** The limits of a run; null: none. */
-export function drawLimits({ limits, seed }: Pick<RunOptions, "limits" | "seed">): LimitOptions | null {
-  if (limits === "none") return null;
+export function drawLimits(
+  { limits, seed }: Pick<RunOptions, "limits" | "seed">,
+  evicts: boolean,
+): LimitOptions | null {
+  if (limits === "none") return evicts ? drawRoomyLimits(seed) : null;
   return limits === "small" ? drawSmallLimits(seed) : drawVolatileLimits(seed);
 }
 

@@ -21,6 +21,7 @@ export function exampleReport(options: RunOptions, failure: Partial<RunFailure> 
     durable: options.seed % 2n === 0n,
     enabled: options.faults.filter((kind) => kind === "loss" || kind === "crash"),
     injected: options.faults.includes("loss") ? { loss: 10 } : {},
+    met: options.faults.includes("redis") ? ["redis split"] : [],
     virtualMs: 90_000,
     events: 1_000,
     evictions: { memory: 0, idle: 0 },

@@ -65,6 +65,12 @@ const BYTES_MAX = 32 * 1024 * 1024;
 /** For whoever first needs it. */
 let loading: Promise<typeof import("lru-cache")> | null = null;
 
+/** Loads the package on first use. The simulator calls it in advance, because an import does not complete in virtual time. */
+export function loadLruCache(): Promise<typeof import("lru-cache")> {
+  loading ??= import("lru-cache");
+  return loading;
+}
+
 export class NearCache<Value> {
   readonly #source: () => WatchedSource;
   readonly #prefix: string;
@@ -229,8 +235,7 @@ export class NearCache<Value> {
   }
 
   async #load(): Promise<LRUCache<string, Entry<Value>>> {
-    loading ??= import("lru-cache");
-    const { LRUCache } = await loading;
+    const { LRUCache } = await loadLruCache();
     this.#entries ??= new LRUCache({
       max: this.#maxEntries,
       maxSize: this.#maxBytes,

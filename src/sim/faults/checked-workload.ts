@@ -42,3 +42,19 @@ export function drawImpatience(random: Random): (program: Program) => CallOption
   return (program) =>
     abortMs === null ? { timeoutMs } : { timeoutMs, signal: abortAfter(program, abortMs) };
 }
+
+const EVENTUALLY_MS = 15_000;
+const POLL_MS = 250;
+
+/** Repeats `find` until it returns null. Returns its last finding if that takes longer than a healed fleet needs to notice broken links. */
+export async function eventually(
+  { process }: Program,
+  find: () => Promise<string | null>,
+): Promise<string | null> {
+  const endMs = process.nowMs() + EVENTUALLY_MS;
+  for (;;) {
+    const wrong = await find();
+    if (wrong === null || process.nowMs() > endMs) return wrong;
+    await new Promise<void>((resolve) => process.setTimer(POLL_MS, resolve));
+  }
+}

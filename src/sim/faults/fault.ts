@@ -46,6 +46,11 @@ export function drawLife(tools: FaultTools, fits: (life: FleetLife) => boolean =
   return lives[tools.random.nextBelow(Math.max(1, lives.length))] ?? null;
 }
 
+/** A running member of the fleet's cluster; null if there is none. */
+export function drawMember(tools: FaultTools): FleetLife | null {
+  return drawLife(tools, (life) => isUp(life) && !tools.fleet.isStray(life) && life.node.control.isListed);
+}
+
 /** Two different lives; null when there are not two. */
 export function drawTwo(tools: FaultTools): readonly [FleetLife, FleetLife] | null {
   const lives = tools.random.shuffle([...tools.fleet.lives]);

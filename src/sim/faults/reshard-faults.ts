@@ -64,7 +64,8 @@ export class ReshardWorkload {
     const factors = [...this.#candidates].map(({ factor }) => factor);
     if (!factors.includes(map.replicationFactor))
       return `the factor is ${map.replicationFactor} instead of ${factors.join(" or ")}`;
-    const copies = Math.min(map.replicationFactor, lives.length);
+    const machines = new Set(lives.map(({ node }) => node.worker?.machine ?? node.nodeId)).size;
+    const copies = Math.min(map.replicationFactor, machines);
     for (const [shard, { wanted }] of map.shards.entries()) {
       const replicas = lives.map(({ node }) => node.groups.get(groupOfShard(shardId(shard))));
       const configuration = replicas.find((replica) => replica?.isReadyLeader)?.raft.configuration;

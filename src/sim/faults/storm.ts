@@ -61,10 +61,10 @@ export class Storm {
       nodes,
       replicationFactor,
       durable,
-      later: (delayMs, callback) => this.#later(delayMs, callback),
+      later: (delayMs, callback) => this.later(delayMs, callback),
       seedsFor,
       mayHit: (life) => this.#losable?.includes(life) !== false,
-      count: (kind, count = 1) => this.#count(kind, count),
+      count: (kind, count = 1) => this.count(kind, count),
     };
   }
 
@@ -89,15 +89,15 @@ export class Storm {
     for (const { disk } of fleet.machines) disk?.recover();
     this.#superviseFor(SUPERVISED_MS);
     const { lost, duplicated, heldBack, tail } = fleet.network.counters;
-    this.#count("loss", lost);
-    this.#count("duplication", duplicated);
-    this.#count("reordering", heldBack);
-    this.#count("heavy-tail", tail);
+    this.count("loss", lost);
+    this.count("duplication", duplicated);
+    this.count("reordering", heldBack);
+    this.count("heavy-tail", tail);
   }
 
   #next(): void {
     const pauseMs = -Math.log(1 - this.#parts.random.nextFloat()) * this.#pauseMs;
-    this.#later(pauseMs, () => {
+    this.later(pauseMs, () => {
       this.#next();
       if (!this.#lull) this.#happen();
     });
@@ -125,7 +125,16 @@ export class Storm {
   #happen(): void {
     const { random } = this.#parts;
     const fault = draw(random, [...this.#ordinary, ...this.#final]);
-    if (fault === null) return;
+    if (fault !== null) this.#start(fault);
+  }
+
+  /** Injects a fault of `kind` out of turn, if the run has enabled it. */
+  trigger(kind: FaultKind): void {
+    const fault = this.#parts.faults.find((each) => each.kind === kind);
+    if (fault !== undefined) this.#start(fault);
+  }
+
+  #start(fault: Fault): void {
     if (fault.final !== true) this.#inject(fault);
     else if (this.#waiting === null) {
       this.#waiting = fault;
@@ -140,7 +149,7 @@ export class Storm {
     this.#losable = losable(this.#parts.fleet);
     if (this.#losable.length === 0) {
       this.#losable = null;
-      this.#later(LOOK_MS, () => this.#look());
+      this.later(LOOK_MS, () => this.#look());
       return;
     }
     this.#waiting = null;
@@ -152,13 +161,13 @@ export class Storm {
   #inject(fault: Fault): void {
     const what = fault.inject?.(this.#tools);
     if (what === null || what === undefined) return;
-    if (!COUNTED_BY_MESSAGE.has(fault.kind)) this.#count(fault.kind, 1);
+    if (!COUNTED_BY_MESSAGE.has(fault.kind)) this.count(fault.kind, 1);
     this.#say(`${fault.kind}: ${what}`);
   }
 
   /** A node that gave way to another cluster says in its log what to do. Somebody reads it after a while. */
   #tendStrays(): void {
-    this.#later(TEND_MS, () => {
+    this.later(TEND_MS, () => {
       this.#tendStrays();
       const { fleet, random, seedsFor } = this.#parts;
       for (const life of fleet.lives) {
@@ -177,13 +186,13 @@ export class Storm {
 
   #nextLull(): void {
     const { random } = this.#parts;
-    this.#later(random.nextBetween(LULL_EVERY_MS.min, LULL_EVERY_MS.max), () => {
+    this.later(random.nextBetween(LULL_EVERY_MS.min, LULL_EVERY_MS.max), () => {
       this.#nextLull();
       if (this.#waiting === null || this.#lull) return;
       this.#lull = true;
       this.#say("a lull: everything heals");
       this.#heal();
-      this.#later(LULL_MS, () => {
+      this.later(LULL_MS, () => {
         this.#lull = false;
       });
     });
@@ -198,13 +207,15 @@ export class Storm {
     network.setConditions({ lossRate, duplicateRate, reorderRate, tailRate, streamBytesPerMs });
   }
 
-  #later(delayMs: number, callback: () => void): void {
+  /** @see FaultTools.later */
+  later(delayMs: number, callback: () => void): void {
     this.#parts.fleet.clock.setTimer(delayMs, () => {
       if (!this.#over) callback();
     });
   }
 
-  #count(kind: FaultKind, count: number): void {
+  /** @see FaultTools.count */
+  count(kind: FaultKind, count: number): void {
     if (count > 0) this.injected[kind] = (this.injected[kind] ?? 0) + count;
   }
 

@@ -21,6 +21,7 @@ import { NODE_MUTANTS } from "./node-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
+import { REDIS_MUTANTS } from "./redis-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
@@ -52,5 +53,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...SPLIT_MUTANTS,
   ...SPLIT_STREAM_MUTANTS,
   ...WORKER_MUTANTS,
+  ...REDIS_MUTANTS,
   ...FOUND_BUGS,
 ]);

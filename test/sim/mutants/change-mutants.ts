@@ -35,4 +35,11 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     '        this.#enter("settling");\n',
     '        this.#enter("settling");\n        this.#phase = "consistent";\n',
   ),
+  mutant(
+    "cut-from-an-old-round",
+    "A cut is served by a round of barriers that began before it was requested, so it lacks acknowledged writes.",
+    "stream-intake.ts",
+    "const id = this.merger.round + 1;",
+    "const id = this.merger.round;",
+  ),
 ]);

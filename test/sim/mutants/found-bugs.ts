@@ -85,4 +85,23 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
     options: { clients: 30, faults: ["overload", "slow-disk", "isolation", "pause"] },
     caughtBy: ["counters"],
   },
+  {
+    name: "sinks-taken-before-the-trailer",
+    what: "A command that is submitted while an entry is built leaves its sink behind, so the next entry's replies go to the wrong requests.",
+    edits: [
+      {
+        file: "src/host/raft-group.ts",
+        find: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const { counts",
+        replace: "    const { counts",
+      },
+      {
+        file: "src/host/raft-group.ts",
+        find: "    const trailer = ",
+        replace: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const trailer = ",
+      },
+    ],
+    world: "redis",
+    options: { clients: 30, faults: ["field-expiry", "overlap", "join", "reshard"] },
+    caughtBy: ["group-alive"],
+  },
 ]);

@@ -2,6 +2,8 @@
  * The worlds that mutants are hunted in: small, short and rough, each with the faults that one family of bugs needs, so that
  * a bug shows within few seeds. The product as it is must live through the same seeds of each; that is the control.
  */
+
+import { FAULT_KINDS } from "../../../src/sim/fault-kind.ts";
 import type { RunOptions } from "../../../src/sim/run-options.ts";
 
 export type WorldOptions = Partial<Omit<RunOptions, "seed">>;
@@ -161,6 +163,33 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       chaosMs: 20_000,
       faults: ["cross-shard", "partition", "crash", "pause", "heavy-tail"],
     },
+  },
+  /** Redis clients send generated pipelines, while some messages are late. */
+  redis: {
+    patience: 2,
+    options: {
+      ...SMALL,
+      shards: 2,
+      clients: 0,
+      chaosMs: 6_000,
+      faults: ["tight-limits", "users", "heavy-tail"],
+    },
+  },
+  /** The same while shards split. */
+  "redis-split": {
+    patience: 4,
+    options: {
+      ...SMALL,
+      shards: 2,
+      clients: 0,
+      chaosMs: 2_000,
+      faults: ["flushes", "functions", "overlap", "split"],
+    },
+  },
+  /** Programs watch keys and read through near caches. */
+  watches: {
+    patience: 1,
+    options: { ...SMALL, shards: 2, clients: 0, faults: ["watches", "near-caches", "stream-reset"] },
   },
   /** Programs make every kind of call while some shards have no leader. */
   "impatient-calls": {
@@ -376,10 +405,17 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "client-outlives-cluster": { patience: 1, scenario: "client-outlives-cluster", options: {} },
   /** A command fails on every replica, and an operator skips it. */
   "failing-entry": { patience: 1, scenario: "failing-entry", options: {} },
-  /** What `crema sim run` does by default, shorter: for bugs that need a little of everything. They are rare. */
+  /** What `crema sim run` does by default, shorter and without the feature mix: for bugs that need a little of everything. They are rare. */
   everything: {
     patience: 10,
-    options: { nodes: 5, shards: 16, clients: 6, chaosMs: 15_000, storage: "either" },
+    options: {
+      nodes: 5,
+      shards: 16,
+      clients: 6,
+      chaosMs: 15_000,
+      storage: "either",
+      faults: FAULT_KINDS.slice(0, FAULT_KINDS.indexOf("rule-change")),
+    },
   },
   /** Machines that remember come, die, come back and go; there are few, so that those who are new suffer as often as the others. */
   restarts: {

@@ -1,0 +1,64 @@
+/** Which faults, workloads and features a seed enables. */
+import { Random } from "../base/random.ts";
+import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
+import { FEATURES, REDIS_FEATURES } from "./mix/features.ts";
+import type { RunOptions } from "./run-options.ts";
+
+/** Kinds of faults that came later have coins from a source of their own: where they do not happen, a seed keeps its history. */
+const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
+  "late-network",
+  "crash-loop",
+  "founder-restart",
+  "address-change",
+  "resolver-failure",
+  "shortage",
+  "transactions",
+  "collections",
+  "locks",
+  "waiting",
+  "streams",
+  "queues",
+  "groups",
+  "scripts",
+  "computed-values",
+  "impatient-calls",
+  "feeds",
+  "amplifying-writes",
+  "changes",
+  "read-replicas",
+  "cross-shard",
+  "reshard",
+  "split",
+  "rule-change",
+  "overlap",
+  ...FEATURES,
+]);
+const LATER_KINDS_SALT = 0x1a7e5;
+/** Kinds that make a run slower or weaken other checks need this many heads in a row. */
+const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
+  eviction: 2,
+  workers: 2,
+  backups: 2,
+  "auto-recovery": 3,
+};
+/** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
+const LARGE_FLEET_NODES = 5;
+
+/**
+ * A coin for every kind there is, whether or not it may be used: so that leaving one out changes nothing else. A network is late
+ * only for those who found on it together, and only who founded alone is started again without a seed: it is expected by its address, so
+ * that has to stay.
+ */
+export function drawFaults(random: Random, { seed, faults, swarm, nodes }: RunOptions): readonly FaultKind[] {
+  const later = new Random(Number(seed & 0xffff_ffffn) ^ LATER_KINDS_SALT, Number(seed >> 32n));
+  const drawn = FAULT_KINDS.filter((kind) => {
+    const heads = (LATER_KINDS.has(kind) ? later : random).nextBelow(2 ** (COINS[kind] ?? 1)) === 0;
+    if ((kind === "workers" || kind === "auto-recovery") && nodes < LARGE_FLEET_NODES) return false;
+    return faults.includes(kind) && (heads || !swarm);
+  });
+  const usesRedis = REDIS_FEATURES.some((kind) => drawn.includes(kind));
+  const enabled = FAULT_KINDS.filter((kind) => (kind === "redis" ? usesRedis : drawn.includes(kind)));
+  if (enabled.includes("simultaneous-founding")) return enabled.filter((kind) => kind !== "founder-restart");
+  const moves = !enabled.includes("founder-restart");
+  return enabled.filter((kind) => kind !== "late-network" && (moves || kind !== "address-change"));
+}

@@ -1,0 +1,42 @@
+/** Records which features were in use while the cluster went through which transitions. */
+import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import type { Feature, Meeting, Transition } from "./features.ts";
+
+/** A use and a transition meet if they are at most this far apart: a few round trips on the slowest network. */
+const WINDOW_MS = 250;
+
+export class Meetings {
+  readonly met = new Set<Meeting>();
+  readonly #nowMs: () => number;
+  readonly #usedAtMs = new Map<Feature, number>();
+  readonly #passedAtMs = new Map<Transition, number>();
+
+  constructor(nowMs: () => number) {
+    this.#nowMs = nowMs;
+  }
+
+  /** `feature` is in use now, and for `durationMs`. */
+  use(feature: Feature, durationMs = 0): void {
+    this.#usedAtMs.set(feature, this.#nowMs() + durationMs);
+    for (const [transition, atMs] of this.#passedAtMs)
+      if (this.#nowMs() - atMs <= WINDOW_MS) this.met.add(`${feature} ${transition}`);
+  }
+
+  /** `transition` happens now. */
+  pass(transition: Transition): void {
+    this.#passedAtMs.set(transition, this.#nowMs());
+    for (const [feature, atMs] of this.#usedAtMs)
+      if (this.#nowMs() - atMs <= WINDOW_MS) this.met.add(`${feature} ${transition}`);
+  }
+}
+
+/** The transitions that lie between two maps of a cluster. */
+export function transitionsBetween(before: ClusterMap, after: ClusterMap): Transition[] {
+  const aspects: readonly (readonly [Transition, (map: ClusterMap) => unknown])[] = [
+    ["member", ({ members }) => members.map(({ nodeId, state }) => `${nodeId} ${state}`).join()],
+    ["factor", ({ replicationFactor }) => replicationFactor],
+    ["split", ({ shardCount, split }) => `${shardCount} ${split?.isDoubling === true}`],
+    ["rule", ({ keyRules = "" }) => keyRules],
+  ];
+  return aspects.flatMap(([transition, of]) => (of(before) === of(after) ? [] : transition));
+}

@@ -1,0 +1,6 @@
+import type { Random } from "../base/random.ts";
+
+/** Draws one of `items`, which must not be empty. */
+export function pick<Item>(random: Random, items: readonly Item[]): Item {
+  return items[random.nextBelow(items.length)] as Item;
+}

@@ -1,0 +1,111 @@
+/** The production Redis server on a simulated node, with the cluster's users and settings, and client connections to it. */
+import { Users } from "../../access/users.ts";
+import type { Random } from "../../base/random.ts";
+import { ChangeTap } from "../../changes/change-tap.ts";
+import { KeyspaceEvents } from "../../changes/keyspace-events.ts";
+import { SHARD_COMMANDS } from "../../commands/command-table.ts";
+import type { AdminApi } from "../../contracts/admin-api.ts";
+import { type Reply, ReplyParser } from "../../import/resp/reply-parser.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { Listeners } from "../../pubsub/listeners.ts";
+import { ClusterSettings } from "../../run/cluster-settings.ts";
+import { OrderLog } from "../../run/order-log.ts";
+import { NodeRuntimeConfig } from "../../run/runtime-config.ts";
+import { rightsOf } from "../../server/command-rights.ts";
+import { COMMAND_SPECS } from "../../server/command-specs.ts";
+import { lineLogger } from "../../server/logger.ts";
+import type { RespLimits } from "../../server/resp-options.ts";
+import { createUnboundRespServer, type UnboundRespServer } from "../../server/resp-server.ts";
+import { requestText } from "../../wire/resp/request-text.ts";
+import type { Life } from "../life.ts";
+import type { Command } from "./redis-model.ts";
+import { type SocketPeer, VirtualSocket } from "./virtual-socket.ts";
+
+const RIGHTS = rightsOf(COMMAND_SPECS);
+
+export class RedisPort {
+  readonly life: Life;
+  readonly users = new Users(RIGHTS);
+  readonly settings: ClusterSettings;
+  readonly server: UnboundRespServer;
+  /** The open ones. */
+  readonly connections = new Set<RedisConnection>();
+
+  /** The node of `life` must have joined its cluster. */
+  constructor(life: Life, limits: Partial<RespLimits>) {
+    const { node, process } = life;
+    const { log, nodeId, clusterId, notReadyReason } = node;
+    const changes = new ChangeTap(() => (node.control.isListed ? node : null), process);
+    const shared = {
+      tuning: new NodeRuntimeConfig(node),
+      keyspaceEvents: new KeyspaceEvents(new Listeners(), changes, SHARD_COMMANDS),
+    };
+    this.life = life;
+    this.settings = new ClusterSettings({ ...shared, current: () => node, orders: new OrderLog(log), log });
+    // Only administrative commands use the rest, and simulated clients send none.
+    const admin: Partial<AdminApi> = { nodeId, clusterId, notReadyReason, settings: this.settings };
+    this.server = createUnboundRespServer(
+      {
+        ...shared,
+        shardApi: node.router,
+        admin: admin as AdminApi,
+        messages: node.messages,
+        changes,
+        users: this.users,
+        logger: lineLogger(log),
+        cremaVersion: "simulated",
+        limits,
+      },
+      process,
+    );
+    this.settings.attach(this.users, this.server.settings);
+    node.hooks.onMap = () => this.settings.mapChanged();
+    this.settings.mapChanged();
+  }
+}
+
+/** A client's connection to a {@link RedisPort}. It has one pipeline in flight at a time. */
+export class RedisConnection implements SocketPeer {
+  readonly port: RedisPort;
+  readonly #socket: VirtualSocket;
+  readonly #parser = new ReplyParser("the simulated node");
+  readonly #replies: Reply[] = [];
+  #onProgress = (): void => {};
+
+  constructor(port: RedisPort, world: Clock, random: Random) {
+    this.port = port;
+    this.#socket = new VirtualSocket(world, port.life.process, random, this);
+    port.connections.add(this);
+    port.server.connect((onChunk) => Object.assign(this.#socket, { onChunk }));
+  }
+
+  get isOpen(): boolean {
+    return this.port.connections.has(this);
+  }
+
+  /** Sends `commands` in one write. Resolves with fewer replies if the connection closes first. */
+  async send(commands: readonly Command[]): Promise<Reply[]> {
+    this.#socket.receive(commands.map(requestText).join(""));
+    while (this.isOpen && this.#replies.length < commands.length)
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve;
+      });
+    return this.#replies.splice(0, commands.length);
+  }
+
+  reset(): void {
+    this.#socket.destroy();
+  }
+
+  onData(text: string): void {
+    this.#parser.push(text);
+    for (let reply = this.#parser.next(); reply !== undefined; reply = this.#parser.next())
+      this.#replies.push(reply);
+    this.#onProgress();
+  }
+
+  onClose(): void {
+    this.port.connections.delete(this);
+    this.#onProgress();
+  }
+}

@@ -1,0 +1,228 @@
+/**
+ * Redis clients that send generated pipelines to the production server. Their private keys outlive a connection: the next one, to any
+ * node, continues with the same model, and the keys are read once more when the fleet has healed.
+ */
+import { DATABASES } from "../../base/databases.ts";
+import type { Random } from "../../base/random.ts";
+import { SCRIPT_STEPS } from "../../cluster/settings/script-steps.ts";
+import { BY_PROGRAM } from "../../contracts/settings-api.ts";
+import type { Reply } from "../../import/resp/reply-parser.ts";
+import type { RespLimits } from "../../server/resp-options.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import { outcomeOf } from "../faults/checked-workload.ts";
+import { drawDurationMs, drawMember, type Fault, type FaultTools } from "../faults/fault.ts";
+import type { Fleet } from "../fleet.ts";
+import type { Life } from "../life.ts";
+import type { Feature } from "../mix/features.ts";
+import { pick } from "../pick.ts";
+import { ClusterUser } from "./cluster-user.ts";
+import { mismatch, type Operation, outcomeOfReply, textOf } from "./operation.ts";
+import { PrivateKeys, TIGHT_SCRIPT_STEPS } from "./private-keys.ts";
+import { RedisConnection, RedisPort } from "./redis-port.ts";
+import { type SeenCounts, SHARED_PREFIX, SharedCounters } from "./shared-counters.ts";
+
+const CONNECTIONS_MAX = 4;
+const PIPELINES_MAX = 5;
+const DRAWS_MAX = 5;
+/** The lower ones belong to other workloads. */
+const FIRST_DATABASE = 4;
+const FIELD_TTL_MS_MAX = 300;
+const SHOWN_OPERATIONS = 25;
+const MODES = [
+  "READWRITE",
+  "READWRITE",
+  "READWRITE",
+  "CLIENT ORDER STRICT",
+  "CLIENT TRACKING ON NOLOOP OPTIN",
+];
+const EXPIRING_HASH = `${SHARED_PREFIX}expiring`;
+/** A new connection runs as many requests at once as one that has had small replies for a while. */
+const WIDE_LIMITS = { outputHighWaterBytes: 2 ** 36, outputBytesMax: 2 ** 40 };
+const TIGHT_LIMITS: readonly Partial<RespLimits>[] = [
+  { ...WIDE_LIMITS, pendingRequestsMax: 4, pendingBytesMax: 512, runningRequestsMax: 3 },
+  { outputHighWaterBytes: 4_096 },
+];
+
+export interface RedisWorkloadDeps {
+  readonly fleet: Fleet;
+  readonly random: Random;
+  readonly enabled: readonly FaultKind[];
+  /** Whether nodes refuse writes at their memory limit. */
+  readonly mayBeFull: boolean;
+  readonly onUse: (feature: Feature) => void;
+  readonly onViolation: (details: string, life: Life) => void;
+}
+
+export class RedisWorkload {
+  readonly fault: Fault = { kind: "redis", inject: (tools) => this.#startClients(tools) };
+  readonly #deps: RedisWorkloadDeps;
+  readonly #ports = new Map<Life, RedisPort>();
+  readonly #counters = new SharedCounters();
+  /** The keys whose contents are known, each with its last operations for the failure report. */
+  readonly #histories = new Map<PrivateKeys, string[]>();
+  readonly #idle: PrivateKeys[] = [];
+  readonly #inFlight = new Set<Promise<unknown>>();
+  #lastId = 0;
+  #nextDatabase = FIRST_DATABASE;
+  #isStopped = false;
+
+  constructor(deps: RedisWorkloadDeps) {
+    this.#deps = deps;
+    this.#counters.isUnknown = deps.mayBeFull;
+  }
+
+  /** A leader has evicted the key with this name. */
+  evicted(name: string): void {
+    if (name.startsWith(SHARED_PREFIX)) this.#counters.isUnknown = true;
+    for (const keys of this.#histories.keys()) if (name.includes(keys.prefix)) keys.isUnknown = true;
+  }
+
+  lifeEnded(life: Life): void {
+    for (const connection of this.#ports.get(life)?.connections ?? []) connection.reset();
+    this.#ports.delete(life);
+  }
+
+  /** No further pipeline is drawn. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Waits for all replies, and reads everything back through `life`. */
+  async audit(life: Life): Promise<void> {
+    await Promise.all(this.#inFlight);
+    await new Promise<void>((resolve) => life.process.setTimer(2 * FIELD_TTL_MS_MAX, resolve));
+    const connection = this.#connect(life);
+    const shared = [...this.#counters.audit(), expecting(`HGETALL ${EXPIRING_HASH}`, [])];
+    await this.#exchange(connection, null, shared);
+    for (const keys of this.#idle)
+      await this.#exchange(connection, keys, [expecting(`SELECT ${keys.database}`), ...keys.audit()]);
+    connection.reset();
+  }
+
+  #startClients(tools: FaultTools): string | null {
+    const { random, enabled } = this.#deps;
+    const admin = drawMember(tools);
+    if (admin === null) return null;
+    if (enabled.includes("tight-limits")) this.#lowerStepLimit(admin);
+    const competes = random.nextBelow(3) === 0;
+    const lives = Array.from(
+      { length: random.nextBetween(2, CONNECTIONS_MAX) },
+      () => drawMember(tools) ?? admin,
+    );
+    for (const life of lives) void this.#runClient(this.#connect(life), admin, competes);
+    return `clients of ${lives.map(({ name }) => name).join(", ")} send pipelines`;
+  }
+
+  #lowerStepLimit(admin: Life): void {
+    if (admin.node.control.map?.shared?.config.has(SCRIPT_STEPS) === true) return;
+    const values = new Map([[SCRIPT_STEPS, `${TIGHT_SCRIPT_STEPS}`]]);
+    void outcomeOf(this.#portOf(admin).settings.setConfig(values, BY_PROGRAM));
+  }
+
+  /** `competes`: it mostly uses the shared counters. */
+  async #runClient(connection: RedisConnection, admin: Life, competes: boolean): Promise<void> {
+    const { fleet, random, enabled, onUse } = this.#deps;
+    const used = this.#idle.shift();
+    const keys = used ?? this.#newKeys();
+    // A local read may miss writes through other nodes.
+    const isLocal = used === undefined && !competes && random.nextBelow(3) === 0;
+    const user =
+      enabled.includes("users") && keys.database === 0 && random.nextBelow(2) === 0
+        ? new ClusterUser(`user${++this.#lastId}`, this.#portOf(admin), connection.port)
+        : null;
+    const signIn = (await user?.create([keys.prefix, SHARED_PREFIX])) ?? [];
+    const setUp = [`SELECT ${keys.database}`, isLocal ? "READONLY" : pick(random, MODES)];
+    await this.#exchange(connection, keys, [...setUp.map((text) => expecting(text)), ...signIn]);
+    if (random.nextBelow(10) === 0)
+      fleet.clock.setTimer(drawDurationMs(random, 50, 500), () => connection.reset());
+    const seen: SeenCounts | null = competes && keys.database === 0 ? new Map() : null;
+    const thinkMs = competes ? 0 : pick(random, [0, 0, 20, 150]);
+    for (let left = random.nextBetween(2, PIPELINES_MAX); left > 0; left--) {
+      if (this.#isStopped || keys.isUnknown || !connection.isOpen) break;
+      await this.#exchange(connection, keys, this.#drawPipeline(keys, seen));
+      if (signIn.length > 0) onUse("users");
+      await new Promise<void>((resolve) => fleet.clock.setTimer(random.nextFloat() * thinkMs, resolve));
+    }
+    if (keys.isUnknown) this.#histories.delete(keys);
+    else this.#idle.push(keys);
+    const signedOut = (await user?.delete()) ?? [];
+    if (signIn.length > 0) await this.#exchange(connection, null, signedOut);
+    connection.reset();
+  }
+
+  #drawPipeline(keys: PrivateKeys, seen: SeenCounts | null): Operation[] {
+    const { random, enabled } = this.#deps;
+    // The byte path takes requests only while the general path has none.
+    const operations = Array.from({ length: random.nextBelow(DRAWS_MAX) }, () => keys.drawSimple());
+    for (let left = random.nextBetween(1, DRAWS_MAX); left > 0; left--)
+      operations.push(...(seen === null ? keys.draw() : this.#counters.draw(random, seen)));
+    if (enabled.includes("field-expiry") && keys.database === 0) {
+      const text = `HSETEX ${EXPIRING_HASH} PX ${random.nextBetween(1, FIELD_TTL_MS_MAX)} FIELDS 1 ${keys.prefix} 1`;
+      operations.push({ ...expecting(text, 1), feature: "field-expiry" });
+    }
+    return operations;
+  }
+
+  /** Sends `operations` as one pipeline, and checks their replies for as long as the contents of `keys` are known. */
+  async #exchange(
+    connection: RedisConnection,
+    keys: PrivateKeys | null,
+    operations: readonly Operation[],
+  ): Promise<void> {
+    const { fleet, enabled, onUse, onViolation } = this.#deps;
+    const { life } = connection.port;
+    const sent = connection.send(operations.flatMap(({ commands }) => commands));
+    this.#inFlight.add(sent);
+    const replies = await sent;
+    this.#inFlight.delete(sent);
+    const history = (keys && this.#histories.get(keys)) ?? [];
+    const mayBeMisplaced = enabled.includes("rule-change") || enabled.includes("placement-rules");
+    for (const { commands, feature, check } of operations) {
+      const reply = replies.splice(0, commands.length)[commands.length - 1];
+      const outcome = reply === undefined ? "unknown" : outcomeOfReply(reply, mayBeMisplaced);
+      if (outcome === "unknown" && keys !== null) keys.isUnknown = true;
+      if (reply === undefined || keys?.isUnknown) return;
+      const line = shortened(`${commands.map((each) => each.join(" ")).join("; ")} -> ${textOf(reply)}`);
+      if (history.push(`${fleet.nowMs.toFixed(1)} ms ${life.name}: ${line}`) > SHOWN_OPERATIONS)
+        history.shift();
+      if (fleet.trace.watched) fleet.trace.say(fleet.nowMs, "redis", `${life.name}: ${line}`);
+      if (outcome === "rolled-back" && textOf(reply).includes("steps")) onUse("tight-limits");
+      if (outcome !== "replied") continue;
+      const wrong = check(reply);
+      if (wrong !== null) onViolation([...history, shortened(wrong)].join("\n"), life);
+      onUse(feature ?? "redis");
+    }
+  }
+
+  #newKeys(): PrivateKeys {
+    const { random, enabled } = this.#deps;
+    // A database is never reused, because a flush with an unknown outcome may still happen.
+    const flushes =
+      enabled.includes("flushes") && this.#nextDatabase < DATABASES && random.nextBelow(3) === 0;
+    const keys = new PrivateKeys(++this.#lastId, flushes ? this.#nextDatabase : 0, enabled, random);
+    if (flushes) this.#nextDatabase += 2;
+    this.#histories.set(keys, []);
+    return keys;
+  }
+
+  #connect(life: Life): RedisConnection {
+    return new RedisConnection(this.#portOf(life), this.#deps.fleet.clock, this.#deps.random);
+  }
+
+  #portOf(life: Life): RedisPort {
+    const { random, enabled } = this.#deps;
+    const limits = [{}, WIDE_LIMITS, ...(enabled.includes("tight-limits") ? TIGHT_LIMITS : [])];
+    const port = this.#ports.get(life) ?? new RedisPort(life, pick(random, limits));
+    this.#ports.set(life, port);
+    return port;
+  }
+}
+
+function expecting(text: string, expected: Reply = "OK"): Operation {
+  return { commands: [text.split(" ")], check: (reply) => mismatch(reply, expected) };
+}
+
+/** Without the padding of large values and the inner lines of scripts. */
+function shortened(text: string): string {
+  return text.replace(/x{20,}/g, "...").replace(/\n[^;]*\n/g, " ... ");
+}

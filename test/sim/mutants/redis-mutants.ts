@@ -1,0 +1,107 @@
+/** Bugs that Redis clients, watches and near caches reveal. */
+import type { Edit, Mutant } from "./mutant.ts";
+
+function mutant(name: string, what: string, world: string, edit: Edit, checker = "redis"): Mutant {
+  return { name, what, edits: [edit], world, caughtBy: [checker] };
+}
+
+export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
+  mutant(
+    "read-sees-later-script",
+    "A script waits only for earlier reads of its declared keys, so a pipelined GET sees what it writes to another key.",
+    "redis",
+    {
+      file: "src/server/request-queue.ts",
+      find: 'if (spec.group === "scripting" && request.scriptRoute !== "declared") return true;',
+      replace: "",
+    },
+  ),
+  mutant(
+    "retried-transaction-overtakes",
+    "A transaction that a split has interrupted begins again at once, so DEL overtakes the SETs before it.",
+    "redis-split",
+    {
+      file: "src/routing/transactions/transaction-routes.ts",
+      find: "router.handover.readdress({ job, deadlineMs, sink }, count);",
+      replace: "restartTransaction(router, job, count, deadlineMs, sink, true);",
+    },
+  ),
+  mutant(
+    "step-limit-leaves-half-a-script",
+    "A script that exceeds the step limit keeps the writes that it has made.",
+    "redis",
+    {
+      file: "src/scripts/lua-scripts.ts",
+      find: "return undo(\n          rolledBack(",
+      replace:
+        "return (interpreter.steps < 0 ? (reply: ReturnType<typeof rolledBack>) => reply : undo)(\n rolledBack(",
+    },
+  ),
+  mutant(
+    "byte-path-write-overtakes-read",
+    "On the byte path, a write does not wait for an earlier read of its key.",
+    "redis",
+    {
+      file: "src/server/byte-path/byte-path.ts",
+      find: " || ring.isReading(keyHash)",
+      replace: "",
+    },
+  ),
+  mutant(
+    "read-is-older-than-retried-read",
+    "A retried MGET returns newer values than the GET behind it.",
+    "redis",
+    {
+      file: "src/routing/transactions/cross-shard-read.ts",
+      find: "this.#sink.onLateRead?.();",
+      replace: "this.#firstAnswers = null;",
+    },
+  ),
+  mutant(
+    "holder-takes-a-locked-key",
+    "A cross-shard script that holds some keys commits to further ones, although another transaction has locked them.",
+    "redis",
+    {
+      file: "src/shard/transactions/key-locks.ts",
+      find: "return ![...further].some((key) => this.#last.has(key));",
+      replace: "return true;",
+    },
+  ),
+  mutant(
+    "split-refuses-swap-in-transaction",
+    "A transaction with SWAPDB or FUNCTION is refused when a split separates the keys of its DEL or MSET.",
+    "redis-split",
+    {
+      file: "src/routing/splits/replan.ts",
+      find: "divides && step.shard",
+      replace: "divides && steps.length === 0 && step.shard",
+    },
+  ),
+  mutant("deleted-user-stays-connected", "The connections of a deleted user keep their rights.", "redis", {
+    file: "src/server/sign-out.ts",
+    find: "const isSignedOut = signedOut.includes(client.user);",
+    replace: "const isSignedOut = signedOut.length < 0;",
+  }),
+  mutant(
+    "near-cache-ignores-changes",
+    "A near cache keeps a value that another program has changed.",
+    "watches",
+    {
+      file: "src/api/near/near-cache.ts",
+      find: "entry.version < revision",
+      replace: "entry.version > revision",
+    },
+    "near-caches",
+  ),
+  mutant(
+    "watch-skips-when-behind",
+    "A watcher that is behind misses changes without an error.",
+    "watches",
+    {
+      file: "src/changes/watch-reader.ts",
+      find: "this.#place = following.place;",
+      replace: "this.#place = this.#feed.end;",
+    },
+    "watches",
+  ),
+]);

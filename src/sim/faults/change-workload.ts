@@ -27,6 +27,14 @@ const COUNTER = "changes:counter";
 const CALL = Object.freeze({ timeoutMs: 3_000 });
 const FINAL_MS = 20_000;
 
+/** A cut, and what it must include. */
+interface RequestedCut {
+  readonly cut: number;
+  readonly count: number;
+  /** The last entry of each replica when the cut was requested. */
+  readonly applied: readonly { clusterId: string | null; shard: number; index: number }[];
+}
+
 class Copy {
   mirror: Mirror;
   /** Only this consumer may change the mirror. */
@@ -147,15 +155,14 @@ export class ChangeWorkload implements CheckedWorkload {
     try {
       stream = source.changes.open({ ...options, from });
       copy.stream = stream;
-      let promised = { count: this.#acknowledged, cut: stream.requestCut() };
+      let promised = this.#requestCut(stream);
       for await (const batch of stream) {
         if (copy.stream !== stream) break;
         if (!this.#apply(copy, batch)) break;
         if (batch.position.isConsistent && batch.cut >= promised.cut) {
-          this.#checkCut(copy, promised.count);
+          this.#checkCut(copy, promised);
           this.#compare(copy);
-          if (promised.count !== this.#acknowledged)
-            promised = { count: this.#acknowledged, cut: stream.requestCut() };
+          if (promised.count !== this.#acknowledged) promised = this.#requestCut(stream);
         }
         if (isDone(batch)) return true;
       }
@@ -210,7 +217,24 @@ export class ChangeWorkload implements CheckedWorkload {
       this.#wrong ??= `the accounts of a consistent copy have a total of ${total}`;
   }
 
-  #checkCut(copy: Copy, acknowledged: number): void {
+  #requestCut(stream: ChangeStream): RequestedCut {
+    const applied = this.#lives().flatMap(({ node: { clusterId, control, shards } }) =>
+      (control.map?.shards ?? []).map((_, shard) => ({
+        clusterId,
+        shard,
+        index: shards.machine(shardId(shard))?.cache.appliedIndex ?? 0,
+      })),
+    );
+    return { cut: stream.requestCut(), count: this.#acknowledged, applied };
+  }
+
+  #checkCut(copy: Copy, { count: acknowledged, applied }: RequestedCut): void {
+    const { position } = copy.mirror;
+    for (const { clusterId, shard, index } of applied) {
+      const mark = position?.cluster === clusterId ? position.shards[shard] : null;
+      if (mark != null && mark !== INHERITED && mark.sequence < index)
+        this.#wrong ??= `a cut ends at entry ${mark.sequence} of shard ${shard}, but ${index} was applied before it`;
+    }
     const count = this.#sumOf(copy, [COUNTER]);
     if (count < acknowledged && !this.#isVoid)
       this.#wrong ??= `a cut has counted to ${count}, but ${acknowledged} was acknowledged before it`;

@@ -75,6 +75,8 @@ export class FeatureMix {
   /** The newest of the fleet's cluster. */
   #map: ClusterMap | null = null;
   readonly #leaderTerms = new Map<GroupId, number>();
+  /** The most that any replica has split into. */
+  #shardCount = 0;
   #phase: "founding" | "storm" | "healing" = "founding";
 
   constructor(deps: FeatureMixDeps) {
@@ -97,6 +99,7 @@ export class FeatureMix {
     this.faults = [this.redis.fault, RULE_CHANGE];
     if (enabled.includes("backups")) fleet.bucket = new VirtualBucket(fleet.clock, random.fork());
     fleet.onEvent = (life, event) => this.#onEvent(life, event);
+    fleet.onHandled = ({ node }) => this.#onShardCount(node.shards.newestShardCount);
     fleet.onLife = ({ host }) => {
       if (host.lives > 1) meetings.pass("restart");
     };
@@ -204,14 +207,14 @@ export class FeatureMix {
     this.#map = map;
     if (before === null) return;
     for (const transition of transitionsBetween(before, map)) this.#pass(transition);
-    // A doubling may begin long after its request, and takes only a few round trips.
-    const storm = this.#deps.storm();
-    if (
-      map.split?.isDoubling === true &&
-      before.split?.isDoubling !== true &&
-      this.#deps.enabled.includes("redis")
-    )
-      storm.later(0, () => storm.trigger("redis"));
+  }
+
+  /** Starts Redis clients when the first replica has split, because the other nodes learn of that within a few round trips. */
+  #onShardCount(count: number): void {
+    if (count <= this.#shardCount) return;
+    this.#shardCount = count;
+    this.#pass("split");
+    if (this.#phase === "storm") this.#deps.storm().trigger("redis");
   }
 
   #pass(transition: Transition): void {

@@ -32,6 +32,7 @@ return replies`;
 const FOLLOW_KEYS = `local key = KEYS[1]
 for _ = 1, 2 do key = ARGV[2 + redis.call('STRLEN', key) % (#ARGV - 1)] end
 return {key, redis.call('APPEND', key, ARGV[1])}`;
+const UNDECLARED_KEY = "return redis.call('APPEND', ARGV[1], 'u')";
 const DECLARED_KEYS = "return {redis.call('GET', KEYS[1]), redis.call('APPEND', KEYS[2], ARGV[1])}";
 
 /** A command, with a function that applies it to the model and returns the expected reply. */
@@ -77,18 +78,25 @@ export class PrivateKeys {
     );
   }
 
-  /** A command on one key. Most of these can take the byte path. */
-  drawSimple(): Operation {
-    return alone(this.#drawCommand("single"));
+  /** The start of a pipeline: requests that run at once. The byte path takes requests only there, while the general path has none. */
+  drawOpening(): Operation[] {
+    const random = this.#random;
+    if (random.nextBelow(2) === 0)
+      return Array.from({ length: random.nextBelow(6) }, () => alone(this.#drawCommand("single")));
+    const keys = random.shuffle(STRINGS.keys.map((name) => this.#key(name))).slice(1);
+    const texts = [...keys.map((key) => `SET ${key} 1`), `DEL ${keys.join(" ")}`];
+    return texts.map((text) => alone(this.#step(text)));
   }
 
   /** A few operations that belong together. */
   draw(): Operation[] {
     const dice = this.#random.nextBelow(20);
     const [a, b] = this.#drawKeys(STRINGS);
-    if (dice < 7) return [alone(this.#drawCommand())];
-    if (dice < 10)
-      return [`SET ${a} 1`, `SET ${b} 2`, `DEL ${a} ${b}`].map((text) => alone(this.#step(text)));
+    if (dice < 8) return [alone(this.#drawCommand())];
+    if (dice < 11) {
+      const append = { ...this.#step(`APPEND ${b} u`), command: [...this.#eval(UNDECLARED_KEY), "1", a, b] };
+      return [append, this.#step(`GET ${b}`), append].map(alone);
+    }
     if (dice < 14) return [this.#step(`GET ${a}`), ...this.#several(() => this.#drawScript())].map(alone);
     if (dice < 15) return this.#drawWatch(a, b);
     if (dice < 17)
@@ -105,7 +113,7 @@ export class PrivateKeys {
     const texts = database === 0 ? [] : ["FLUSHDB", "DBSIZE", `SWAPDB ${database} ${database + 1}`];
     const steps = texts.map((text) => this.#step(text, "flushes"));
     if (this.#enabled.includes("functions")) steps.push(this.#loadLibrary());
-    if (steps.length === 0) return [this.drawSimple()];
+    if (steps.length === 0) return [alone(this.#drawCommand())];
     const step = pick(this.#random, steps);
     if (this.#random.nextBelow(3) === 0) return [alone(step)];
     // Cross-shard execution supports neither of these two commands.

@@ -22,8 +22,8 @@ import { RedisConnection, RedisPort } from "./redis-port.ts";
 import { type SeenCounts, SHARED_PREFIX, SharedCounters } from "./shared-counters.ts";
 
 const CONNECTIONS_MAX = 4;
-const PIPELINES_MAX = 5;
-const DRAWS_MAX = 5;
+const PIPELINES_MAX = 4;
+const DRAWS_MAX = 4;
 /** The lower ones belong to other workloads. */
 const FIRST_DATABASE = 4;
 const FIELD_TTL_MS_MAX = 300;
@@ -132,28 +132,27 @@ export class RedisWorkload {
         : null;
     const signIn = (await user?.create([keys.prefix, SHARED_PREFIX])) ?? [];
     const setUp = [`SELECT ${keys.database}`, isLocal ? "READONLY" : pick(random, MODES)];
-    await this.#exchange(connection, keys, [...setUp.map((text) => expecting(text)), ...signIn]);
+    const prelude = [...setUp.map((text) => expecting(text)), ...signIn];
     if (random.nextBelow(10) === 0)
       fleet.clock.setTimer(drawDurationMs(random, 50, 500), () => connection.reset());
     const seen: SeenCounts | null = competes && keys.database === 0 ? new Map() : null;
     const thinkMs = competes ? 0 : pick(random, [0, 0, 20, 150]);
     for (let left = random.nextBetween(2, PIPELINES_MAX); left > 0; left--) {
       if (this.#isStopped || keys.isUnknown || !connection.isOpen) break;
-      await this.#exchange(connection, keys, this.#drawPipeline(keys, seen));
+      await this.#exchange(connection, keys, [...prelude.splice(0), ...this.#drawPipeline(keys, seen)]);
       if (signIn.length > 0) onUse("users");
       await new Promise<void>((resolve) => fleet.clock.setTimer(random.nextFloat() * thinkMs, resolve));
     }
     if (keys.isUnknown) this.#histories.delete(keys);
     else this.#idle.push(keys);
     const signedOut = (await user?.delete()) ?? [];
-    if (signIn.length > 0) await this.#exchange(connection, null, signedOut);
+    if (signIn.length > 0 && prelude.length === 0) await this.#exchange(connection, null, signedOut);
     connection.reset();
   }
 
   #drawPipeline(keys: PrivateKeys, seen: SeenCounts | null): Operation[] {
     const { random, enabled } = this.#deps;
-    // The byte path takes requests only while the general path has none.
-    const operations = Array.from({ length: random.nextBelow(DRAWS_MAX) }, () => keys.drawSimple());
+    const operations = keys.drawOpening();
     for (let left = random.nextBetween(1, DRAWS_MAX); left > 0; left--)
       operations.push(...(seen === null ? keys.draw() : this.#counters.draw(random, seen)));
     if (enabled.includes("field-expiry") && keys.database === 0) {

@@ -101,7 +101,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "redis",
-    options: { clients: 30, faults: ["field-expiry", "overlap", "join", "reshard"] },
+    options: { shards: 1, clients: 30, faults: ["field-expiry", "overlap", "reshard"] },
     caughtBy: ["group-alive"],
   },
 ]);

@@ -182,7 +182,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       ...SMALL,
       shards: 2,
       clients: 0,
-      chaosMs: 2_000,
+      chaosMs: 1_200,
       faults: ["flushes", "functions", "overlap", "split"],
     },
   },

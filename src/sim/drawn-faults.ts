@@ -32,6 +32,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "rule-change",
   "overlap",
   ...FEATURES,
+  "late-timers",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */

@@ -87,6 +87,8 @@ export const FAULT_KINDS = [
   // Several transitions begin together.
   "overlap",
   ...FEATURES,
+  // Timers fire a little late, as real ones do.
+  "late-timers",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -43,6 +43,8 @@ export class VirtualClock implements Clock {
   events = 0;
   /** Code of `process` is about to run, and why. */
   onEntered: ((process: VirtualProcess, entry: number, detail: number) => void) | null = null;
+  /** How late the next timer of a process fires. */
+  drawLatenessMs: () => number = () => 0;
   /** One callback has run, and so has everything that it woke. */
   onSettled: (() => void) | null = null;
 

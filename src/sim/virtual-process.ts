@@ -127,7 +127,7 @@ class ProcessTimer implements Timer {
   #cancelled = false;
 
   constructor(process: VirtualProcess, world: VirtualClock, delayMs: number, callback: () => void) {
-    this.#event = world.setTimer(delayMs, () =>
+    this.#event = world.setTimer(delayMs + world.drawLatenessMs(), () =>
       process.enter(ENTRY.timer, 0, () => {
         if (!this.#cancelled) callback();
       }),

@@ -50,4 +50,16 @@ function drawHour(random: Random): number {
   return (random.nextFloat() * 2 - 1) * HOUR_MS;
 }
 
-export const CLOCK_FAULTS: readonly Fault[] = Object.freeze([skew, step, drift]);
+const TIMER_LATENESS_MS_MAX = 0.5;
+
+/** With exact timers, the periodic tasks of a node run in the same order for ever, and nothing happens between them. */
+const lateTimers: Fault = {
+  kind: "late-timers",
+  begin(tools) {
+    const random = tools.random.fork();
+    tools.fleet.clock.drawLatenessMs = () => random.nextFloat() * TIMER_LATENESS_MS_MAX;
+    tools.count("late-timers");
+  },
+};
+
+export const CLOCK_FAULTS: readonly Fault[] = Object.freeze([skew, step, drift, lateTimers]);

@@ -214,7 +214,9 @@ export class FeatureMix {
     if (count <= this.#shardCount) return;
     this.#shardCount = count;
     this.#pass("split");
-    if (this.#phase === "storm") this.#deps.storm().trigger("redis");
+    if (this.#phase !== "storm" || !this.#deps.enabled.includes("redis")) return;
+    if (this.#deps.random.nextBelow(2) === 0) this.redis.burst();
+    else this.#deps.storm().trigger("redis");
   }
 
   #pass(transition: Transition): void {

@@ -81,10 +81,18 @@ export class PrivateKeys {
   /** The start of a pipeline: requests that run at once. The byte path takes requests only there, while the general path has none. */
   drawOpening(): Operation[] {
     const random = this.#random;
-    if (random.nextBelow(2) === 0)
-      return Array.from({ length: random.nextBelow(6) }, () => alone(this.#drawCommand("single")));
-    const keys = random.shuffle(STRINGS.keys.map((name) => this.#key(name))).slice(1);
-    const texts = [...keys.map((key) => `SET ${key} 1`), `DEL ${keys.join(" ")}`];
+    if (random.nextBelow(8) === 0) return this.drawBurst();
+    return Array.from({ length: random.nextBelow(8) }, () => alone(this.#drawCommand("single")));
+  }
+
+  /** Sets new keys and deletes them in pairs, so that transactions are in flight behind single writes. */
+  drawBurst(): Operation[] {
+    const key = (): string => this.#key(`brief${++this.#values}`);
+    const pairs = Array.from({ length: this.#random.nextBetween(3, 6) }, () => [key(), key()]);
+    const texts = [
+      ...pairs.flat().map((each) => `SET ${each} 1`),
+      ...pairs.map((pair) => `DEL ${pair.join(" ")}`),
+    ];
     return texts.map((text) => alone(this.#step(text)));
   }
 

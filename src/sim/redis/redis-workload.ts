@@ -87,6 +87,20 @@ export class RedisWorkload {
     this.#isStopped = true;
   }
 
+  /** Sends one burst of writes through every member now. */
+  burst(): void {
+    const { fleet, enabled, random } = this.#deps;
+    for (const life of fleet.members) {
+      const keys = new PrivateKeys(++this.#lastId, 0, enabled, random);
+      const connection = this.#connect(life);
+      this.#histories.set(keys, []);
+      void this.#exchange(connection, keys, keys.drawBurst()).then(() => {
+        this.#histories.delete(keys);
+        connection.reset();
+      });
+    }
+  }
+
   /** Waits for all replies, and reads everything back through `life`. */
   async audit(life: Life): Promise<void> {
     await Promise.all(this.#inFlight);
@@ -210,7 +224,7 @@ export class RedisWorkload {
 
   #portOf(life: Life): RedisPort {
     const { random, enabled } = this.#deps;
-    const limits = [{}, WIDE_LIMITS, ...(enabled.includes("tight-limits") ? TIGHT_LIMITS : [])];
+    const limits = [{}, WIDE_LIMITS, WIDE_LIMITS, ...(enabled.includes("tight-limits") ? TIGHT_LIMITS : [])];
     const port = this.#ports.get(life) ?? new RedisPort(life, pick(random, limits));
     this.#ports.set(life, port);
     return port;

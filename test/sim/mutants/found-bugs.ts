@@ -100,8 +100,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
         replace: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const trailer = ",
       },
     ],
-    world: "redis",
-    options: { shards: 1, clients: 30, faults: ["field-expiry", "overlap", "reshard"] },
+    world: "reshard",
+    options: { shards: 2, clients: 30, chaosMs: 6_000, faults: ["reshard", "late-timers"] },
     caughtBy: ["group-alive"],
   },
 ]);

@@ -54,7 +54,7 @@ export const RUN_FLAGS: readonly CommandFlag[] = [
   { name: "clients", meaning: `clients, 0 .. 64 [default: ${defaults.clients}]`, placeholder: "n" },
   {
     name: "faults",
-    meaning: "faults to use: all, none, or names [default: all]",
+    meaning: "faults and features to use: all, none, or names [default: all]",
     placeholder: "a,b,c",
   },
   {
@@ -69,7 +69,7 @@ export const RUN_FLAGS: readonly CommandFlag[] = [
   },
   {
     name: "limits",
-    meaning: `memory limits of the nodes: none, or small or volatile to force eviction [default: ${defaults.limits}]`,
+    meaning: `memory limits in every seed: none, or small or volatile to force eviction [default: ${defaults.limits}]`,
     placeholder: "kind",
   },
   {

@@ -55,8 +55,6 @@ export class Fleet {
   onEvent: (life: FleetLife, event: NodeEvent) => void = () => {};
   /** Every life, before it starts. */
   onLife: (life: FleetLife) => void = () => {};
-  /** A life has handled an event. Called only while there is an observer. */
-  onHandled: (life: FleetLife) => void = () => {};
   /** Every line for people that a node logs. */
   onLog: (message: string) => void = () => {};
   /** What a run cannot survive: code of a node threw outside of any group. */
@@ -458,7 +456,6 @@ export class Fleet {
     if (first === null || this.observer === null) return;
     this.#touched = null;
     if (first.host.life === first) this.observer.after(first);
-    this.onHandled(first);
     if (this.#alsoTouched.length === 0) return;
     for (const life of this.#alsoTouched) if (life.host.life === life) this.observer.after(life);
     this.#alsoTouched = [];

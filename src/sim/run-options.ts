@@ -28,7 +28,7 @@ export interface RunOptions {
   readonly swarm: boolean;
   /** Default either. */
   readonly storage: Storage;
-  /** Default none. */
+  /** Default none: only seeds with the feature `eviction` have limits. */
   readonly limits: Limits;
 }
 

@@ -351,3 +351,26 @@ describe("under any schedule", () => {
     }
   }
 });
+
+describe("a read across shards that was retried", () => {
+  test("repeats later reads of its keys, before any later write of theirs starts", () => {
+    fresh();
+    const [first, second, unrelated, third] = ["mget a b", "mget b c", "get d", "get c"].map(push);
+    const repeated = [];
+    for (const request of [second, unrelated, third]) {
+      Object.defineProperty(request, "spec", {
+        value: { ...request.spec, run: () => repeated.push(request) },
+      });
+      request.reply("old");
+    }
+    const write = push("set c 1");
+    first.onLateRead();
+    first.reply("new");
+    second.reply("new");
+    expect(names(repeated)).toEqual(["mget b c", "get c"]);
+    expect(handler.started).not.toContain(write);
+    third.reply("new");
+    expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new", "old", "new"]);
+    expect(handler.started).toContain(write);
+  });
+});

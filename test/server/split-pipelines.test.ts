@@ -114,3 +114,25 @@ describe.each(CASES)("%s (seed %i)", (mix, seed) => {
     });
   });
 });
+
+test("a transaction with SWAPDB succeeds although a split separates the keys of its commands", async () => {
+  const { cluster, node } = await fleet(1, { machines: 5, options: { shards: 1 } });
+  const paused = cluster.members[4];
+  const send = (await redisOf(paused.node))();
+  await serve(cluster, node.resharding.run({ shards: 2 }, { wait: false }));
+  paused.clock.pause();
+  const commands = ["MSET a 1 b 2 c 3 d 4", "SWAPDB 1 2", "MGET d c b a", "EXISTS a b c d e", "DEL a b c d"];
+  const replies = send("MULTI", ...commands, "EXEC");
+  cluster.clock.setTimer(500, () => paused.clock.resume());
+  const executed = (await serve(cluster, replies)).at(-1);
+  expect(paused.node.router.shardMap.count).toBe(2);
+  expect(executed.slice(2)).toEqual([["4", "3", "2", "1"], 4, 4]);
+});
+
+test("a script that is alone in MULTI may leave its shard under NOLOOP", async () => {
+  const { cluster, node } = await fleet(1, { machines: 1, options: { shards: 4 } });
+  const send = (await redisOf(node))();
+  const other = [..."bcdef"].find((key) => node.router.shardOf(key) !== node.router.shardOf("a"));
+  const replies = send("CLIENT TRACKING ON NOLOOP", "MULTI", ["EVAL", APPEND, 1, "a", other, "x"], "EXEC");
+  expect((await serve(cluster, replies)).at(-1)).toEqual([1]);
+});

@@ -4,6 +4,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { FEATURES } from "../../src/sim/mix/features.ts";
 import { type RunOptions, resolveRunOptions } from "../../src/sim/run-options.ts";
 import { runSeed } from "../../src/sim/run-seed.ts";
 import { amount } from "../support/amount.ts";
@@ -52,12 +53,21 @@ describe("a seed", () => {
     const refuse = (what: string) => () => {
       throw new Error(`${what} was reached`);
     };
-    const { traceHash } = await runSeed(small(5));
+    const options = {
+      ...small(5),
+      swarm: false,
+      faults: [...FEATURES, "overlap", "split", "rule-change", "late-timers"],
+    };
+    const { traceHash, failure, met } = await runSeed(options);
+    expect(failure).toBeNull();
+    expect(met).toEqual(expect.arrayContaining(["redis split", "watches split", "near-caches split"]));
+    const ordinary = await runSeed(small(5));
     for (const timer of ["setTimeout", "setInterval", "setImmediate", "queueMicrotask"])
       vi.stubGlobal(timer, refuse(timer));
     vi.stubGlobal("performance", { now: refuse("performance.now") });
     vi.spyOn(Date, "now").mockImplementation(refuse("Date.now"));
     vi.spyOn(Math, "random").mockImplementation(refuse("Math.random"));
-    expect((await runSeed(small(5))).traceHash).toBe(traceHash);
+    expect((await runSeed(options)).traceHash).toBe(traceHash);
+    expect((await runSeed(small(5))).traceHash).toBe(ordinary.traceHash);
   });
 });

@@ -19,6 +19,7 @@ function reportOf(options: RunOptions, checker: string | null): RunReport {
     durable: false,
     enabled: options.swarm ? ENABLED.filter((kind) => options.faults.includes(kind)) : options.faults,
     injected: {},
+    met: [],
     virtualMs: 1,
     events: 1,
     evictions: { memory: 0, idle: 0 },

@@ -75,8 +75,6 @@ export class FeatureMix {
   /** The newest of the fleet's cluster. */
   #map: ClusterMap | null = null;
   readonly #leaderTerms = new Map<GroupId, number>();
-  /** The most that any replica has split into. */
-  #shardCount = 0;
   #phase: "founding" | "storm" | "healing" = "founding";
 
   constructor(deps: FeatureMixDeps) {
@@ -99,7 +97,6 @@ export class FeatureMix {
     this.faults = [this.redis.fault, RULE_CHANGE];
     if (enabled.includes("backups")) fleet.bucket = new VirtualBucket(fleet.clock, random.fork());
     fleet.onEvent = (life, event) => this.#onEvent(life, event);
-    fleet.onHandled = ({ node }) => this.#onShardCount(node.shards.newestShardCount);
     fleet.onLife = ({ host }) => {
       if (host.lives > 1) meetings.pass("restart");
     };
@@ -207,16 +204,21 @@ export class FeatureMix {
     this.#map = map;
     if (before === null) return;
     for (const transition of transitionsBetween(before, map)) this.#pass(transition);
+    if (map.shardCount > before.shardCount && this.#deps.enabled.includes("redis"))
+      this.#deps.storm().later(0, () => this.#onDoubling(map.shardCount));
   }
 
-  /** Starts Redis clients when the first replica has split, because the other nodes learn of that within a few round trips. */
-  #onShardCount(count: number): void {
-    if (count <= this.#shardCount) return;
-    this.#shardCount = count;
-    this.#pass("split");
-    if (this.#phase !== "storm" || !this.#deps.enabled.includes("redis")) return;
-    if (this.#deps.random.nextBelow(2) === 0) this.redis.burst();
-    else this.#deps.storm().trigger("redis");
+  /**
+   * A doubling may begin long after its request, and all nodes know of it within a round trip. So Redis clients start now. With `overlap`,
+   * their node is paused first, and then routes their requests by the former number of shards.
+   */
+  #onDoubling(shardCount: number): void {
+    const { fleet, random, enabled } = this.#deps;
+    const unaware = fleet.members.filter(({ node }) => node.router.shardMap.count < shardCount);
+    if (unaware.length === 0) return;
+    const life = pick(random, unaware);
+    if (enabled.includes("overlap")) fleet.pause(life, random.nextFloat() * OVERLAP_MS);
+    this.redis.burst(life);
   }
 
   #pass(transition: Transition): void {

@@ -22,6 +22,7 @@ import { RedisConnection, RedisPort } from "./redis-port.ts";
 import { type SeenCounts, SHARED_PREFIX, SharedCounters } from "./shared-counters.ts";
 
 const CONNECTIONS_MAX = 4;
+const BURST_CONNECTIONS = 6;
 const PIPELINES_MAX = 4;
 const DRAWS_MAX = 4;
 /** The lower ones belong to other workloads. */
@@ -87,14 +88,15 @@ export class RedisWorkload {
     this.#isStopped = true;
   }
 
-  /** Sends one burst of writes through every member now. */
-  burst(): void {
-    const { fleet, enabled, random } = this.#deps;
-    for (const life of fleet.members) {
+  /** Sends one short pipeline on each of several new connections to `life`. */
+  burst(life: Life): void {
+    const { enabled, random } = this.#deps;
+    for (let number = 0; number < BURST_CONNECTIONS; number++) {
       const keys = new PrivateKeys(++this.#lastId, 0, enabled, random);
       const connection = this.#connect(life);
       this.#histories.set(keys, []);
-      void this.#exchange(connection, keys, keys.drawBurst()).then(() => {
+      const operations = number % 2 === 0 ? keys.drawBurst() : keys.draw();
+      void this.#exchange(connection, keys, [...operations, ...keys.audit()]).then(() => {
         this.#histories.delete(keys);
         connection.reset();
       });

@@ -32,9 +32,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/scripts/lua-scripts.ts",
-      find: "return undo(\n          rolledBack(",
-      replace:
-        "return (interpreter.steps < 0 ? (reply: ReturnType<typeof rolledBack>) => reply : undo)(\n rolledBack(",
+      find: "undo(rolledBack(text))",
+      replace: "interpreter.steps < 0 ? rolledBack(text) : undo(rolledBack(text))",
     },
   ),
   mutant(

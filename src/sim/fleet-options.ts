@@ -48,6 +48,8 @@ export interface FleetParts {
   /** For every node; seeds and names are added. */
   readonly nodeOptions: Partial<NodeOptions>;
   readonly host?: Partial<HostOptions>;
+  /** @see NodePorts.partBytesMax */
+  readonly partBytesMax?: number;
   /** The worker that runs at a place, unless its command line names one. Default: none. */
   readonly workerAt?: (place: Machine) => WorkerPlace | undefined;
   /** How much data each process can hold. Default: any amount. */

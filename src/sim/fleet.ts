@@ -232,6 +232,7 @@ export class Fleet {
         ...(this.bucket === null ? {} : { backupStores: this.bucket.storesFor(process, options) }),
         keyHash: this.#parts.keyHash,
         ...(this.#parts.host === undefined ? {} : { host: this.#parts.host }),
+        ...(this.#parts.partBytesMax === undefined ? {} : { partBytesMax: this.#parts.partBytesMax }),
         ...(this.#parts.memory === undefined ? {} : { memory: this.#parts.memory }),
         ...(probe === undefined ? {} : { probe }),
       },

@@ -70,6 +70,8 @@ const FOUNDING_LIMIT_MS = 60_000;
 /** Machines that start at the same time do so within this. */
 const STARTS_WITHIN_MS = 3_000;
 const SEEDS_MAX = 3;
+/** Under `tight-limits`, every collection that moves between shards is staged. */
+const TIGHT_PART_BYTES = 192;
 /** The feature mix has a random source of its own, so a run without features keeps its history. */
 const MIX_SALT = 0xfea7;
 /** Clients are done this long after they were told to stop: their longest deadline, and the sweep that enforces it. */
@@ -152,6 +154,7 @@ class Run {
         ...nodeOptionsOf(this.#enabled),
       },
       ...(this.#enabled.includes("workers") ? { workerAt } : {}),
+      ...(this.#enabled.includes("tight-limits") ? { partBytesMax: TIGHT_PART_BYTES } : {}),
       host: drawHost(random),
       ...(this.#memory === null ? {} : { memory: this.#memory }),
       durable: this.#durable,

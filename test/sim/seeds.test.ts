@@ -31,7 +31,7 @@ describe("a fleet of five under faults drawn from the seed", () => {
   let acknowledged = 0;
 
   test.each(SEEDS)("keeps every promise (seed %i)", async (seed) => {
-    const report = await runSeed(resolveRunOptions({ seed: BigInt(seed), chaosMs: CHAOS_MS }));
+    const report = await runSeed(resolveRunOptions({ seed: BigInt(seed), chaosMs: CHAOS_MS, shards: 8 }));
     expect(report.failure, told(report)).toBeNull();
     // Where the network comes up late, nobody may have founded anything before the storm is over.
     if (!report.enabled.includes("late-network")) expect(report.operations.acknowledged).toBeGreaterThan(0);

@@ -76,6 +76,17 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
       replace: "divides && steps.length === 0 && step.shard",
     },
   ),
+  mutant(
+    "prepared-pieces-are-dropped",
+    "A shard drops the staged pieces of a transaction that it has voted for.",
+    "redis",
+    {
+      file: "src/shard/transactions/two-phase-participant.ts",
+      find: "this.#shard.observers.prepared(command.id);",
+      replace:
+        "this.#shard.observers.prepared(command.id); if (command.options?.staged) this.#staged.take(command.options.staged);",
+    },
+  ),
   mutant("deleted-user-stays-connected", "The connections of a deleted user keep their rights.", "redis", {
     file: "src/server/sign-out.ts",
     find: "const isSignedOut = signedOut.includes(client.user);",

@@ -20,7 +20,7 @@ const pointOf = async (...items) =>
 it("a history that ends inside a transaction is restored up to its last consistent batch", async () => {
   const point = await pointOf(batch("whole", 1, true, [BEGIN]), batch("half", 2, false));
   expect(point).toMatchObject({ items: 1, asOfMs: 1 });
-  expect([...point.spans.latest.get(0).keys]).toEqual(["whole"]);
+  expect(["whole", "other"].map((key) => point.changed.mayHave(key))).toEqual([true, false]);
 });
 
 it("a history without a consistent batch has no restore point", async () => {

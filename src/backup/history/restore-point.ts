@@ -1,6 +1,6 @@
 /**
- * The first of two passes over a history: it finds the last consistent state, and the keys that change after their snapshot.
- * Only those have to be held in memory by the second pass, `restored-state.ts`.
+ * The first pass over a history: it finds the last consistent state, and the keys that change after their snapshot.
+ * `restored-state.ts` then reads that state.
  */
 
 import type { ClusterId, ShardId } from "../../base/ids.ts";
@@ -8,8 +8,8 @@ import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch
 import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
 import { childrenOf } from "../../placement/shard-tree.ts";
 import { isSplit } from "../../shard/changes/change-record.ts";
+import { ChangedKeys } from "./changed-keys.ts";
 import type { HistoryItem } from "./history-item.ts";
-import { ShardSpans } from "./shard-spans.ts";
 
 /** Reads the same items each time. */
 export type History = () => AsyncIterable<HistoryItem>;
@@ -30,7 +30,9 @@ export interface RestorePoint {
   readonly items: number;
   /** The requested time; infinite for the latest state. */
   readonly atMs: number;
-  readonly spans: ShardSpans;
+  readonly changed: ChangedKeys;
+  /** Of the last batch. */
+  readonly position: StreamBatch["position"];
   /** The cluster's users and configuration values. */
   readonly settings: readonly SettingChange[];
   readonly hasEventual: boolean;
@@ -77,19 +79,15 @@ export async function findRestorePoint(
   atMs = Number.POSITIVE_INFINITY,
 ): Promise<{ readonly point: RestorePoint | null; readonly damage: HistoryDamage | null }> {
   const scan = new Scan(atMs);
-  const damage = await scan.read(history, Number.POSITIVE_INFINITY);
-  if (scan.point === null || !scan.isPastPoint) return { point: scan.point, damage };
-  const exact = new Scan(atMs);
-  return { damage: (await exact.read(history, scan.point.items)) ?? damage, point: exact.point };
+  const damage = await scan.read(history);
+  return { point: scan.point, damage };
 }
 
 class Scan {
   point: RestorePoint | null = null;
-  /** Events after {@link point} have changed its `spans`. */
-  isPastPoint = false;
   readonly #atMs: number;
   readonly #selection: EventSelection;
-  readonly #spans = new ShardSpans();
+  readonly #changed = new ChangedKeys();
   #settings: readonly SettingChange[] = [];
   #hasEventual = false;
   #items = 0;
@@ -100,14 +98,14 @@ class Scan {
     this.#selection = new EventSelection(atMs);
   }
 
-  async read(history: History, itemsMax: number): Promise<HistoryDamage | null> {
+  async read(history: History): Promise<HistoryDamage | null> {
     try {
       for await (const item of history()) {
         this.#items++;
         this.#hasEventual ||= item.type === "eventual";
         if (item.type === "settings") this.#settings = item.entries;
         if (item.type === "revision") this.#revision = Math.max(this.#revision, item.revision);
-        if ((item.type === "batch" && !this.#take(item.batch)) || this.#items === itemsMax) break;
+        if (item.type === "batch" && !this.#take(item.batch)) break;
       }
       return null;
     } catch (error) {
@@ -125,7 +123,6 @@ class Scan {
     if (events === null) return false;
     for (const event of events) this.#note(event);
     const { position, asOfMs } = batch;
-    this.isPastPoint = !position.isConsistent;
     if (!position.isConsistent) return true;
     this.point = {
       clusterId: position.cluster,
@@ -134,7 +131,8 @@ class Scan {
       revision: this.#revision,
       items: this.#items,
       atMs: this.#atMs,
-      spans: this.#spans,
+      changed: this.#changed,
+      position,
       // Settings have no time of their own.
       settings: this.point !== null && asOfMs > this.#atMs ? this.point.settings : this.#settings,
       hasEventual: this.#hasEventual,
@@ -143,11 +141,11 @@ class Scan {
   }
 
   #note(event: StreamEvent): void {
-    if (event.type === "snapshot-begin") this.#spans.beginSnapshot(event.shard);
+    if (event.type === "snapshot-begin") this.#changed.beginSnapshot(event.shard);
     if (event.type !== "commit" && event.type !== "snapshot") return;
     for (const record of event.records) {
       if ("version" in record) this.#revision = Math.max(this.#revision, record.version);
-      if (event.type === "commit") this.#spans.note(record);
+      if (event.type === "commit") this.#changed.note(record);
     }
   }
 }

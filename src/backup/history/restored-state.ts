@@ -1,64 +1,118 @@
 /**
- * The second pass over a history: the state at a restore point, each key once. Keys that never change after their snapshot pass
- * straight through. The others are replayed in a mirror, and follow at the end.
+ * The state at a restore point, each key once. Values that one record holds pass straight through. A value that commands build is in
+ * memory from its first record to its last. Overwritten and removed values are never stored.
  */
-import { databaseOf } from "../../base/databases.ts";
-import { bootNonce, type ShardId } from "../../base/ids.ts";
+import { assert } from "../../base/assert.ts";
+import { ANY_SHARD, bootNonce, type ShardId } from "../../base/ids.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
 import { SHARD_WITH_LIBRARIES } from "../../changes/stream/record-filter.ts";
 import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
-import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { SETTINGS_ID } from "../../eventual/collection.ts";
 import { type KeyedRecord, Replica } from "../../eventual/replica.ts";
-import { type HashModulo, ShardMap } from "../../placement/shard-map.ts";
-import { CacheMachine } from "../../shard/cache-machine.ts";
-import type { ChangeRecord } from "../../shard/changes/change-record.ts";
-import { NO_RUNNER } from "../../shard/scripts/script-runner.ts";
-import { heirAfter } from "../../shard/split/split-routing.ts";
+import type { HashModulo } from "../../placement/shard-map.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { SetRecord } from "../../shard/changes/change-record.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
 import type { BackupEntry } from "../../wire/backup/backup-codec.ts";
+import {
+  FinalRecords,
+  hasKeyOf,
+  type KeyRecord,
+  LAST,
+  RecordMarks,
+  scratchShard,
+  slicesOf,
+} from "./final-records.ts";
 import { type EventualItem, eventualItems, type SettingsItem } from "./history-item.ts";
 import { EventSelection, type History, type RestorePoint } from "./restore-point.ts";
-import type { Span } from "./shard-spans.ts";
 
-/** Times to live count from `RestorePoint.asOfMs`. The settings come last. */
+/** Times to live count from `RestorePoint.asOfMs`. The placement rules come first, and the other settings last. */
 export type StatePiece =
-  /** Further members of a collection follow it among the entries of the same `shard`. */
+  /** Further members of a collection follow it among the entries of the same `shard`. Without entries, it only lets the caller pause. */
   | { readonly type: "keys"; readonly shard: ShardId; readonly entries: readonly BackupEntry[] }
   | { readonly type: "libraries"; readonly sources: readonly string[] }
   | EventualItem
   | SettingsItem;
 
-const SLICE_BYTES = 64 * 1024;
+/** Finished collections are returned once they take this much. */
+const FINISHED_BYTES_MAX = 1024 * 1024;
 
-export async function* restoredState(
+export function restoredState(
   history: History,
   point: RestorePoint,
   hashModulo: HashModulo,
 ): AsyncGenerator<StatePiece> {
-  const replay = new Replay(point, hashModulo);
-  const selection = new EventSelection(point.atMs);
-  const eventual = new Replica(bootNonce("0".repeat(16)));
-  let items = 0;
-  let isLate = false;
-  for await (const item of history()) {
-    if (item.type === "eventual" && !isLate)
-      for (const keyed of item.records)
-        if (keyed.record.stamp.ms <= point.atMs) eventual.merge(keyed, point.asOfMs);
-    if (item.type === "batch") {
-      for (const event of selection.select(item.batch) ?? []) {
-        const entries = replay.take(event);
-        if (event.type === "snapshot" && entries.length > 0)
-          yield { type: "keys", shard: event.shard, entries };
-      }
-      isLate ||= item.batch.asOfMs > point.atMs;
-    }
-    if (++items === point.items) break;
+  return new StateReader(history, point, hashModulo).pieces();
+}
+
+/** Reads a state any number of times. The first time takes an extra pass over the history. */
+export class StateReader {
+  readonly point: RestorePoint;
+  readonly #history: History;
+  readonly #hashModulo: HashModulo;
+  #marks: RecordMarks | null = null;
+
+  constructor(history: History, point: RestorePoint, hashModulo: HashModulo) {
+    this.point = point;
+    this.#history = history;
+    this.#hashModulo = hashModulo;
   }
-  yield* replay.changedKeys();
-  for (const source of replay.libraries) yield { type: "libraries", sources: [source] };
-  yield* eventualItems(livingRecords(eventual, point.asOfMs));
-  if (point.settings.length > 0) yield { type: "settings", entries: point.settings };
+
+  async *pieces(): AsyncGenerator<StatePiece> {
+    const { point } = this;
+    const rules = point.settings.filter(({ kind }) => kind === "placement");
+    const settings = point.settings.filter(({ kind }) => kind !== "placement");
+    if (rules.length > 0) yield { type: "settings", entries: rules };
+    this.#marks ??= yield* this.#findMarks();
+    const replay = new Replay(point, this.#marks, this.#hashModulo);
+    const eventual = new Replica(bootNonce("0".repeat(16)));
+    for await (const item of this.#selected()) {
+      if (item.type === "events") yield* replay.take(item.events);
+      else
+        for (const keyed of item.records)
+          eventual.merge(withoutExpiredValue(keyed, point.asOfMs), point.asOfMs);
+    }
+    yield* replay.finishedCollections();
+    for (const source of replay.libraries) yield { type: "libraries", sources: [source] };
+    yield* eventualItems(livingRecords(eventual, point.asOfMs));
+    if (settings.length > 0) yield { type: "settings", entries: settings };
+  }
+
+  async *#findMarks(): AsyncGenerator<StatePiece, RecordMarks> {
+    const marks = new RecordMarks();
+    if (this.point.changed.isEmpty) return marks;
+    const final = new FinalRecords(this.point, this.#hashModulo);
+    for await (const item of this.#selected())
+      if (item.type === "events") for (const event of item.events) final.take(event);
+    for (const _ of final.mark(marks)) yield { type: "keys", shard: ANY_SHARD, entries: [] };
+    return marks;
+  }
+
+  /** The part of the history that leads to the restore point. */
+  async *#selected(): AsyncGenerator<
+    EventualItem | { readonly type: "events"; readonly events: readonly StreamEvent[] }
+  > {
+    const { atMs } = this.point;
+    const selection = new EventSelection(atMs);
+    let items = 0;
+    let isLate = false;
+    for await (const item of this.#history()) {
+      if (item.type === "eventual" && !isLate)
+        yield { type: "eventual", records: item.records.filter(({ record }) => record.stamp.ms <= atMs) };
+      if (item.type === "batch") {
+        yield { type: "events", events: selection.select(item.batch) ?? [] };
+        isLate ||= item.batch.asOfMs > atMs;
+      }
+      if (++items === this.point.items) return;
+    }
+  }
+}
+
+/** An expired record still has to win against older ones, so it stays as a tombstone, as on a serving node. */
+function withoutExpiredValue(keyed: KeyedRecord, nowMs: number): KeyedRecord {
+  const { value, stamp, expiresMs } = keyed.record;
+  if (value === null || expiresMs === 0 || expiresMs > nowMs) return keyed;
+  return { ...keyed, record: { value: null, stamp, expiresMs: 0 } };
 }
 
 /** The settings of keyspaces come first, since they decide where records belong. */
@@ -75,86 +129,85 @@ class Replay {
   libraries: readonly string[] = [];
   readonly #point: RestorePoint;
   readonly #hashModulo: HashModulo;
-  readonly #mirror: Mirror;
-  /** By shard, the span that the history has reached. */
-  readonly #spans = new Map<ShardId, Span>();
-  /** By the span that it ends, the map of a split. */
-  readonly #maps = new Map<Span, ShardMap>();
+  readonly #marks: RecordMarks;
+  /** The keys between their first and their last record. */
+  readonly #unfinished: Mirror;
+  /** Finished collections. A snapshot of this machine cuts the large ones into pieces. */
+  #finished: CacheMachine;
   /** The collection that each shard's `more` records continue; absent if it has expired. */
   readonly #open = new Map<ShardId, { key: string; remainingMs: number | null; from: number }>();
-  #snapshots = 0;
+  #number = 0;
 
-  constructor(point: RestorePoint, hashModulo: HashModulo) {
-    const runner = { ...NO_RUNNER, hashModulo };
+  constructor(point: RestorePoint, marks: RecordMarks, hashModulo: HashModulo) {
     this.#point = point;
+    this.#marks = marks;
     this.#hashModulo = hashModulo;
-    this.#mirror = new Mirror(() => new CacheMachine({}, null, runner, SHARD_COMMANDS));
+    this.#unfinished = new Mirror(() => scratchShard(hashModulo));
+    this.#finished = scratchShard(hashModulo);
   }
 
-  /** Returns the entries of `event` that are final. Only a snapshot has any. */
-  take(event: StreamEvent): BackupEntry[] {
-    if (event.type === "snapshot-begin") {
-      this.#beginSnapshot(event.shard);
-      this.#mirror.applyEvent(event);
-    }
-    const entries: BackupEntry[] = [];
-    for (const record of "records" in event ? event.records : []) {
-      const { shard } = record;
-      const span = this.#spans.get(shard);
-      if (span === undefined || span.isReplaced) continue;
-      if (record.type === "libraries") {
-        if (shard === SHARD_WITH_LIBRARIES) this.libraries = record.sources;
-      } else if (event.type === "snapshot" && isValue(record)) {
-        const fate = this.#fateOf(span, record.key);
-        if (fate === "changed") this.#mirror.applyRecord(record);
-        else if (fate === "removed") continue;
-        else if (record.type === "more") this.#addMore(entries, shard, record.value);
-        else this.#add(entries, shard, record.key, record.value, record.expiresAtMs);
-      } else {
-        this.#mirror.applyRecord(record);
-        if (record.type === "split")
-          for (const [heir, next] of span.split?.heirs ?? []) this.#spans.set(heir, next);
+  /** Yields the entries that `events` complete. */
+  *take(events: readonly StreamEvent[]): Generator<StatePiece, void> {
+    const strings: BackupEntry[] = [];
+    for (const event of events) {
+      if (event.type === "snapshot-begin") {
+        if (event.shard === SHARD_WITH_LIBRARIES) this.libraries = [];
+        this.#unfinished.applyEvent(event);
       }
-    }
-    return entries;
-  }
-
-  *changedKeys(): Generator<StatePiece, void> {
-    for (const shard of this.#spans.keys()) {
-      const snapshot = this.#mirror.shard(shard).beginSnapshot("plain");
-      for (let chunk = snapshot.next(SLICE_BYTES); chunk !== null; chunk = snapshot.next(SLICE_BYTES)) {
-        const entries: BackupEntry[] = [];
-        for (const record of chunk.records) {
-          if (record.type === "entry")
-            this.#add(entries, shard, record.key, record.value, record.expiresAtMs ?? 0);
-          if (record.type === "more") this.#addMore(entries, shard, record.value);
-        }
-        if (entries.length > 0) yield { type: "keys", shard, entries };
+      const entries: BackupEntry[] = [];
+      for (const record of "records" in event ? event.records : []) {
+        this.#number++;
+        if (record.type === "libraries") {
+          if (record.shard === SHARD_WITH_LIBRARIES) this.libraries = record.sources;
+        } else if (!("key" in record)) this.#unfinished.applyRecord(record);
+        else if (event.type === "commit" || this.#point.changed.mayHave(record.key))
+          this.#replay(strings, record);
+        else if (record.type === "more") this.#addMore(entries, record.shard, record.value);
+        else if (record.type === "set")
+          this.#add(entries, record.shard, record.key, record.value, record.expiresAtMs);
       }
+      if (event.type === "snapshot" && entries.length > 0)
+        yield { type: "keys", shard: event.shard, entries };
     }
+    if (strings.length > 0) yield { type: "keys", shard: ANY_SHARD, entries: strings };
+    if (this.#finished.accountedBytes >= FINISHED_BYTES_MAX) yield* this.finishedCollections();
   }
 
-  #beginSnapshot(shard: ShardId): void {
-    this.#spans.set(shard, this.#point.spans.snapshots[this.#snapshots++] as Span);
-    if (shard === SHARD_WITH_LIBRARIES) this.libraries = [];
-  }
-
-  /** What becomes of `key`, which is in the snapshot that opens `first`. */
-  #fateOf(first: Span, key: string): "final" | "changed" | "removed" {
-    for (let span = first; ; span = this.#heirOf(span, key)) {
-      if (span.keys.has(key)) return "changed";
-      if (span.isReplaced || span.cleared.has(null) || span.cleared.has(databaseOf(key))) return "removed";
-      if (span.split === null) return "final";
+  *finishedCollections(): Generator<StatePiece, void> {
+    for (const records of slicesOf(this.#finished)) {
+      const entries: BackupEntry[] = [];
+      for (const record of records) {
+        if (record.type === "entry")
+          this.#add(entries, ANY_SHARD, record.key, record.value, record.expiresAtMs ?? 0);
+        if (record.type === "more") this.#addMore(entries, ANY_SHARD, record.value);
+      }
+      if (entries.length > 0) yield { type: "keys", shard: ANY_SHARD, entries };
     }
+    this.#finished = scratchShard(this.#hashModulo);
   }
 
-  #heirOf(span: Span, key: string): Span {
-    const { record, heirs } = span.split as NonNullable<Span["split"]>;
-    const { shard, formerCount, placement } = record;
-    const map =
-      this.#maps.get(span) ?? new ShardMap({ ...placement, keyRules: placement.rules }, this.#hashModulo);
-    this.#maps.set(span, map);
-    return heirs.get(heirAfter(map, shard, formerCount, key)) as Span;
+  #replay(strings: BackupEntry[], record: KeyRecord): void {
+    const marks = this.#marks.of(this.#number);
+    if (
+      marks === 0 &&
+      (record.type === "set" || record.type === "delete" || !hasKeyOf(this.#unfinished, record))
+    )
+      return;
+    const isLast = (marks & LAST) !== 0;
+    if (!isLast || record.type !== "set") this.#unfinished.applyRecord(record);
+    if (!isLast) return;
+    const whole = record.type === "set" ? record : this.#takeOut(record);
+    if (typeof whole.value === "string")
+      this.#add(strings, ANY_SHARD, whole.key, whole.value, whole.expiresAtMs);
+    else this.#finished.applyRecord(whole);
+  }
+
+  #takeOut({ shard, sequence, key }: KeyRecord): SetRecord {
+    // The time of a mirror stays 0, so the remaining time is the time of expiry.
+    const { value, version, remainingMs } = this.#unfinished.shard(shard).copyOfKey(key, 0);
+    assert(value !== null, "a key exists after its last record");
+    this.#unfinished.applyRecord({ type: "delete", shard, sequence, key, reason: "deleted" });
+    return { type: "set", shard, sequence, key, value, version, expiresAtMs: Math.max(0, remainingMs) };
   }
 
   #add(to: BackupEntry[], shard: ShardId, key: string, value: StoredValue, expiresAtMs: number): void {
@@ -171,10 +224,6 @@ class Replay {
     to.push({ ...open, value });
     open.from += sizeOf(value);
   }
-}
-
-function isValue(record: ChangeRecord): record is Extract<ChangeRecord, { type: "set" | "more" }> {
-  return record.type === "set" || record.type === "more";
 }
 
 function sizeOf(value: Collection): number {

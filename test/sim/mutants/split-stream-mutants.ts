@@ -46,9 +46,10 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A restore does not replay the changes of children: their keys return as they were before the split.",
     edits: [
       {
-        file: "src/backup/history/restored-state.ts",
-        find: "this.#spans.set(heir, next);",
-        replace: "if (heir === shard) this.#spans.set(heir, next);",
+        file: "src/backup/history/final-records.ts",
+        find: 'if (record.type === "libraries") continue;',
+        replace:
+          'if (record.type === "libraries" || (event.type === "commit" && this.#index.shard(record.shard).splitter.count > 0)) continue;',
       },
     ],
     world: "fleet-from-bucket",

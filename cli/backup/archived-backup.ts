@@ -36,7 +36,13 @@ export async function openArchivedBackup(
       }
     }
     const { clusterId, asOfMs, settings } = point;
-    return { clusterId, asOfMs, hasSettings: settings.length > 0, damages, bytes: bytes() };
+    return {
+      clusterId,
+      asOfMs,
+      hasSettings: settings.some(({ kind }) => kind !== "placement"),
+      damages,
+      bytes: bytes(),
+    };
   } catch (cause) {
     throw failed(cause);
   }

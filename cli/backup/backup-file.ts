@@ -2,6 +2,7 @@
  * Reading a backup file: part by part, every checksum compared, in the words people need when it is wrong.
  */
 import { type FileHandle, open } from "node:fs/promises";
+import { placementRulesIn } from "../../src/backup/history/placement-block.ts";
 import type { BackupHeader } from "../../src/wire/backup/backup-codec.ts";
 import { BackupFault, type BackupPart, BackupReader } from "../../src/wire/backup/backup-reader.ts";
 import { CommandFailed } from "../command-failed.ts";
@@ -46,7 +47,10 @@ export async function readBackupFile(
       fileBytes += bytes.length;
       for (const opened of decryption.push(bytes)) {
         for (const part of reader.push(opened)) {
-          hasSettings ||= part.frame?.type === "block" && part.frame.extra === "settings";
+          hasSettings ||=
+            part.frame?.type === "block" &&
+            part.frame.extra === "settings" &&
+            placementRulesIn(part.frame) === null;
           const taken = onPart(part);
           if (taken instanceof Promise) await taken;
         }

@@ -4,6 +4,9 @@
  * Nothing is assumed about the cluster's shards: the node that takes a block puts each key where it belongs now. A
  * block may be sent twice, so a failure of the moment is met by sending it again.
  */
+
+import { placementRulesIn } from "../../src/backup/history/placement-block.ts";
+import { hasEvicted } from "../../src/contracts/restore-api.ts";
 import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterHttp, PutBackAnswer } from "../operator/cluster-http.ts";
 import { readBackupFile } from "./backup-file.ts";
@@ -49,6 +52,10 @@ export class RestoreRun {
   hasBegun = false;
   /** False if the cluster cannot continue the versions and fencing tokens of the backup. */
   continuesVersions = true;
+  /** Why placement rules of the backup were not added. */
+  readonly refusedRules: string[] = [];
+  /** Why the cluster does not keep all keys; null if it does. */
+  loss: string | null = null;
 
   constructor(cluster: ClusterHttp, options: RestoreOptions) {
     this.#cluster = cluster;
@@ -62,6 +69,8 @@ export class RestoreRun {
 
   /** Puts everything back. Throws what stopped it; what was written until then stays. */
   async run(path: string, source?: AsyncIterable<Uint8Array>): Promise<void> {
+    const capacity = () => retried(() => this.#cluster.restoreCapacity(), mayPass);
+    const before = await capacity();
     let takenAtMs = 0;
     let settings: Uint8Array | null = null;
     try {
@@ -79,7 +88,9 @@ export class RestoreRun {
           if (frame?.type === "shard-end") this.shardsDone++;
           if (frame?.type !== "block") return;
           if (frame.extra === "settings") {
-            settings = bytes;
+            const rules = placementRulesIn(frame);
+            if (rules === null) settings = bytes;
+            for (const pattern of rules ?? []) await this.#addRule(pattern);
             return;
           }
           if (frame.continues || frame.extra === "eventual") await Promise.all(this.#inFlight);
@@ -91,8 +102,23 @@ export class RestoreRun {
       await Promise.all(this.#inFlight);
     }
     if (this.#failure !== null) throw this.#failure;
+    const after = before && (await capacity());
+    if (before !== null && after !== null)
+      this.loss = hasEvicted(before.evictions, after.evictions)
+        ? "the cluster has evicted keys for lack of memory"
+        : after.shortage;
     // Last, because the restored users may lock this program out.
     if (settings !== null && this.#options.users !== "none") await this.#send(settings, takenAtMs);
+  }
+
+  /** Keys are complete without their rule, so a refusal is only reported. */
+  async #addRule(pattern: string): Promise<void> {
+    try {
+      await retried(() => this.#cluster.post("/placement/add", { pattern }), mayPass);
+    } catch (error) {
+      if (!(error instanceof AnswerRefused)) throw error;
+      this.refusedRules.push(`the placement rule '${pattern}' was not restored: ${error.message}`);
+    }
   }
 
   /** Before the keys of a section, so that each gets a version above its former one. */

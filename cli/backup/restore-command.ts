@@ -52,6 +52,11 @@ export const restoreCommand: OperatorCommand = {
       meaning: "cluster users and settings: others (all but your own user), all or none [default: others]",
       placeholder: "which",
     },
+    {
+      name: "partial",
+      meaning: "accept that not all keys fit; without a backup: let a waiting restore or refill continue",
+      placeholder: null,
+    },
     JSON_FLAG,
   ],
   examples: [
@@ -61,13 +66,24 @@ export const restoreCommand: OperatorCommand = {
     ["$0 restore --from s3://backups/crema --at 2030-01-31T09:15:00Z", "restore the state of that moment"],
   ],
   async run(given, { cluster, colours, stdout }) {
-    const { json } = given.flags;
+    const { json, partial } = given.flags;
+    const screen = new TransferScreen(stdout, colours, json !== undefined);
+    if (
+      partial !== undefined &&
+      (given.flags.in ?? given.flags.from ?? given.flags.at ?? given.positional.file) === undefined
+    ) {
+      const { accepted } = await cluster.post<{ accepted: boolean }>("/backup/partial", {});
+      if (!accepted)
+        throw new CommandFailed("no restore or refill is waiting; name a backup with --in or --from");
+      if (json !== undefined) screen.document({ accepted });
+      screen.print("the cluster continues with the keys that it can load; its log reports the others");
+      return 0;
+    }
     const path = sourceOf(given);
     const existing = existingOf(given);
     const users = usersOf(given);
     const atMs = momentOf(given);
     const keys = await keysOf(given);
-    const screen = new TransferScreen(stdout, colours, json !== undefined);
     const startedAtMs = performance.now();
     // What comes through a pipe can be read once: then each part is checked before it is restored, not all of them.
     const endpoint = given.flags.endpoint ?? process.env.CREMA_BACKUP_ENDPOINT ?? "";
@@ -118,6 +134,12 @@ export const restoreCommand: OperatorCommand = {
       if (!(error instanceof CommandFailed && run.hasBegun)) throw error;
       throw new CommandFailed(stoppedText(error, run, summary?.keys ?? null), { cause: error });
     }
+    for (const refusal of run.refusedRules) process.stderr.write(`crema: ${refusal}\n`);
+    if (run.loss !== null && partial === undefined)
+      throw new CommandFailed(
+        `the restore is incomplete: ${run.loss}. Add capacity and run it again with --merge, or accept that with --partial`,
+      );
+    if (run.loss !== null) screen.print(`the restore is partial: ${run.loss}`);
     const { written, skipped, expired, libraries } = run;
     const elapsedMs = Math.round(performance.now() - startedAtMs);
     if (json !== undefined)
@@ -130,6 +152,7 @@ export const restoreCommand: OperatorCommand = {
         libraries,
         ...(run.eventual > 0 ? { eventual: run.eventual } : {}),
         ...run.shared,
+        ...(run.loss === null ? {} : { partial: run.loss }),
         ...(archived === null
           ? {}
           : { asOf: new Date(archived.asOfMs).toISOString(), damages: archived.damages }),

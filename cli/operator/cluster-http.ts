@@ -4,6 +4,7 @@
 
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
+import type { RestoreCapacity } from "../../src/contracts/restore-api.ts";
 import type {
   ChangeBatch,
   ClusterId,
@@ -392,6 +393,16 @@ export class ClusterHttp {
     const answer = await this.#exchange({ method: "POST", path, body: block, contentType, timeoutMs });
     const result: PutBackAnswer = this.parse(accepted(answer).toString());
     return result;
+  }
+
+  /** null: the node runs a release before 0.4.0, which lacks the route. */
+  async restoreCapacity(): Promise<RestoreCapacity | null> {
+    const answer = await this.#exchange({
+      method: "GET",
+      path: "/backup/capacity",
+      timeoutMs: BACKUP_TIMEOUT_MS,
+    });
+    return answer.status === 404 ? null : this.parse(accepted(answer).toString());
   }
 
   /** Lets versions and fencing tokens continue above those of a section of a backup. False: this cluster cannot. */

@@ -68,7 +68,7 @@ function priceLines({ steps }: RecoveryPlan, colours: Colours): readonly string[
     ...(emptied === 0
       ? []
       : [
-          `  No replica is left of ${count(emptied, "shard")}: all their keys are lost. Restore them from a backup.`,
+          `  No replica is left of ${count(emptied, "shard")}: all their keys are lost, unless a backup (--backup-to) refills them.`,
         ]),
     "  The lost members are removed. If they return, they join as new nodes, without their data.",
     "  If they are only partitioned, they may still serve clients, and those writes will be lost.",

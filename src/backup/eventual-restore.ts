@@ -4,9 +4,12 @@ import { isNewer, type LwwRecord } from "../crdt/lww-map.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "../eventual/collection.ts";
 import { type KeyedRecord, recordBytes } from "../eventual/replica.ts";
 import type { BackupNode } from "./cut.ts";
+import type { Usages } from "./restore/capacity-plan.ts";
 
 export interface RestoringNode extends BackupNode {
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
+  /** What this node and the members that respond hold, and may hold. */
+  usages(): Promise<Usages>;
 }
 
 const RECORDS_AT_ONCE = 256;

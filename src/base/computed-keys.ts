@@ -3,6 +3,7 @@
  * eviction spares tag records. Keys are binary strings. The names of tag records and marks are part of the stored format.
  * @see docs/decisions/0046-computed-values.md
  */
+import { KEY_BYTES_MAX } from "./limits.ts";
 
 export const GUARD_PREFIX = "crema:load:";
 const GUARD_START = GUARD_PREFIX.charCodeAt(0);
@@ -51,4 +52,27 @@ export const TAG_SCORE_MAX = 1e290;
 export function tagScoreOf(high: number, low: number): string {
   const digits = (high >>> 12) * 2 ** 32 + low;
   return `1.${String(digits).padStart(16, "0")}e${270 + ((high & 0xfff) % 20)}`;
+}
+
+/**
+ * Each shard has a tag index, which lists the tags of its own values. It rebuilds the tag records of a shard that was lost. An index is
+ * itself a tag record, so it is swept and never evicted. Needs `SINCE.recoveryRepair`.
+ */
+export const TAG_INDEX_PREFIX = `${TAG_RECORD_PREFIX}crema:index:`;
+
+/** The member of a tag index which says that the tag record `record` lists `key`. */
+export function indexMemberOf(record: string, key: string): string {
+  return `${record.length}:${record}${key}`;
+}
+
+/** The reverse of {@link indexMemberOf}; null for any other text. */
+export function parseIndexMember(member: string): { readonly record: string; readonly key: string } | null {
+  const start = member.indexOf(":") + 1;
+  const end = start + Number.parseInt(member, 10);
+  const [record, key] = [member.slice(start, end), member.slice(end)];
+  const isValid =
+    record.startsWith(TAG_RECORD_PREFIX) &&
+    key !== "" &&
+    Math.max(record.length, key.length) <= KEY_BYTES_MAX;
+  return isValid && indexMemberOf(record, key) === member ? { record, key } : null;
 }

@@ -182,6 +182,7 @@ export class ControlPlane {
       map: () => this.map,
       spread: this.#spread,
       force: (group, ballot) => groups.force(group, () => this.#replicas.machineFor(group), ballot),
+      settings: () => this.settings,
       onRecovered: parts.onRecovered,
       log: parts.log,
     });

@@ -7,6 +7,7 @@ import { SHARDS_MAX } from "../base/ids.ts";
 import { isDoubled } from "../placement/shard-tree.ts";
 import type { ClusterMap, SplitProgress } from "./cluster-map.ts";
 import type { DoubleShards, EndDoubling, MapResult, SetShardTarget } from "./map-command.ts";
+import { repairStateOf } from "./settings/repair-state.ts";
 import { isRestoring } from "./settings/restore-state.ts";
 import { ruleStateOf } from "./settings/rule-state.ts";
 
@@ -36,7 +37,10 @@ export function doubleShards(map: ClusterMap, { from, hasHappened }: DoubleShard
   if (map.shardCount !== from) return map;
   const split = splitOf(map);
   const isDue = split.target > from && !split.isPaused && !split.isDoubling;
-  const isBusy = ruleStateOf(map.shared).next !== null || isRestoring(map);
+  // A forced system group can be behind a doubling that the recovery has counted on, and must then repeat it.
+  const recovered = [...repairStateOf(map.shared).recovered];
+  const isRepairing = recovered.length > 0 && recovered.every((shard) => shard < from);
+  const isBusy = ruleStateOf(map.shared).next !== null || isRestoring(map) || isRepairing;
   if (2 * from > SHARDS_MAX || (!hasHappened && (!isDue || isBusy)))
     return refused("map-changed", "the shards cannot be doubled now");
   const children = map.shards.map(({ wanted }) => ({ founding: [], wanted }));

@@ -35,6 +35,16 @@ export const BACKUP_OPTIONS = Object.freeze({
     group: "backup",
     meaning: "with --restore-from: the generation to restore; 0 is the latest",
   }),
+  /**
+   * How long `restoreFrom`, or the refill of a lost shard, waits for enough capacity before it loads only the keys that fit, in
+   * milliseconds; 0 = for ever. The value of the system group's leader applies.
+   */
+  restorePartialAfterMs: duration(0, [1_000, 7 * DAY_MS], {
+    flag: "restore-partial-after",
+    group: "backup",
+    meaning: "after this wait, restore only the keys that fit; 0 = never",
+    zeroIsNone: true,
+  }),
   /** The URL of an S3 server other than AWS, for `backupTo` and `restoreFrom`. */
   backupEndpoint: text(1_024, {
     flag: "backup-endpoint",

@@ -18,6 +18,7 @@ import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
 import type { ReplicaAdmin } from "./replica-api.ts";
 import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./reshard-api.ts";
+import type { RestoreApi } from "./restore-api.ts";
 import type { SettingsApi } from "./settings-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
 
@@ -61,6 +62,7 @@ export interface AdminApi {
   /** @see CremaCache.position */
   position(timeoutMs: number): Promise<string>;
   readonly backups: BackupApi;
+  readonly restores: RestoreApi;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
   /** What is wrong with this node's address and network although it may be ready, for people. */

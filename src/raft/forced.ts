@@ -41,3 +41,8 @@ export function forceAlone(state: RaftState, stepsMin: number): ForceResult {
   state.ownVoteReceipt = state.persistence.receiptToAwait;
   return { type: "forced", term };
 }
+
+/** 1 for a group that was never forced. It rises with each forced term. */
+export function eraOf(term: number): number {
+  return Math.floor(term / FORCED_TERM_STEP) + 1;
+}

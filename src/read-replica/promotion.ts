@@ -1,6 +1,7 @@
 /** What a new cluster takes over from a read replica: the state of each shard, as the snapshot that its Raft group begins with. */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
+import { versionFloor } from "../base/version-floor.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import type { SnapshotRecord } from "../shard/snapshot/snapshot-record.ts";
 import { heirOf } from "../shard/split/split-routing.ts";
@@ -10,8 +11,6 @@ import { PartialShardMap } from "./partial-shard-map.ts";
 import type { ReadReplica } from "./read-replica.ts";
 import type { ReplicaCopy, SourceFacts } from "./replica-copy.ts";
 
-/** More versions than the source can plausibly have used without the replica's knowledge. */
-const UNSEEN_VERSIONS_MAX = 2 ** 32;
 const SLICE_BYTES = 256 * 1024;
 
 /** Returns the cluster that `replica` would replace. Rejects with CREMA_PROMOTION_REFUSED. */
@@ -36,7 +35,7 @@ export function refused(why: string): CremaError {
 
 /** Versions in the new cluster begin above this. */
 export function revisionFloor(copy: ReplicaCopy): number {
-  return copy.versionMax + UNSEEN_VERSIONS_MAX;
+  return versionFloor(copy.versionMax);
 }
 
 /** The number of shards that the new cluster is founded with. */

@@ -78,6 +78,8 @@ export class ShardMachine implements StateMachine<Reply> {
   onSplit: ((half: ShardHalf) => void) | null = null;
   /** The shard is one of `count` now, or is about to be. Called before any reply that follows from that. */
   onShardCount: ((count: number) => void) | null = null;
+  /** The phase of the repair after a forced recovery, by the cluster map; null: none is pending. @see repair-gate.ts */
+  repair: "closed" | "tags" | null = null;
   tap: EntryTap | null = null;
   /** @see StateMachine.foundingCheckpoint */
   foundingCheckpoint: KeptCheckpoint | null = null;

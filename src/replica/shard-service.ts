@@ -13,7 +13,7 @@ import type { MultiRaft } from "../host/multi-raft.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machine.ts";
 import type { Clock } from "../ports/clock.ts";
-import { FORCED_TERM_STEP } from "../raft/forced.ts";
+import { eraOf, FORCED_TERM_STEP } from "../raft/forced.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
 import type { KeyCopy } from "../shard/cross-shard/key-copy.ts";
@@ -34,6 +34,7 @@ import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
+import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
@@ -106,7 +107,7 @@ export class ShardService {
   /** Proposes an encoded session command; the sink learns the outcome of this attempt only. */
   propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
     const group = this.group(shard);
-    if (group === undefined || group.isHalted) {
+    if (group === undefined || group.isHalted || refusesCommand(group.machine, command)) {
       sink.dropped(refusalBy(group));
       return;
     }
@@ -139,6 +140,7 @@ export class ShardService {
     const isSubmitted =
       group !== undefined &&
       !this.#awaitsEra(group) &&
+      !isClosed(group.machine) &&
       !this.slowed.has(shard) &&
       this.gate?.admitsAll(shard) !== false &&
       !hasLongCommand(bytes, commands) &&
@@ -149,7 +151,7 @@ export class ShardService {
   /** As {@link read} for each of `queries`. */
   readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
     const group = this.group(shard);
-    if (group === undefined || group.isHalted || !queries.every(isGet)) {
+    if (group === undefined || group.isHalted || isClosed(group.machine) || !queries.every(isGet)) {
       for (const query of queries) this.read(shard, query, sink.split());
       return;
     }
@@ -168,7 +170,7 @@ export class ShardService {
   /** A linearizable read at the leader: a quorum confirms the leadership first. */
   read(shard: ShardId, query: Query, sink: AttemptSink): void {
     const group = this.group(shard);
-    if (group === undefined || group.isHalted) {
+    if (group === undefined || group.isHalted || refusesQuery(group.machine, query)) {
       sink.dropped(refusalBy(group));
       return;
     }
@@ -386,14 +388,16 @@ function hold(group: RaftGroup<Reply>, query: WaitNewsQuery | LockNewsQuery, sin
 }
 
 /** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */
-export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "not-leader" {
+export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "busy" | "not-leader" {
+  if (group?.isLeader === true && !group.isHalted && awaitsRepair(group.machine)) return "busy";
   return group?.isLeader === true && group.guard.isStuck ? "quarantined" : "not-leader";
 }
 
 /** The machine of `group`, if it was filled, and has applied the entry at `floor` and what its disk held. */
 function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
   const { machine } = group;
-  if (!wasFilled(group) || !(machine instanceof ShardMachine)) return undefined;
+  if (!wasFilled(group) || !(machine instanceof ShardMachine) || machine.repair === "closed")
+    return undefined;
   const { appliedIndex } = machine.cache;
   // Nearly always everything is applied that the disk held: the second question costs nothing then.
   const isBehind =
@@ -489,8 +493,4 @@ class LeaderRead implements ReadSink, OutcomeSink<Reply> {
   dropped(why: ProposalFailure): void {
     this.#sink.dropped(why === "unknown" ? "not-leader" : why);
   }
-}
-
-function eraOf(term: number): number {
-  return Math.floor(term / FORCED_TERM_STEP) + 1;
 }

@@ -193,10 +193,14 @@ export function resentError(): CremaError {
 }
 
 export function busyError(shard: ShardId): CremaError {
-  return new CremaError("CREMA_BUSY", `shard ${shard} has too many requests waiting; try again`, {
-    retryable: true,
-    retryAfterMs: 50,
-  });
+  return new CremaError(
+    "CREMA_BUSY",
+    `shard ${shard} has too many requests waiting, or is being refilled; try again`,
+    {
+      retryable: true,
+      retryAfterMs: 50,
+    },
+  );
 }
 
 /** Whoever would have to decide does not answer. */

@@ -290,6 +290,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   /** To be called when the cluster map has changed. */
   followLayout(): void {
+    this.locks.followRecovery(this.#node.layout()?.version ?? 0);
     const formerCount = this.#closed ? null : this.#layout.adopt();
     if (formerCount === null) return;
     this.#isPrepared = false;

@@ -67,7 +67,7 @@ export function backupApi(current: () => ClusterNode, settings: ClusterSettings)
     async restoreSettings(packed, options, by) {
       const item = decodeItem(packed);
       if (item.type !== "settings") throw new WireError("expected users and settings", 0);
-      // Only a new cluster can take over placement rules without checking its keys.
+      // `crema restore` adds placement rules through their own route, which checks the existing keys.
       const entries = item.entries.filter(({ kind }) => kind !== "placement");
       return await settings.restore(entries, options, by);
     },

@@ -52,6 +52,7 @@ export function replicaInterfaces(
     }),
     saves: null,
     backups: refusing({}),
+    restores: refusing({}),
     settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
     notReadyReason: () => replica.refusal?.message ?? null,
     problems: () => replica.status().problems,

@@ -406,6 +406,10 @@ export class RunningNode {
       skipEntry: (order, by) => this.skipEntry(order, by),
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),
       upgrade: (by) => this.upgrade(by),
+      restores: {
+        capacity: () => this.node.repairs.capacity(),
+        acceptPartial: () => this.node.repairs.acceptPartial(),
+      },
       backupShard: (shard, sink, signal) => this.#restored().backups.send(shard, sink, signal),
       openFeed: (wishes) => openFeed(this.#restored(), wishes),
       openChanges: (options, rights) => this.#restored().changes.export(options, rights),

@@ -1,6 +1,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { databaseOf, nameIn } from "../base/databases.ts";
+import { versionFloor } from "../base/version-floor.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
@@ -31,9 +32,6 @@ import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
 
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";
-
-/** More changes than a surviving replica can plausibly lack. */
-const LOST_REVISIONS_MAX = 2 ** 32;
 
 /** The parts of a shard that run commands on its state, and therefore cannot be imported here. */
 export interface ShardComponents {
@@ -374,7 +372,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.history = new ChangeHistory(
       changeHistoryMax,
       changeHistoryBytesMax,
-      Math.max(floor, this.revision + LOST_REVISIONS_MAX),
+      Math.max(floor, versionFloor(this.revision)),
     );
     this.observers.historyLost();
   }

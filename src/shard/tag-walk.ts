@@ -1,5 +1,5 @@
 /** Walks over the members of all tag records of one shard, a few at a time, also while they change. It changes nothing. */
-import { TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
+import { parseIndexMember, TAG_INDEX_PREFIX, TAG_SCORE_MAX, TAG_SCORE_MIN } from "../base/computed-keys.ts";
 import { SortedSet } from "../store/collections/sorted-set.ts";
 import type { ComputedKeys, TagCandidate } from "../store/computed-index.ts";
 
@@ -59,7 +59,11 @@ export class TagWalk {
     const end = Math.min(last, from + countMax);
     if (from >= end) return 0;
     const found: TagMember[] = [];
-    members.visit(from, end, (key, score) => found.push({ record: candidate.key, key, score }));
+    const isIndex = candidate.key.startsWith(TAG_INDEX_PREFIX);
+    members.visit(from, end, (member, score) => {
+      const key = isIndex ? (parseIndexMember(member)?.key ?? member) : member;
+      found.push({ record: candidate.key, key, score });
+    });
     for (const member of found) {
       const { score } = member;
       if (members.countBelow(score, true) - members.countBelow(score, false) === 1) into.push(member);

@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
+    `contracts/restore-api.ts index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
@@ -83,7 +83,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(
-    `server changes/stream/read-rights.ts node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
+    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
      net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts placement/shard-tree.ts base`,
     "node:* prom-client",
   ),
@@ -112,11 +112,11 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   backup: deterministic(
     `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     shard store crdt placement/shard-map.ts placement/shard-tree.ts base`,
+     replica/capacity/member-usage.ts shard store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
     "node:buffer",
   ),
   api: deterministic(
-    "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts base",
+    "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts placement/tag-indexes.ts base",
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(

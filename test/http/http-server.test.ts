@@ -69,6 +69,8 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "GET /backup/shards/<shard>",
       "POST /backup/entries",
       "POST /backup/counters",
+      "GET /backup/capacity",
+      "POST /backup/partial",
       "GET /debug",
       "GET /position",
       "POST /admin/promote",

@@ -2,6 +2,8 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex } from "../../src/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../src/base/limits.ts";
+import { unlimitedRules } from "../../src/shard/current-entry.ts";
+import { GRANT_PAUSE_MS } from "../../src/shard/locks/lock-table.ts";
 import type { LogOp } from "../../src/shard/log-op.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
@@ -115,6 +117,37 @@ describe("the lock table", () => {
     expect(shard.run(acquire(2, { permits: 0 }))[1]).toBeGreaterThan(before + 1_000_000);
     shard.run({ type: "begin-token-era", era: 3, wallMs: Number.MAX_SAFE_INTEGER });
     expect(Number.isSafeInteger(shard.run(acquire(3, { permits: 0 }))[1])).toBe(true);
+  });
+
+  it("queues requests after a recovery, until former holders have had time to notice", () => {
+    const shard = active();
+    shard.machine.locks.pauseGrants();
+    shard.run(acquire(1));
+    expect(shard.machine.locks.takeByKey("lock:other")).toBe(0);
+    for (const [passedMs, state] of [
+      [GRANT_PAUSE_MS - 1, "1 waiting"],
+      [1, "1 offered"],
+    ]) {
+      shard.nowMs += passedMs;
+      sweep(shard);
+      sweep(shard);
+      expect(states(shard)).toBe(state);
+    }
+  });
+
+  it.each([
+    [3, 0],
+    [4, 1],
+  ])("at cluster version %i, a recovery begins %i pauses", (version, pauses) => {
+    const { machine, nowMs } = active();
+    const command = { type: "begin-token-era", era: 2, wallMs: 0 };
+    machine.apply(
+      machine.appliedIndex + 1,
+      nowMs,
+      [{ session: 0, sequence: 0, lowWater: 0, command }],
+      unlimitedRules(version),
+    );
+    expect(machine.locks.size).toBe(pauses);
   });
 
   it("continues versions above those of a backup, and never lowers them", () => {

@@ -20,7 +20,7 @@ const MAIN = [
   ...entries("api/ changes/stream/ eventual/ node/ sim/"),
   // Servers and clients on loopback, and short-lived child processes.
   ...entries(`
-    architecture/purity architecture/tiers backup/automatic-backups bench/bare/ bench/load/resp-load cli/ client/
+    architecture/purity architecture/tiers backup/automatic-backups backup/partial-restore bench/bare/ bench/load/resp-load cli/ client/
     conformance/package-export discovery/local-providers disk/block-size docs/ http/ local/persistence lua/stack net/ read-replica/ run/ server/
     commands/bitmap/ commands/hash/expiry commands/hash/hgetdel commands/keys/ commands/server/ commands/stream/xread commands/string/
   `),

@@ -3,22 +3,28 @@
  * invalidation finds loads in flight as it finds values. A tag that the loader adds is registered afterwards; the tag's mark then shows
  * whether it was invalidated meanwhile. @see docs/decisions/0046-computed-values.md
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import {
   guardedKeyOf,
+  indexMemberOf,
   TAG_MARK_MS,
   TAG_MARK_PREFIX,
   TAG_RECORD_PREFIX,
   tagScoreOf,
 } from "../../base/computed-keys.ts";
+import { CremaError } from "../../base/errors.ts";
 import { afterWrites } from "../../base/partial-writes.ts";
 import { type CallOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
+import { tagIndexOf } from "../../placement/tag-indexes.ts";
 import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
-import type { DataSource } from "../data-source.ts";
+import { type DataSource, sleep } from "../data-source.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 
 /** Keys that are removed in one transaction. */
 const AT_ONCE = 100;
+const BUSY_RETRY_MS = 50;
 /** The clock of a shard may run faster than that of a program by this factor. */
 const CLOCK_RATE_MAX = 1.0025;
 
@@ -38,7 +44,8 @@ export class LoadTags {
 
   /** Registers the tags that are known before the load. */
   async register(tags: readonly string[]): Promise<void> {
-    await Promise.all(this.#added(tags).map((tag) => this.registerEarly(tag)));
+    const added = this.#added(tags);
+    await Promise.all([...added.map((tag) => this.registerEarly(tag)), this.#index(added)]);
   }
 
   /** Registers tags after a load that began at `begunMs`. Returns false if one of them may have been invalidated since. */
@@ -46,7 +53,7 @@ export class LoadTags {
     const { clock } = this.requests.source;
     const areOlder = await Promise.all(
       this.#added(tags).map(async (tag) => {
-        await this.requests.transact([this.registration(tag)]);
+        await Promise.all([this.requests.transact([this.registration(tag)]), this.#index([tag])]);
         const ageMs = await this.ageOf(tag);
         return ageMs > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
       }),
@@ -57,6 +64,17 @@ export class LoadTags {
   /** What has to be written together with a value, or with a remembered miss. */
   stepsFor(_isMiss: boolean): TransactionStep[] {
     return [];
+  }
+
+  /** Also lists the tags on the value's own shard, from where a lost tag record is rebuilt. */
+  async #index(tags: readonly string[]): Promise<void> {
+    const { router } = this.requests.source;
+    const members = tags.flatMap((tag) => [
+      tagScoreOf(router.randomU32(), router.randomU32()),
+      indexMemberOf(this.locate(TAG_RECORD_PREFIX, tag).key, this.key),
+    ]);
+    const steps = tags.length === 0 ? [] : indexSteps(router, "ZADD", this.key, members);
+    if (steps.length > 0) await this.requests.transact(steps);
   }
 
   #added(tags: readonly string[]): string[] {
@@ -87,10 +105,11 @@ export class LoadTags {
 
 /** Removes every value and remembered miss with `tag`, and cancels the storing of loads in flight. Returns the number of values. */
 export async function invalidateTag(
-  { cache, router }: DataSource,
+  source: DataSource,
   tag: string,
   options: CallOptions = NO_OPTIONS,
 ): Promise<number> {
+  const { cache, router } = source;
   await cache.transaction(
     [{ type: "put", key: TAG_MARK_PREFIX + tag, value: "", ttlMs: TAG_MARK_MS }],
     options,
@@ -101,18 +120,53 @@ export async function invalidateTag(
   try {
     do {
       const scan = ["ZSCAN", TAG_RECORD_PREFIX + tag, cursor, "COUNT", String(AT_ONCE)];
-      const [next, scored] = (await cache.collections.ask(scan, options)) as [string, string[]];
+      const [next, scored] = (await scanRecord(source, scan, options)) as [string, string[]];
       const members = scored.filter((_, at) => at % 2 === 0);
       cursor = next;
       if (members.length === 0) continue;
       const command = { type: "call", args: ["ZREM", record, ...members] } as const;
       const unlisted = { shard: router.shardOf(record), command, query: null };
       const deletes = members.map((key) => ({ type: "delete", key: textFromBinary(key) }) as const);
-      const existed = await cache.transactionWith(deletes, [unlisted], options);
+      const unindexed = members.flatMap((key) =>
+        indexSteps(router, "ZREM", key, [indexMemberOf(record, key)]),
+      );
+      const existed = await cache.transactionWith(deletes, [unlisted, ...unindexed], options);
       removed += members.filter((key, at) => existed?.[at] && guardedKeyOf(key) === null).length;
     } while (cursor !== "0");
   } catch (error) {
     throw afterWrites(error);
   }
   return removed;
+}
+
+/** Changes the tag index on the shard of `key`. */
+function indexSteps(
+  router: DataSource["router"],
+  name: "ZADD" | "ZREM",
+  key: string,
+  args: readonly string[],
+): TransactionStep[] {
+  if (!router.allows(SINCE.recoveryRepair)) return [];
+  const index = tagIndexOf(router.shardMap, router.shardOf(key));
+  return [
+    stepAt({ shard: router.shardOf(index), key: index }, { type: "call", args: [name, index, ...args] }),
+  ];
+}
+
+/** A recovered shard is busy until its tag records are complete. */
+async function scanRecord(
+  { cache, clock }: DataSource,
+  scan: string[],
+  options: CallOptions,
+): Promise<unknown> {
+  const deadlineMs = clock.nowMs() + (options.timeoutMs ?? cache.requestTimeoutMs);
+  for (;;) {
+    try {
+      return await cache.collections.ask(scan, options);
+    } catch (error) {
+      if (!(error instanceof CremaError) || error.code !== "CREMA_BUSY" || clock.nowMs() >= deadlineMs)
+        throw error;
+      await sleep(clock, BUSY_RETRY_MS);
+    }
+  }
 }

@@ -58,7 +58,10 @@ export class Lock {
   readonly #source: DataSource;
   readonly #grant: Grant;
   readonly #renewal: Renewal;
-  readonly #use: LockUse = { end: (reason, releases) => this.#lose(reason, releases) };
+  readonly #use: LockUse = {
+    end: (reason, releases) => this.#lose(reason, releases),
+    verify: () => this.#renewal.verify(),
+  };
   readonly #lost = new AbortController();
   #releasing: Promise<boolean> | null = null;
 

@@ -42,6 +42,11 @@ export class Renewal {
     this.#deadline?.cancel();
   }
 
+  /** Renews at once, to learn whether the lease still exists. */
+  verify(): void {
+    if (!this.#ended) this.#renewIn(0);
+  }
+
   #schedule(): void {
     const leftMs = this.#lease.untilMs - this.#clock.nowMs();
     const noticeMs = Math.min(NOTICE_MS_MAX, this.#ttlMs * NOTICE_SHARE);
@@ -51,6 +56,7 @@ export class Renewal {
   }
 
   #renewIn(delayMs: number): void {
+    this.#next?.cancel();
     this.#next = this.#clock.setTimer(delayMs, () => void this.#renew());
   }
 

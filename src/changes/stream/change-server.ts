@@ -306,6 +306,8 @@ export class ChangeServer {
   }
 
   #logOf(shard: ShardId): ChangeLog | null {
+    // Backups and replicas keep their copy of a lost shard until it has been refilled.
+    if (this.#deps.shards.machine(shard)?.repair === "closed") return null;
     return this.#deps.shards.canReadLocally(shard) ? (this.#taps.get(shard)?.log ?? null) : null;
   }
 

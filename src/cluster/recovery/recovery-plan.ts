@@ -94,6 +94,22 @@ export function childrenToCome(
   return [...groups.keys()].filter((group) => forced.has(unsplitAncestorOf(group, map, groups)));
 }
 
+/** The last surviving log index of each shard of `steps`, and of the descendants that they will split off. */
+export function survivingIndexes(
+  map: ClusterMap,
+  answers: ReadonlyMap<NodeId, RecoveryFacts>,
+  steps: readonly RecoveryStep[],
+): ReadonlyMap<ShardId, number> {
+  const groups = replicasByGroup(map, answers);
+  const forced = new Map(steps.map(({ group, lastIndex }) => [group, lastIndex]));
+  return new Map(
+    shardsOf(map).groups.flatMap((group) => {
+      const lastIndex = forced.get(unsplitAncestorOf(group, map, groups) ?? group);
+      return lastIndex === undefined ? [] : [[shardOfGroup(group), lastIndex] as const];
+    }),
+  );
+}
+
 function replicasByGroup(
   map: ClusterMap,
   answers: ReadonlyMap<NodeId, RecoveryFacts>,

@@ -8,6 +8,8 @@
  * live after all, cut off, they go on acknowledging what is thrown away when they are met again.
  * @see raft/forced.ts, decisions/0015
  */
+
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import {
   type GroupId,
@@ -28,6 +30,9 @@ import type { ClusterMap } from "../cluster-map.ts";
 import { RECOVERY_VERSION_STEP } from "../map-machine.ts";
 import type { MapSpread } from "../map-spread.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
+import { repairChange, repairStateOf, withRecovered } from "../settings/repair-state.ts";
+import { OBSTACLE } from "../settings/restore-state.ts";
+import type { SettingsWriter } from "../settings/settings-writer.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { decodeFacts, encodeFacts, type RecoveryFacts, replicasIn } from "./recovery-facts.ts";
 import {
@@ -36,6 +41,7 @@ import {
   type RecoveryPlan,
   type RecoveryStep,
   removalOf,
+  survivingIndexes,
 } from "./recovery-plan.ts";
 
 const METHOD_FACTS = "cluster.recovery-facts";
@@ -43,6 +49,7 @@ const METHOD_FORCE = "cluster.recovery-force";
 const CALL_TIMEOUT_MS = 2_000;
 /** Until the system group leads again and has committed who is lost; and then until the shards lead. */
 const SETTLE_MS = 15_000;
+const REPAIR_WAIT_MS = 5_000;
 const LOOK_EVERY_MS = 100;
 
 export interface RecoveryParts {
@@ -54,6 +61,7 @@ export interface RecoveryParts {
   readonly system: SystemGroup;
   readonly map: () => ClusterMap | null;
   readonly spread: Pick<MapSpread, "deliver">;
+  readonly settings: () => Pick<SettingsWriter, "change">;
   /** Makes this node's replica of `group` its only voter, in a term of at least `ballot` steps. False when it leads, or cannot be used. */
   readonly force: (group: GroupId, ballot: number) => boolean;
   /** A shard continues from this node's replica, whose log ends at `lastIndex`; 0: it had none. */
@@ -128,6 +136,7 @@ export class Recovery {
           retryable: true,
         });
       const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
+      await this.#close(fenced, ballot);
       await this.#forceShards(shards, ballot);
       await this.#untilLed(shards);
       await this.#recoverChildren(childrenToCome(fenced.map, fenced.answers, shards), ballot);
@@ -164,10 +173,38 @@ export class Recovery {
           retryable: true,
         },
       );
+    await this.#close({ map, answers, plan }, null);
     await this.#forceShards(shards, null);
     await this.#untilLed(plan.steps);
     await this.#recoverChildren(childrenToCome(map, answers, shards), null);
+    await this.#untilRepaired();
     return plan;
+  }
+
+  /** Closes the shards of the plan on all members, until the leader of the system group has refilled them. */
+  async #close({ map, answers, plan }: Survey, ballot: number | null): Promise<void> {
+    const shards = survivingIndexes(map, answers, plan.steps);
+    if (shards.size === 0 || map.clusterVersion < SINCE.recoveryRepair) return;
+    const next = withRecovered(repairStateOf(map.shared), shards);
+    const unconfirmed = await this.#parts.settings().change((settings) => {
+      if (ballot !== null && ballot !== ballotOf(this.#parts.map()?.version ?? 0))
+        throw refused("a later recovery has begun");
+      return [repairChange(settings, next)];
+    }, SETTLE_MS);
+    if (unconfirmed.some((node) => answers.has(node)))
+      throw new CremaError("CREMA_BUSY", "not every member has confirmed the recovery; run it again", {
+        retryable: true,
+      });
+  }
+
+  /** A refill that is long, or has met an obstacle, continues after the recovery has returned. */
+  async #untilRepaired(): Promise<void> {
+    const { clock, map } = this.#parts;
+    for (const deadlineMs = clock.nowMs() + REPAIR_WAIT_MS; clock.nowMs() < deadlineMs; ) {
+      const shared = map()?.shared;
+      if (repairStateOf(shared).recovered.size === 0 || shared?.restore.has(OBSTACLE)) return;
+      await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+    }
   }
 
   /** Children that restart empty go first, because a recovered parent founds each child of which it finds no replica. */

@@ -1,6 +1,13 @@
 /** The progress of `--restore-from`, as shared settings of the kind `restore`. One change can so end a restore and set the users. */
+
+import { textFromBinary } from "../../wire/binary-text.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { NO_SHARED_SETTINGS, type SharedSettings, withChanges } from "./shared-settings.ts";
+import {
+  NO_SHARED_SETTINGS,
+  type SettingChange,
+  type SharedSettings,
+  withChanges,
+} from "./shared-settings.ts";
 
 /** Present from the founding until the restore is complete. Its value is the revision at which the latest attempt is fenced. */
 export const PENDING = "pending";
@@ -10,6 +17,11 @@ export const PREDECESSOR = "predecessor";
 export const LOCATION_MARK = "location-mark";
 /** The ids of the predecessor and of its ancestors, separated by commas. */
 export const ANCESTORS = "ancestors";
+
+/** Why the restore, or the refill of lost shards, cannot go on. */
+export const OBSTACLE = "obstacle";
+/** Present if the restore or refill may end without all keys. */
+export const PARTIAL = "partial";
 
 export const RESTORING = "the cluster is restoring its backup";
 
@@ -30,4 +42,15 @@ export function isRestoring(map: ClusterMap | null): boolean {
 /** Whether the users and configuration of the backup are still missing. The first attempt adds them when it reserves its revisions. */
 export function awaitsRestoredSettings({ restore }: SharedSettings): boolean {
   return restore.get(PENDING) === "0";
+}
+
+/** null removes the entry. */
+export function restoreSetting(name: string, value: string | number | null): SettingChange {
+  return { kind: "restore", name, value: value === null ? null : String(value) };
+}
+
+/** `status`, followed by the obstacle if there is one. */
+export function withObstacle(status: string, map: ClusterMap | null): string {
+  const obstacle = map?.shared?.restore.get(OBSTACLE);
+  return obstacle === undefined ? status : `${status}; ${textFromBinary(obstacle)}`;
 }

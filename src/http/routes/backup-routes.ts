@@ -3,10 +3,18 @@
  * What the bytes mean is in `wire/backup/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
  */
 
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type RestoreTarget,
+  ShardFull,
+  writeKeys,
+  writeLibraries,
+} from "../../backup/restore/restore-writer.ts";
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { databaseOf } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ClusterId, ShardId } from "../../base/ids.ts";
+import { versionFloor } from "../../base/version-floor.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
 import { allShards } from "../../commands/shared/scatter-gather.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
@@ -22,19 +30,16 @@ import { decodeBackupLibraries } from "../../wire/backup/backup-libraries.ts";
 import { textFromBinary } from "../../wire/binary-text.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { BackupSection, sectionCount } from "../backup-section.ts";
-import { type PutBackOptions, putBack } from "../block-restore.ts";
 import type { Caller } from "../caller.ts";
 import { badRequest, failureAnswer, HttpFailure, INTERNAL_FAILURE } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
-import { putBackLibraries } from "../library-restore.ts";
 import { ResponseSink } from "../response-sink.ts";
 
 /** Blocks being put back at once by one node; each is held in memory meanwhile. */
 export const RESTORE_BLOCKS_MAX = 16;
-/** How long one block is tried, busy shards and elections included. */
-const BLOCK_TIMEOUT_MS = 30_000;
+const NO_KEYS = Object.freeze({ written: 0, skipped: 0, expired: 0 });
 
 export function backupRoutes(services: HttpServices): readonly Route[] {
   const { shardApi, admin } = services;
@@ -64,7 +69,10 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
         requireCuts(services, "a consistent backup needs");
         const sink = new ResponseSink(response, () => {});
         sink.end(
-          await admin.backups.sendCut(cutRights(caller).readsSettings ? ["user", "config"] : [], sink),
+          await admin.backups.sendCut(
+            cutRights(caller).readsSettings ? ["user", "config", "placement"] : ["placement"],
+            sink,
+          ),
         );
         return null;
       },
@@ -104,6 +112,19 @@ export function backupRoutes(services: HttpServices): readonly Route[] {
       takes: "application/json",
       run: async (request) => ({ body: { raised: await raiseCounters(services, request) } }),
     },
+    {
+      method: "GET",
+      path: "/backup/capacity",
+      right: "crema|restore",
+      run: async () => ({ body: await admin.restores.capacity() }),
+    },
+    {
+      method: "POST",
+      path: "/backup/partial",
+      right: "crema|manage",
+      takes: "application/json",
+      run: async () => ({ body: { accepted: await admin.restores.acceptPartial() } }),
+    },
   ];
 }
 
@@ -133,20 +154,19 @@ async function restoreExtra(
   services: HttpServices,
   request: HttpRequest,
   { extra, packed }: BackupBlock,
-  { existing }: PutBackOptions,
+  { overwrites }: RestoreTarget,
 ): Promise<object> {
   const { backups } = services.admin;
   const { caller } = request;
-  const noKeys = { written: 0, skipped: 0, expired: 0 };
   requireCuts(services, "restoring eventual keyspaces, users or settings needs");
   try {
-    if (extra === "eventual") return { ...noKeys, eventual: await backups.restoreEventual(packed) };
+    if (extra === "eventual") return { ...NO_KEYS, eventual: await backups.restoreEventual(packed) };
     caller.check("acl|setuser", "");
     caller.check("config|set", "");
     const keptUser = request.query("ownUser") === "replace" ? null : caller.userName;
-    const options = { overwrites: existing === "overwrite", keptUser };
+    const options = { overwrites, keptUser };
     return {
-      ...noKeys,
+      ...NO_KEYS,
       shared: await backups.restoreSettings(packed, options, `over HTTP from ${request.sender}`),
     };
   } catch (error) {
@@ -179,7 +199,8 @@ function restoringSome(services: HttpServices): Route["run"] {
   let restoring = 0;
   return async (request) => {
     checkCluster(request, admin.clusterId);
-    const options = putBackOptions(request, services);
+    const target = targetOf(request, services);
+    const elapsedMs = naturalOf("elapsedMs", request.query("elapsedMs") ?? "0");
     const block = blockIn(request.body);
     const sources = block.holdsLibraries ? checked(() => decodeBackupLibraries(block)) : null;
     const entries =
@@ -207,12 +228,11 @@ function restoringSome(services: HttpServices): Route["run"] {
     }
     restoring++;
     try {
-      if (block.extra !== undefined) return { body: await restoreExtra(services, request, block, options) };
-      return {
-        body: await (sources === null
-          ? putBack(shardApi, entries, options)
-          : putBackLibraries(shardApi, sources, options)),
-      };
+      if (block.extra !== undefined) return { body: await restoreExtra(services, request, block, target) };
+      if (sources !== null) return { body: { ...NO_KEYS, libraries: await writeLibraries(target, sources) } };
+      return { body: await writeKeys(target, entries, elapsedMs) };
+    } catch (error) {
+      throw error instanceof ShardFull ? new HttpFailure(507, "CLUSTER_FULL", error.message) : error;
     } finally {
       restoring--;
     }
@@ -228,7 +248,11 @@ async function raiseCounters(
   const revision = naturalOf("revision", request.query("revision") ?? "");
   const wallMs = naturalOf("takenAtMs", request.query("takenAtMs") ?? "");
   if (!shardApi.allows(SINCE.lockTable)) return false;
-  const command = { type: "raise-counters", revision, wallMs } as const;
+  const command = {
+    type: "raise-counters",
+    revision: versionFloor(revision, shardApi.wallMs() - wallMs),
+    wallMs,
+  } as const;
   await Promise.all(
     allShards(shardApi).map((shard) =>
       promisedReply((sink) => shardApi.write(shard, command, requestTimeoutMs, sink)),
@@ -279,11 +303,24 @@ function checkCluster(request: HttpRequest, clusterId: ClusterId | null): void {
   throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
 }
 
-function putBackOptions(request: HttpRequest, { requestTimeoutMs }: HttpServices): PutBackOptions {
+/** Ordinary requests, since the cluster serves clients meanwhile. */
+function targetOf(request: HttpRequest, { shardApi, requestTimeoutMs }: HttpServices): RestoreTarget {
   const existing = request.query("existing") ?? "skip";
   if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing must be skip or overwrite");
-  const elapsedMs = naturalOf("elapsedMs", request.query("elapsedMs") ?? "0");
-  return { existing, elapsedMs, requestTimeoutMs, deadlineMs: performance.now() + BLOCK_TIMEOUT_MS };
+  return {
+    overwrites: existing === "overwrite",
+    shardOf: (key) => shardApi.shardOf(key),
+    write: (shard, op, sink) => shardApi.write(shard, op, requestTimeoutMs, sink),
+    writeAll(command, sink) {
+      const steps = allShards(shardApi).map((shard) => ({ shard, command, query: null }));
+      promisedReply((all) => shardApi.transact(steps, [], requestTimeoutMs, all)).then(
+        (replies) => sink.reply(replyArray(replies)[0] ?? null),
+        (error: CremaError) => sink.fail(error),
+      );
+    },
+    nowMs: () => performance.now(),
+    sleep,
+  };
 }
 
 function blockIn(body: Buffer): BackupBlock {

@@ -14,7 +14,7 @@ import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
 import type { MembershipLayer } from "./membership-layer.ts";
 import type { RequestLayer, RequestListener } from "./request-layer.ts";
-import { createShardMachine } from "./shard-machines.ts";
+import { createShardMachine, followRepairs } from "./shard-machines.ts";
 
 export type NodeLayers = BaseLayer & ConsensusLayer & DataLayer & RequestLayer & MembershipLayer;
 
@@ -94,10 +94,12 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     formerBoots: () => membership.formerBoots,
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
+      followRepairs(node);
       node.splitWatch.mapChanged(map, previous);
       node.router.followLayout();
       node.splits.replicas.look();
       node.automaticBackups.mapChanged();
+      node.repairs.mapChanged();
       node.hooks.onMap();
       if (control.isListed) node.lifecycle.joined();
       membership.mapChanged(map, previous);

@@ -1,6 +1,7 @@
 /** Layer 5 of a node: how it finds, joins and leaves a cluster, what it reports about it, and its periodic sweep. */
 
 import { AutomaticBackups } from "../../backup/automatic-backups.ts";
+import { Repairs } from "../../backup/restore/repairs.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
 import type { Random } from "../../base/random.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
@@ -63,6 +64,8 @@ export interface MembershipLayer {
   readonly splitWatch: SplitWatch;
   readonly oldClients: OldClientRequests;
   readonly sweep: NodeSweep;
+  readonly repairs: Repairs;
+  readonly usages: Resharding["usages"];
   readonly shutdown: Shutdown;
   readonly automaticBackups: AutomaticBackups;
   readonly exportProblems: ExportProblems;
@@ -141,7 +144,8 @@ export function createMembershipLayer({
   const settings = new SettingDifferences(node, calls);
   const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
-  const automaticBackups = resources.add(new AutomaticBackups(node, calls, stores));
+  const usages: MembershipLayer["usages"] = () => resharding.usages();
+  const automaticBackups = resources.add(new AutomaticBackups({ ...node, usages }, calls, stores));
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
@@ -178,6 +182,8 @@ export function createMembershipLayer({
     splitWatch,
     oldClients,
     sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, autoSplit, oldClients })),
+    repairs: resources.add(new Repairs({ ...node, usages }, stores)),
+    usages,
     shutdown: new Shutdown(serving),
     automaticBackups,
     exportProblems,

@@ -1,9 +1,11 @@
 /** Creates the state machines of a node's replicas, connected to its watches, limits and clocks. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { groupOfShard, logIndex, type ShardId, shardId } from "../../base/ids.ts";
+import { groupOfShard, logIndex, type ShardId, shardId, shardOfGroup } from "../../base/ids.ts";
+import { repairStateOf } from "../../cluster/settings/repair-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { restoreCheckpoint } from "../../host/group-beginning.ts";
+import { repairPhaseOf } from "../../replica/repair-gate.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -45,6 +47,7 @@ export function createShardMachine(
       : null;
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
   machine.marksOf = () => shardClocks.marksFor(shard);
+  machine.repair = repairPhaseOf(repairStateOf(node.control.map?.shared), shard);
   machine.tap = node.changeServer.createTap(shard, machine);
   machine.onSplit = (half) => openChild(node, shard, half);
   machine.onShardCount = (count) => {
@@ -63,6 +66,13 @@ export function createShardMachine(
     machine.foundingCheckpoint = state.checkpoint;
   }
   return machine;
+}
+
+/** Closes or opens the replicas of recovered shards, as the cluster map says. */
+export function followRepairs({ control, groups }: HoldingNode): void {
+  const state = repairStateOf(control.map?.shared);
+  for (const { id, machine } of groups.groups())
+    if (machine instanceof ShardMachine) machine.repair = repairPhaseOf(state, shardOfGroup(id));
 }
 
 /** Opens the replica of a child, while the replica of `parent` applies the split. */

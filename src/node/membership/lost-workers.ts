@@ -1,7 +1,7 @@
 /**
  * Recovers groups that have lost their majority with workers of this machine that had no disk. Normally only an operator can tell a
  * dead member from an unreachable one, but here the parent process has seen the worker exit, and its state is gone with it. A shard
- * continues from its standby if it has one, and otherwise starts empty. Nothing is done while any other member is unreachable.
+ * continues from its standby if it has one, otherwise from the backup, or empty. Nothing is done while any other member is unreachable.
  */
 import { CremaError } from "../../base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
@@ -56,7 +56,7 @@ export class LostWorkers {
     const empty = shards.filter(({ lastIndex }) => lastIndex === 0).length;
     log(
       "warn",
-      `recovering ${shards.length} shards of a worker that died without a disk; ${empty} start empty`,
+      `recovering ${shards.length} shards of a worker that died without a disk; ${empty} ${this.#node.options.backupTo === "" ? "start empty" : "are refilled from the backup"}`,
     );
     this.#isIncomplete = true;
     await control.recovery.run(lost);

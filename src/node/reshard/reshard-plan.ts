@@ -12,7 +12,7 @@ import { splitOf } from "../../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
 import { isDoubled } from "../../placement/shard-tree.ts";
-import { type MemberUsage, NO_USAGE, USAGE_UNITS, type Usage } from "./member-usage.ts";
+import { type MemberUsage, NO_USAGE, USAGE_UNITS, type Usage } from "../../replica/capacity/member-usage.ts";
 
 /** Obstacles of one kind that are listed. The others are counted. */
 const LISTED_MAX = 3;

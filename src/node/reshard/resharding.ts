@@ -4,7 +4,7 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import { groupOfShard, SHARDS_MAX, shardId } from "../../base/ids.ts";
+import { groupOfShard, type NodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../base/limits.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import type { MapCommand } from "../../cluster/map-command.ts";
@@ -20,10 +20,10 @@ import type {
 } from "../../contracts/reshard-api.ts";
 import { reshardProgress, reshardText } from "../../contracts/reshard-progress.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
+import { decodeUsage, encodeUsage, type MemberUsage, ownUsage } from "../../replica/capacity/member-usage.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { askMembers } from "../status/ask-members.ts";
 import type { ClusterView } from "../status/cluster-view.ts";
-import { decodeUsage, encodeUsage, type MemberUsage, ownUsage } from "./member-usage.ts";
 import { eligibleCount, planReshard } from "./reshard-plan.ts";
 import type { SplitDriver } from "./split-driver.ts";
 import { readyShards } from "./split-reports.ts";
@@ -69,13 +69,17 @@ export class Resharding {
   /** @see CremaNode.reshardPlan */
   async plan(target: ReshardTarget): Promise<ReshardPlan> {
     const checked = checkedTarget(target);
-    const { nodeId, view } = this.#node;
+    const { view } = this.#node;
     const map = this.#map();
     const status = await this.#whileOpen(view.status());
+    return planReshard({ map, status, usages: await this.usages() }, checked);
+  }
+
+  /** Of this node and of the members that respond. */
+  async usages(): Promise<ReadonlyMap<NodeId, MemberUsage>> {
     const responses = await this.#whileOpen(askMembers(this.#node, this.#calls, USAGE_CALL));
     const usages = new Map(responses.map(([member, usage]) => [member, decodeUsage(usage)]));
-    usages.set(nodeId, this.#ownUsage());
-    return planReshard({ map, status, usages }, checked);
+    return usages.set(this.#node.nodeId, this.#ownUsage());
   }
 
   /** @see CremaNode.reshard */

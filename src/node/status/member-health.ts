@@ -4,7 +4,8 @@
  */
 
 import type { GroupId, NodeId } from "../../base/ids.ts";
-import { isRestoring, RESTORING } from "../../cluster/settings/restore-state.ts";
+import { repairStateOf } from "../../cluster/settings/repair-state.ts";
+import { isRestoring, RESTORING, withObstacle } from "../../cluster/settings/restore-state.ts";
 import type { Member } from "../../contracts/member.ts";
 import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
 import type { Rpc } from "../../transport/rpc.ts";
@@ -56,7 +57,11 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
   if (!node.control.isListed)
     return trouble("waiting", "the cluster does not list this node as a member yet");
-  if (isRestoring(node.control.map)) return trouble("waiting", node.router?.refusal ?? RESTORING);
+  if (isRestoring(node.control.map))
+    return trouble("waiting", withObstacle(node.router?.refusal ?? RESTORING, node.control.map));
+  const { size } = repairStateOf(node.control.map.shared).closed;
+  if (size > 0)
+    return trouble("waiting", withObstacle(`${size} recovered shards are being refilled`, node.control.map));
   const failed = [...node.groups.failedGroups];
   if (failed.length > 0)
     return trouble("groups-failed", `groups ${failed.join(", ")} stopped on a broken invariant`);

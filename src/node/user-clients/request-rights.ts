@@ -3,7 +3,7 @@
  * refused. `user-requests.ts` checks in addition that sessions, transactions and tickets belong to the client.
  */
 import type { KeyAccess } from "../../base/categories.ts";
-import { GUARD_GLOB, guardedKeyOf } from "../../base/computed-keys.ts";
+import { GUARD_GLOB, guardedKeyOf, parseIndexMember, TAG_INDEX_PREFIX } from "../../base/computed-keys.ts";
 import { DATABASE_MARK_START, databaseOf } from "../../base/databases.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
@@ -164,6 +164,8 @@ function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {
 export function denialOfCall(user: UserRights, { args }: CommandInvocation): Denial {
   const command = checkedCommand(SHARD_COMMANDS, args);
   if (command instanceof ErrorReply) return notAvailable("this command");
+  if ((args[0] === "ZADD" || args[0] === "ZREM") && isTagIndex(args[1] ?? ""))
+    return denialOfIndexChange(user, args);
   const spec = scriptCommand(command.name)?.spec;
   const keys = keyPositions(command, args).map((at) => args[at] ?? "");
   const isUsual = keys.length > 0 && keys.every((key) => key !== "" && databaseOf(key) === 0);
@@ -171,6 +173,22 @@ export function denialOfCall(user: UserRights, { args }: CommandInvocation): Den
     return notAvailable(`this use of ${command.name}`);
   const missing = missingPermission(user, spec, args);
   return missing && ruleRequired(`${missing.reason === "command" ? "+" : "~"}${missing.object}`);
+}
+
+function isTagIndex(key: string): boolean {
+  return key.startsWith(TAG_INDEX_PREFIX) && /^\{\d{1,6}\}$/.test(key.slice(TAG_INDEX_PREFIX.length));
+}
+
+/** All users share the tag indexes. A member counts as its tag record and its key. */
+function denialOfIndexChange(user: UserRights, [name = "", , ...args]: readonly string[]): Denial {
+  for (const [at, arg] of args.entries()) {
+    if (name === "ZADD" && at % 2 === 0 && Number(arg) > 0) continue;
+    const member = parseIndexMember(arg);
+    const denial =
+      member === null ? MALFORMED : needsKeys(user, name.toLowerCase(), [member.record, member.key], "write");
+    if (denial !== null) return denial;
+  }
+  return null;
 }
 
 function needsKeys(user: UserRights, command: string, keys: readonly string[], access: KeyAccess): Denial {

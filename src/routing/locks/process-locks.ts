@@ -4,6 +4,7 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import { ballotOf } from "../../cluster/recovery/recovery.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { LockNews, type NewsSurroundings } from "./lock-news.ts";
@@ -19,6 +20,8 @@ export interface LockUse {
    * `releases` false: a held lock is left to expire.
    */
   end(reason: CremaError, releases: boolean): Promise<void>;
+  /** Of a held lock: checks that its shard still knows it. */
+  verify?(): void;
 }
 
 export class ProcessLocks {
@@ -32,6 +35,7 @@ export class ProcessLocks {
   /** Ends the pauses before retries. */
   readonly #pauses = new Set<() => void>();
   #lastId = 0;
+  #ballot = 0;
   #isClosed = false;
 
   constructor(node: NewsSurroundings, writes: ShardWrites, clock: Clock) {
@@ -69,6 +73,13 @@ export class ProcessLocks {
   /** The shards have split. Waiting tickets ask again, each at the shard that has its lock now. */
   followSplit(): void {
     for (const news of this.#news.values()) news.dropAll();
+  }
+
+  /** A forced recovery, which shows in the version of the cluster map, may have lost locks. */
+  followRecovery(mapVersion: number): void {
+    if (ballotOf(mapVersion) === this.#ballot) return;
+    this.#ballot = ballotOf(mapVersion);
+    for (const use of this.#uses) use.verify?.();
   }
 
   routeChanged(shard: ShardId): void {

@@ -13,6 +13,8 @@ import { notReady } from "../pending-request.ts";
 
 /** The fields of the cluster map that routing needs. */
 export interface KnownLayout extends ShardLayout {
+  /** Of the cluster map. */
+  readonly version?: number;
   readonly split?: { readonly isDoubling: boolean };
 }
 

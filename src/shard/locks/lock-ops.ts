@@ -3,6 +3,7 @@
  * cannot be part of one, and are accepted at the memory limit: the table has a limit of its own.
  */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import {
   type FieldReader,
   type FieldWriter,
@@ -170,6 +171,7 @@ export const beginTokenEraOp: LogOpSpec<BeginTokenEraOp> = {
     const isRecovery = era > Math.max(1, shard.locks.tokens.era);
     shard.locks.tokens.beginEra(era, wallMs);
     if (isRecovery) shard.skipLostHistory(((era - 1) * ERA_SPAN) % REVISION_MAX);
+    if (isRecovery && shard.entry.allows(SINCE.recoveryRepair)) shard.locks.pauseGrants();
     return null;
   },
 };

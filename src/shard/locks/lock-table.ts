@@ -28,6 +28,11 @@ const GRANTS_MAX = 1_000;
 export const SWEEP_ITEMS_MAX = 256;
 const SWEEP_NAME_BYTES_MAX = 256 * 1024;
 
+/** While the lock with this name is held, no other is granted. No client can name it. */
+const GRANT_PAUSE = "recovery";
+/** Holders renew when their cluster map shows a recovery, and clients fetch that map every 5 s. */
+export const GRANT_PAUSE_MS = 7_000;
+
 /** What the table reads of its shard. */
 export interface LockDeps {
   readonly keyspace: Keyspace;
@@ -135,6 +140,22 @@ export class LockTable {
     return ticket.state !== "waiting";
   }
 
+  /** After a forced recovery, gives the holders of lost tickets time to learn of it. Requests are queued meanwhile. */
+  pauseGrants(): void {
+    const token = this.#nextNumber();
+    const record = {
+      owner: null,
+      id: 0,
+      permits: 1,
+      ttlMs: 0,
+      place: token,
+      state: "held",
+      token,
+      atMs: 0,
+    } as const;
+    this.#lease(this.#locks.get(GRANT_PAUSE)?.standIn ?? this.#add(GRANT_PAUSE, record), GRANT_PAUSE_MS);
+  }
+
   /** Ends the expired leases of `names`, drops the waiters and offers of `absent` owners, and serves the next waiters. */
   sweep(names: readonly string[], absent: readonly BootNonce[]): void {
     const touched = new Set<LockQueue>();
@@ -164,6 +185,7 @@ export class LockTable {
    * that queues gets a stand-in ticket, so that holders of the table cannot starve it.
    */
   takeByKey(name: string): number {
+    if (this.#isPaused) return 0;
     const lock = this.#locks.get(name);
     if (lock === undefined) return this.#nextNumber();
     const { standIn } = lock;
@@ -192,7 +214,7 @@ export class LockTable {
           this.#nextExpiryMs = Math.min(this.#nextExpiryMs, atMs);
         }
     }
-    for (const lock of this.#contended)
+    for (const lock of this.#isPaused ? [] : this.#contended)
       if (this.#fits(lock, (lock.waiters[0] as Ticket).permits, nowMs)) due.add(lock);
     const names: string[] = [];
     let bytes = 0;
@@ -244,6 +266,10 @@ export class LockTable {
     }
     for (const ticket of record.tickets) this.#add(record.name, ticket);
     this.#nextExpiryMs = Number.NEGATIVE_INFINITY;
+  }
+
+  get #isPaused(): boolean {
+    return this.#locks.get(GRANT_PAUSE)?.standIn != null;
   }
 
   /** Places and tokens come from one counter. */
@@ -323,7 +349,7 @@ export class LockTable {
     const { keyspace, machineTimeMs } = this.#shard;
     let served = 0;
     let counted = { permits: -1, keyLeases: 0 };
-    for (const ticket of lock.waiters) {
+    for (const ticket of this.#isPaused ? [] : lock.waiters) {
       const { permits } = ticket;
       if (served === GRANTS_MAX || !lock.admits(permits, 0)) break;
       // A count for more permits is an upper bound for fewer.

@@ -80,6 +80,8 @@ const usual: Answer = (request, response, body) => {
     response.end(Buffer.concat(sectionParts(Number(shard), SHARDS[Number(shard)] ?? [])));
   else if (request.url === "/backup") {
     response.end(JSON.stringify({ clusterId: CLUSTER, shardCount: SHARDS.length, keys: keysHeld, bytes: 9 }));
+  } else if (request.url === "/backup/capacity") {
+    response.end(JSON.stringify({ evictions: {}, shortage: null }));
   } else if (request.url?.startsWith("/backup/counters")) {
     response.end(JSON.stringify({ raised: true }));
   } else {

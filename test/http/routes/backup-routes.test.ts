@@ -286,6 +286,6 @@ test("a restore raises the versions of all shards above a revision of the backup
   await putBack(keys.map((key) => entry(key)));
   for (const key of keys) {
     const { headers } = await fixture.fetch(`/kv/${key}`);
-    expect(Number(headers.get("etag")?.replaceAll('"', ""))).toBeGreaterThan(5_000);
+    expect(Number(headers.get("etag")?.replaceAll('"', ""))).toBeGreaterThan(5_000 + 2 ** 32);
   }
 });

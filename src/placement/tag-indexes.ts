@@ -1,0 +1,28 @@
+/** The name of each shard's tag index. @see TAG_INDEX_PREFIX */
+import { TAG_INDEX_PREFIX } from "../base/computed-keys.ts";
+import type { ShardId } from "../base/ids.ts";
+import type { ShardMap } from "./shard-map.ts";
+
+/** Ends the search if a placement rule keeps the names from some shard, which then uses the first name. */
+const TRIES_PER_SHARD = 64;
+
+const known = new WeakMap<ShardMap, ReadonlyMap<ShardId, string>>();
+
+/** The lowest-numbered name that belongs to `shard`. After a split, the parent's name is therefore that of one of the halves. */
+export function tagIndexOf(map: ShardMap, shard: ShardId): string {
+  return (known.get(map) ?? findNames(map)).get(shard) ?? nameOf(0);
+}
+
+function findNames(map: ShardMap): ReadonlyMap<ShardId, string> {
+  const names = new Map<ShardId, string>();
+  for (let number = 0; names.size < map.count && number < TRIES_PER_SHARD * map.count; number++) {
+    const shard = map.shardOf(nameOf(number));
+    if (!names.has(shard)) names.set(shard, nameOf(number));
+  }
+  known.set(map, names);
+  return names;
+}
+
+function nameOf(number: number): string {
+  return `${TAG_INDEX_PREFIX}{${number}}`;
+}

@@ -1,0 +1,75 @@
+import { expect, it } from "vitest";
+import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
+import { StateReader } from "../../src/backup/history/restored-state.ts";
+import { versionFloor } from "../../src/base/version-floor.ts";
+import { collectionKindOf } from "../../src/store/value-table.ts";
+
+const state = { shard: 0, sequence: 1, version: 1, expiresAtMs: 0 };
+const set = (key, value) => ({ ...state, type: "set", key, value });
+const run = (...args) => ({ ...state, type: "command", key: args[1], commands: [args], atMs: 0 });
+const del = (key) => ({ ...state, type: "delete", key, reason: "deleted" });
+
+/** The entries of a history, each with the number of the commit at which it was returned. */
+async function restore(snapshot, commits) {
+  const position = { cluster: "0".repeat(16), isConsistent: true, shards: [null] };
+  const batch = (...events) => ({ type: "batch", batch: { events, position, cut: 0, asOfMs: 100 } });
+  let read = 0;
+  async function* history() {
+    read = 0;
+    yield batch(
+      { type: "snapshot-begin", shard: 0, timeMs: 0 },
+      { type: "snapshot", shard: 0, records: snapshot },
+    );
+    for (const record of commits) {
+      read++;
+      yield batch({ type: "commit", timeMs: 1, records: [record] });
+    }
+  }
+  const entries = [];
+  for await (const piece of new StateReader(
+    history,
+    (await findRestorePoint(history)).point,
+    () => 0,
+  ).pieces())
+    entries.push(...piece.entries.map((entry) => ({ ...entry, read })));
+  return entries;
+}
+
+it("a value is returned once, at its last record, and removed keys are not", async () => {
+  const entries = await restore(
+    [set("kept", "1"), set("appended", "a"), set("deleted", "1"), set("replaced", "1")],
+    [
+      run("APPEND", "replaced", "x"),
+      set("replaced", "2"),
+      run("APPEND", "appended", "b"),
+      { ...state, type: "expire", key: "appended", expiresAtMs: 600 },
+      del("deleted"),
+      set("again", "old"),
+      del("again"),
+      run("APPEND", "again", "new"),
+      { ...set("expired", "1"), expiresAtMs: 50 },
+    ],
+  );
+  expect(entries).toEqual([
+    { key: "kept", value: "1", remainingMs: null, read: 0 },
+    { key: "replaced", value: "2", remainingMs: null, read: 2 },
+    { key: "appended", value: "ab", remainingMs: 500, read: 4 },
+    { key: "again", value: "new", remainingMs: null, read: 8 },
+  ]);
+});
+
+it("a large collection that commands have built is returned in pieces, before the history ends", async () => {
+  const members = Array.from({ length: 2_000 }, () => "x".repeat(1_000));
+  const entries = await restore([], [run("RPUSH", "list", ...members), run("LPOP", "list"), del("other")]);
+  let from = 0;
+  for (const entry of entries) {
+    expect([entry.from ?? 0, entry.read]).toEqual([from, 2]);
+    from += collectionKindOf(entry.value).sizeOf(entry.value);
+  }
+  expect([from, entries.length > 1]).toEqual([1_999, true]);
+});
+
+it("a second restore of a backup begins above the versions that the first has issued", () => {
+  expect(versionFloor(7, 61_000)).toBeGreaterThan(versionFloor(7, 60_000) + 500_000);
+  expect(versionFloor(7, -60_000)).toBe(versionFloor(7));
+});

@@ -29,6 +29,7 @@ import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
+import { shardRefill } from "./shard-refill.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { pausedProcess, slowDisk } from "./slow-machines.ts";
 import { orderlyEnds, twoMachines } from "./two-machines.ts";
@@ -81,6 +82,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   failingEntry,
   automaticRecovery,
   recoveryInPartition,
+  shardRefill,
   fleetFromBucket,
   faultyBucket,
   eventualKeyspaces,

@@ -70,4 +70,50 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "auto-recovery",
     caughtBy: ["scenario"],
   },
+  {
+    name: "lost-shard-serves-before-refill",
+    what: "A recovered shard answers reads while it is still empty.",
+    edits: [
+      {
+        file: "src/replica/repair-gate.ts",
+        find: 'if (closed.has(shard)) return "closed";',
+        replace: 'if (closed.has(shard)) return "tags";',
+      },
+    ],
+    world: "shard-refill",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "lagging-survivor-replaces-backup",
+    what: "A surviving replica is kept although the backup is ahead of it.",
+    edits: [
+      {
+        file: "src/backup/restore/refill.ts",
+        find: "mark.sequence > lastIndex",
+        replace: "mark.sequence < 0",
+      },
+    ],
+    world: "shard-refill",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "lost-tag-records-stay-lost",
+    what: "Values that survive the loss of their tag record can no longer be invalidated.",
+    edits: [
+      {
+        file: "src/backup/restore/tag-repair.ts",
+        find: "if (parsed === null) return;",
+        replace: "if (parsed === null || recovered.size > 0) return;",
+      },
+    ],
+    world: "shard-refill",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "holder-misses-recovery",
+    what: "A holder believes in a lost lock until its next renewal.",
+    edits: [{ file: "src/routing/locks/process-locks.ts", find: "use.verify?.();", replace: "void use;" }],
+    world: "shard-refill",
+    caughtBy: ["scenario"],
+  },
 ]);

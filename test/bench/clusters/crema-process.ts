@@ -26,6 +26,8 @@ export interface ProcessOptions {
   readonly collects?: boolean;
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
+  /** Receives each line of its log. */
+  readonly onLine?: (line: string) => void;
 }
 
 export class CremaProcess {
@@ -37,7 +39,7 @@ export class CremaProcess {
   constructor(
     label: string,
     flags: Readonly<Record<string, string>>,
-    { profileDirectory = null, collects = false, checkout = "." }: ProcessOptions = {},
+    { profileDirectory = null, collects = false, checkout = ".", onLine }: ProcessOptions = {},
   ) {
     if (profileDirectory !== null) mkdirSync(profileDirectory, { recursive: true });
     const log =
@@ -64,6 +66,7 @@ export class CremaProcess {
     this.server = new ServerProcess(label, process.execPath, argv, {
       channel: true,
       onLine: (line) => {
+        onLine?.(line);
         log?.write(`${line}\n`);
         if (line === COLLECTED_LINE) this.#collections++;
         if (this.#ready === null && line.includes('"crema-node ready"')) this.#ready = JSON.parse(line);

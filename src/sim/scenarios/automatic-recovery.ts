@@ -100,8 +100,13 @@ export const recoveryInPartition: Scenario = {
     if (ending === "early") await world.pass(world.drawMs(AFTER_MS - 2_000));
     else await untilBallot(world);
     if (ending === "late") {
-      await world.until("the majority serves every shard", HEALED_LIMIT_MS, () =>
-        world.view.leaderless(world.view.groups, majority),
+      await world.until(
+        "the majority serves every shard",
+        HEALED_LIMIT_MS,
+        () =>
+          world.view.leaderless(world.view.groups, majority) ??
+          majority.map(({ node }) => node.notReadyReason()).find(Boolean) ??
+          null,
       );
       for (const { key } of pasts) await call(world, cache.put(key, "majority"));
       // The other side still leads some shards, and acknowledges what will be discarded.

@@ -43,7 +43,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "restore-stops-at-a-split",
-    what: "A restore does not replay the changes of children: their keys return as they were before the split.",
+    what: "A restore does not replay the changes after a split: keys return as they were before the split.",
     edits: [
       {
         file: "src/backup/history/final-records.ts",

@@ -35,7 +35,11 @@ export const shardRefill: Scenario = {
     if (world.random.nextBelow(4) === 0) await call(world, world.reader().node.resharding.run({ shards: 8 }));
     await world.whole("the cluster is healthy", LIMIT_MS);
 
-    const voters = view.votersOf(world.pick(view.groups.filter((group) => group !== SYSTEM_GROUP)));
+    // The writer of the backup has to reach every leader, so it takes no part in the partition.
+    const writer = fleet.lives.find(({ node }) => node.control.system.isLeader)?.node.nodeId;
+    const all = view.groups.filter((group) => group !== SYSTEM_GROUP).map((group) => view.votersOf(group));
+    const apart = all.filter((nodes) => nodes.every((node) => node !== writer));
+    const voters = world.pick(apart.length > 0 ? apart : all);
     const victims = world.random.shuffle(fleet.lives.filter(({ node }) => voters.includes(node.nodeId)));
     const observer = world.pick(fleet.lives.filter((life) => !victims.includes(life)));
     // Automatic recovery needs a majority of the system group.
@@ -43,7 +47,8 @@ export const shardRefill: Scenario = {
     const { cache } = memberProgram(observer);
     const each = <Result>(work: (key: string) => Promise<Result>) => call(world, Promise.all(KEYS.map(work)));
     const cached = (key: string) => cache.getOrSet(key, () => "stale", { tags: [key] });
-    for (const { address } of victims) if (laggard) fleet.network.partition(laggard.address, address);
+    for (const { address } of victims)
+      if (laggard && apart.length > 0) fleet.network.partition(laggard.address, address);
     if (laggard !== undefined) await world.pass(2_000);
     await each((key) => cache.put(key, "paid"));
     await each((key) => cached(`early ${key}`));
@@ -69,6 +74,8 @@ export const shardRefill: Scenario = {
     );
 
     world.measure("refilled (ms)", refillMs);
+    // Beyond the pause in which a recovered shard grants no locks.
+    await world.pass(7_500);
     const rivals = await each((key) => cache.tryLock(key));
     world.demand(!locks.some((lock, at) => lock.isHeld && rivals[at]), "a lock has one holder");
     await world.whole("the cluster is healthy again", LIMIT_MS);

@@ -66,5 +66,7 @@ function valueText(cache: CacheMachine, key: string, content: string): string {
   if (name === undefined) return `${type} ${digest}`;
   const reply = cache.query({ type: "call", args: [name, key, ...rest] }, null);
   assert(Array.isArray(reply), "a collection is read as a list", { type });
-  return `${type} ${JSON.stringify(type === "set" ? reply.toSorted() : reply)}`;
+  const members =
+    type === "hash" ? reply.flatMap((field, at) => (at % 2 === 0 ? [[field, reply[at + 1]]] : [])) : reply;
+  return `${type} ${JSON.stringify(type === "set" || type === "hash" ? members.toSorted() : members)}`;
 }

@@ -22,6 +22,7 @@ import { RedisConnection, RedisPort } from "./redis-port.ts";
 import { type SeenCounts, SHARED_PREFIX, SharedCounters } from "./shared-counters.ts";
 
 const CONNECTIONS_MAX = 4;
+const COMPETING_CONNECTIONS = 6;
 const BURST_CONNECTIONS = 6;
 const PIPELINES_MAX = 4;
 const DRAWS_MAX = 4;
@@ -122,7 +123,7 @@ export class RedisWorkload {
     if (enabled.includes("tight-limits")) this.#lowerStepLimit(admin);
     const competes = random.nextBelow(3) === 0;
     const lives = Array.from(
-      { length: random.nextBetween(2, CONNECTIONS_MAX) },
+      { length: competes ? COMPETING_CONNECTIONS : random.nextBetween(2, CONNECTIONS_MAX) },
       () => drawMember(tools) ?? admin,
     );
     for (const life of lives) void this.#runClient(this.#connect(life), admin, competes);

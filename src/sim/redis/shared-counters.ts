@@ -44,7 +44,7 @@ export class SharedCounters {
   draw(random: Random, seen: SeenCounts): Operation[] {
     const pair = pick(random, PAIRS);
     const keys = keysOf(pair);
-    const dice = random.nextBelow(3);
+    const dice = random.nextBelow(4);
     if (dice === 0)
       return [this.#read("MGET", pair, keys, seen), this.#read("GET", pair, [pick(random, keys)], seen)];
     if (dice === 1)

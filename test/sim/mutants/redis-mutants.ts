@@ -59,7 +59,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "holder-takes-a-locked-key",
     "A cross-shard script that holds some keys commits to further ones, although another transaction has locked them.",
-    "redis",
+    "redis-contention",
     {
       file: "src/shard/transactions/key-locks.ts",
       find: "return ![...further].some((key) => this.#last.has(key));",

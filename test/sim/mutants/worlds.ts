@@ -175,6 +175,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["tight-limits", "users", "heavy-tail"],
     },
   },
+  /** The same with the usual limits, under which cross-shard commits follow each other most closely. */
+  "redis-contention": {
+    patience: 2,
+    options: { ...SMALL, shards: 3, clients: 0, chaosMs: 6_000, faults: ["redis"] },
+  },
   /** The same while shards split. */
   "redis-split": {
     patience: 4,

@@ -42,7 +42,13 @@ export function isSparse(text: string): boolean {
 /** Raises each of `ranks` to that of `text`. False: `text` is damaged. */
 export function mergeInto(ranks: Uint8Array, text: string): boolean {
   if (!isSparse(text)) {
-    for (let at = 0; at < REGISTERS; at++) ranks[at] = Math.max(ranks[at] as number, denseRank(text, at));
+    for (let at = HEADER_BYTES, register = 0; at < DENSE_BYTES; at += 3, register += 4) {
+      const four = text.charCodeAt(at) | (text.charCodeAt(at + 1) << 8) | (text.charCodeAt(at + 2) << 16);
+      raise(ranks, register, four & 63);
+      raise(ranks, register + 1, (four >>> 6) & 63);
+      raise(ranks, register + 2, (four >>> 12) & 63);
+      raise(ranks, register + 3, four >>> 18);
+    }
     return true;
   }
   const runs = new RunReader(text);
@@ -52,6 +58,12 @@ export function mergeInto(ranks: Uint8Array, text: string): boolean {
       ranks[at] = Math.max(ranks[at] as number, runs.rank);
   }
   return runs.isComplete;
+}
+
+/** Takes the maximum without a branch, which random ranks would mispredict. */
+function raise(ranks: Uint8Array, register: number, rank: number): void {
+  const excess = (ranks[register] as number) - rank;
+  ranks[register] = rank + (excess & ~(excess >> 31));
 }
 
 export function encodeRanks(ranks: Uint8Array): string {

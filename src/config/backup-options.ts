@@ -33,7 +33,7 @@ export const BACKUP_OPTIONS = Object.freeze({
   restoreGeneration: integer(0, [0, 999_999], {
     flag: "restore-generation",
     group: "backup",
-    meaning: "with --restore-from: the generation to restore; 0 is the latest",
+    meaning: "with --restore-from: the generation; 0 is the latest",
   }),
   /**
    * How long `restoreFrom`, or the refill of a lost shard, waits for enough capacity before it loads only the keys that fit, in

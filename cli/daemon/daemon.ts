@@ -30,6 +30,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   growth.watch();
   const stop = new StopRequest(log);
   stop.watchSignals();
+  stop.limitStop(settings.node);
   if (settings.exitWithParent) stop.watchParent();
 
   const { seeds = [], replicaOf = [] } = settings.node;

@@ -1,6 +1,12 @@
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/config/options.ts";
+import { isSecondRequest } from "../repeated-signal.ts";
 import type { Logger } from "./log.ts";
 
 export const STOP_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP"] as const;
+/** Time for closing the data directory, after the steps that `--drain-timeout` limits. */
+const CLOSE_MS = 5_000;
+/** The final backup may exceed that timeout by this much. */
+const FINAL_BACKUP_MS = 5_000;
 
 /** Tells once that the node shall stop; a second signal ends the process at once. */
 export class StopRequest {
@@ -11,6 +17,7 @@ export class StopRequest {
   #resolve: () => void = () => {};
   #resolveSignalled: () => void = () => {};
   #signal: NodeJS.Signals | null = null;
+  #signalledAtMs = 0;
 
   constructor(log: Logger) {
     this.#log = log;
@@ -35,15 +42,35 @@ export class StopRequest {
     // A terminal that closes may say so more than once, and be followed by the shell's own word.
     if (this.#signal !== null && signal === "SIGHUP") return;
     if (this.#signal !== null && this.#signal !== "SIGHUP") {
+      if (signal === this.#signal && !isSecondRequest(this.#signalledAtMs)) return;
       this.#log.warn(`${signal} received again: exiting immediately`);
       process.exit(1);
     }
     const isFirst = this.#signal === null;
     this.#signal = signal;
+    this.#signalledAtMs = performance.now();
     if (!isFirst) return;
     this.#log.info(`${signal} received: shutting down gracefully; a second signal exits immediately`);
     this.request();
     this.#resolveSignalled();
+  }
+
+  /**
+   * Calls `end` if a node with a data directory has not stopped in time after a signal. Disk operations cannot be cancelled, so a
+   * stalled disk would keep the process forever. The next start recovers as after a crash.
+   */
+  limitStop(options: Partial<NodeOptions>, end: () => void = killProcess): void {
+    const { dataDir, backupTo, drainTimeoutMs } = { ...DEFAULT_NODE_OPTIONS, ...options };
+    if (dataDir === null) return;
+    const limitMs = drainTimeoutMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
+    void this.signalled.then(() =>
+      setTimeout(() => {
+        this.#log.error(
+          `not stopped after ${limitMs / 1_000} s, the disk may be stalled: ending the process`,
+        );
+        end();
+      }, limitMs),
+    );
   }
 
   request(): void {
@@ -61,4 +88,10 @@ export class StopRequest {
       process.exit(1);
     });
   }
+}
+
+/** `process.exit` waits for threads that are blocked on the disk. It remains for process 1 of a container, which ignores its own SIGKILL. */
+function killProcess(): never {
+  process.kill(process.pid, "SIGKILL");
+  process.exit(1);
 }

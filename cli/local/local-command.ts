@@ -3,6 +3,7 @@
  */
 import type { ClusterStatus } from "../../src/index.ts";
 import type { CommandContext, OperatorCommand } from "../operator/command.ts";
+import { isSecondRequest } from "../repeated-signal.ts";
 import { Screen } from "../terminal/screen.ts";
 import { UsageError } from "../usage-error.ts";
 import { LocalCluster, nodeName } from "./local-cluster.ts";
@@ -49,10 +50,13 @@ export const localCommand: OperatorCommand = {
 /** Resolves with exit code 0 at the first signal, or with the end of npm; a second signal ends the process at once. */
 function stopOnSignal(): Promise<number> {
   return new Promise((resolve) => {
-    let asked = false;
+    let askedAtMs: number | null = null;
     const onSignal = () => {
-      if (asked) process.exit(1);
-      asked = true;
+      if (askedAtMs !== null) {
+        if (isSecondRequest(askedAtMs)) process.exit(1);
+        return;
+      }
+      askedAtMs = performance.now();
       process.stdout.write("\nstopping all nodes\n");
       resolve(0);
     };

@@ -22,6 +22,7 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   exitOnFailures(log);
   const stop = new StopRequest(log);
   stop.watchSignals();
+  stop.limitStop(settings.node, () => process.exit(1));
   if (settings.exitWithParent) stop.watchParent();
   // The parent accepts each connection and hands it to the next idle worker.
   cluster.schedulingPolicy = cluster.SCHED_RR;

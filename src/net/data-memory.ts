@@ -7,6 +7,7 @@
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { DataBounds } from "../ports/machine.ts";
+import { memoryLimit } from "./control-groups.ts";
 
 const MEBIBYTE = 1_024 ** 2;
 /** Of V8's limit, with its young generation of 48 MiB. */
@@ -69,7 +70,7 @@ function mebibytes(bytes: number): number {
 function limitsOfProcess(): MemoryLimits {
   return {
     heap: getHeapStatistics().heap_size_limit,
-    container: process.constrainedMemory(),
+    container: memoryLimit(),
     machine: totalmem(),
   };
 }

@@ -1,0 +1,61 @@
+/** Limits of Linux control groups, v1 and v2. A limit on any ancestor applies too, but Node.js reads only the process's own group. */
+import { readFileSync } from "node:fs";
+import { posix } from "node:path";
+
+const ROOT = "/sys/fs/cgroup";
+/** Above `memory.high` the kernel throttles a process until it is of no use. */
+const MEMORY_FILES = ["memory.max", "memory.high", "memory.limit_in_bytes"];
+
+/** Returns null for a file that cannot be read. */
+export type ReadFile = (path: string) => string | null;
+
+/** The lowest processor quota, in cores. Infinity: none. */
+export function cpuQuota(read: ReadFile): number {
+  return lowest(
+    foldersOf("cpu", read).map((folder) => {
+      const file = (name: string): string | null => read(posix.join(folder, name));
+      const text = file("cpu.max") ?? `${file("cpu.cfs_quota_us")} ${file("cpu.cfs_period_us")}`;
+      const [quota = 0, period = 0] = text.trim().split(/\s+/).map(Number);
+      return quota / period;
+    }),
+  );
+}
+
+/** The lowest memory limit, in bytes. Infinity: none. `ownBytes` is the limit that Node.js has found, or 0. */
+export function memoryLimit(read: ReadFile = readIfPresent, ownBytes = process.constrainedMemory()): number {
+  const limits = foldersOf("memory", read).flatMap((folder) => [
+    ...MEMORY_FILES.map((name) => read(posix.join(folder, name))),
+    // Version 1 also reports the limits of ancestors that a container cannot see.
+    /^hierarchical_memory_limit (\d+)$/m.exec(read(posix.join(folder, "memory.stat")) ?? "")?.[1],
+  ]);
+  return lowest([ownBytes, ...limits.map(Number)]);
+}
+
+/** Reads from the file system. */
+export const readIfPresent: ReadFile = (path) => {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    // Other systems have no control groups, and a group has no file for a controller that is off.
+    return null;
+  }
+};
+
+/** The process's group and its ancestors. In a container the path may be that of the host, and only the root exists. */
+function foldersOf(controller: string, read: ReadFile): string[] {
+  const folders: string[] = [];
+  for (const line of (read("/proc/self/cgroup") ?? "").split("\n")) {
+    const [, controllers, path] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
+    if (path === undefined || (controllers !== "" && !controllers?.split(",").includes(controller))) continue;
+    for (let folder = path; ; folder = posix.dirname(folder)) {
+      folders.push(posix.join(ROOT, controllers === "" ? "" : controller, folder));
+      if (folder === "/") break;
+    }
+  }
+  return folders;
+}
+
+/** Ignores what stands for no limit: 0, -1, and the NaN of "max". */
+function lowest(limits: readonly number[]): number {
+  return Math.min(...limits.filter((limit) => limit > 0));
+}

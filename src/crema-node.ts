@@ -365,7 +365,8 @@ export class CremaNode extends CremaCache {
 
   /**
    * Stops gracefully. A durable node transfers its leaderships, remains a member, and resumes when it is restarted on
-   * its `dataDir`. An in-memory node leaves the cluster; after `drainTimeoutMs` it stops anyway and logs what is lost.
+   * its `dataDir`. An in-memory node leaves the cluster; after `drainTimeoutMs` it stops and logs what is lost,
+   * unless a healthy member is still taking over its last copies.
    * With `backupTo`, it rejects with CREMA_STORE_UNWRITABLE if the final backup has failed. The node is closed even then.
    */
   stop(): Promise<void> {

@@ -35,6 +35,7 @@ export { parseFsync } from "./base/fsync-policy.ts";
 export type { ClusterId, NodeId, ShardId } from "./base/ids.ts";
 export type { WatchChange } from "./changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
+export type { CapacityStatus, LossOutcome, MachineUsage } from "./cluster/capacity/capacity-status.ts";
 export type {
   GroupMove,
   MovePhase,

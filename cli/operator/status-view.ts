@@ -2,7 +2,8 @@
  * The cluster in tables of 80 columns: who is a member, and who holds, leads and votes in which shard.
  */
 
-import type { ClusterStatus, GroupStatus, MemberStatus } from "../../src/index.ts";
+import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
+import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 import { type MachineStatus, machinesIn } from "../workers/machine-status.ts";
@@ -12,7 +13,21 @@ import { groupState, memberState, memberTroubles, troublesIn } from "./status-tr
 
 const NODES_NAMED_MAX = 5;
 
-/** Headline, what is wrong, members and shards. */
+const CAPACITY_COLUMNS = [
+  { title: "NODE" },
+  { title: "KEYS", align: "right" },
+  { title: "MEMORY", align: "right" },
+  { title: "LIMIT", align: "right" },
+  { title: "FULL", align: "right" },
+] as const;
+
+const OUTCOMES: Readonly<Record<LossOutcome, string>> = {
+  safe: "yes",
+  "no-room": "no, the other machines lack the memory for its replicas",
+  "no-majority": "no, some shards or the system group would have no majority",
+};
+
+/** Headline, what is wrong, members, shards and memory. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
   if (status.replica !== undefined)
     return [...replicaLines(status.replica), ...warnings(troublesIn(status), colours)];
@@ -27,6 +42,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
     ...memberTable(status, colours),
     // Who belongs to no cluster knows of no shards.
     ...(status.shardCount === 0 ? [] : ["", ...shardLines(status, colours)]),
+    ...capacityLines(status, colours),
   ];
 }
 
@@ -66,6 +82,28 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     String(status.shards.filter((shard) => workers.some(({ nodeId }) => holds(shard, nodeId))).length),
   ]);
   return textTable(columns, rows, colours.dim);
+}
+
+/** How full each machine is, and which failures the cluster can take. Empty if the responding node reports no capacity. */
+function capacityLines(status: ClusterStatus, colours: Colours): readonly string[] {
+  if (status.capacity === undefined) return [];
+  const { machines, machineLoss, zoneLoss, unmetGoals } = status.capacity;
+  const labels = labelsOf(status);
+  const rows = machinesIn(status.members).map(({ id, first }) => {
+    const usage = machines.find(({ machine }) => machine === (first.worker?.machine ?? first.nodeId));
+    if (usage === undefined) return [labels.of(id), "-", "-", "-", "-"];
+    const { bytes, bytesMax, keys, keysMax } = usage;
+    const fill = Math.max(bytesMax ? bytes / bytesMax : 0, keysMax ? keys / keysMax : 0);
+    const limit = bytesMax === null ? "none" : bytesText(bytesMax);
+    return [labels.of(id), String(keys), bytesText(bytes), limit, `${Math.round(fill * 100)}%`];
+  });
+  return [
+    "",
+    ...textTable(CAPACITY_COLUMNS, rows, colours.dim),
+    `can lose a machine: ${OUTCOMES[machineLoss]}`,
+    ...(zoneLoss === null ? [] : [`can lose a zone: ${OUTCOMES[zoneLoss]}`]),
+    ...unmetGoals.map((goal) => colours.yellow(`note: ${goal}`)),
+  ];
 }
 
 function splitLines({ shardCount, split }: ClusterStatus): readonly string[] {

@@ -123,6 +123,8 @@ export const SINCE = Object.freeze({
   backupClaims: 4,
   /** `AGGREGATE COUNT` in unions and intersections of sorted sets. */
   aggregateCount: 4,
+  /** The call by which a draining member gives up its votes. Used per connection, once both ends speak it. */
+  exitNotices: 4,
   /** Rules of cluster users and of scripts with bytes that are white space in Latin-1, such as the A0 of `à`. */
   utf8Rules: 4,
   /** A script, or a transaction on one shard, that exceeds a limit is rolled back. */

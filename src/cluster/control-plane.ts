@@ -19,9 +19,10 @@ import type { RaftMessage } from "../raft/messages.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Admission } from "./admission.ts";
+import { UsagePoll } from "./capacity/usage-poll.ts";
 import { decodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
-import type { ControlOptions, GossipView } from "./control-situation.ts";
+import { type ControlOptions, gossipView } from "./control-situation.ts";
 import type { FoundingValue } from "./founding/founding.ts";
 import { foundingMap } from "./founding/initial-map.ts";
 import { GroupLinks } from "./group-links.ts";
@@ -73,6 +74,7 @@ export interface ControlPlaneParts {
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusesMembers: () => string | null;
   readonly log: (text: string) => void;
+  readonly warn: (text: string) => void;
 }
 
 export class ControlPlane {
@@ -82,6 +84,7 @@ export class ControlPlane {
   readonly system: SystemGroup;
   readonly driver: ReplicaDriver;
   readonly board: ReportBoard;
+  readonly usage: UsagePoll;
   readonly recovery: Recovery;
   readonly upgrade: Upgrade;
   readonly settings: SettingsWriter;
@@ -111,6 +114,7 @@ export class ControlPlane {
       self,
       groups,
       clock,
+      calls,
       situation: (group) => this.#situation(group),
       onStep: (group, text) => parts.log(`group ${group}: ${text}`),
     });
@@ -139,13 +143,16 @@ export class ControlPlane {
       random: parts.random,
       gossip: parts.gossip,
     });
+    this.usage = new UsagePoll(self, parts);
     this.#leader = new SystemLeader({
       self,
       clock,
       system: this.system,
       map: () => this.store.map,
-      gossip: () => this.#gossipView(),
+      gossip: () => gossipView(this.#parts.gossip),
       reports: () => this.board.reports,
+      usage: this.usage,
+      warn: parts.warn,
       options: parts.options,
       onCommand: (text) => parts.log(`cluster map: ${text}`),
     });
@@ -333,9 +340,13 @@ export class ControlPlane {
 
   /** How far the replicas are from where they should be, as the whole cluster sees it now. CREMA_NOT_READY. */
   async rebalanceProgress(): Promise<RebalanceProgress> {
-    this.#knownMap();
-    const reports = await this.gatherReports();
-    return rebalanceProgress({ map: this.#knownMap(), gossip: this.#gossipView(), reports });
+    const [usage, reports] = await Promise.all([this.usage.gather(this.#knownMap()), this.gatherReports()]);
+    return rebalanceProgress({
+      map: this.#knownMap(),
+      gossip: gossipView(this.#parts.gossip),
+      reports,
+      usage,
+    });
   }
 
   /** Says what changed about this node: its address or ports. */
@@ -457,15 +468,6 @@ export class ControlPlane {
     const { map } = this.store;
     if (map === null || this.#spread.isBehind) return null;
     return groupGoal(map, group, this.#parts.gossip, this.#parts.groups.durable);
-  }
-
-  #gossipView(): ReadonlyMap<NodeId, GossipView> {
-    const view = new Map<NodeId, GossipView>();
-    for (const { id, state, stateChangedAtMs, meta, address } of this.#parts.gossip.members()) {
-      const { nonce: boot, protocolMax: speaks } = meta;
-      view.set(id, { state, sinceMs: stateChangedAtMs, boot, address, speaks });
-    }
-    return view;
   }
 
   /** Where a member is dialled: where gossip has heard it alive, else where the map says. The handshake proves who is there. */

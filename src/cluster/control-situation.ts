@@ -3,6 +3,8 @@
  */
 import type { Address } from "../base/address.ts";
 import type { BootNonce, GroupId, NodeId } from "../base/ids.ts";
+import type { Gossip } from "../host/gossip.ts";
+import type { FleetUsage } from "./capacity/fleet-usage.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { GroupReport } from "./group-report.ts";
 
@@ -26,6 +28,8 @@ export interface ControlSituation {
   readonly gossip: ReadonlyMap<NodeId, GossipView>;
   /** The newest of each group's leaders; may be missing. Includes the system group. */
   readonly reports: ReadonlyMap<GroupId, GroupReport>;
+  /** Sizes and limits. null: they are being polled, and placement waits. Default: every member has room for everything. */
+  readonly usage?: FleetUsage | null;
   /** When the members of the map, their processes or their states last changed; for a new leader, when it began to lead. */
   readonly membersChangedAtMs: number;
   readonly nowMs: number;
@@ -51,3 +55,13 @@ export const DEFAULT_CONTROL_OPTIONS: ControlOptions = Object.freeze({
   debounceMs: 200,
   movesMax: 16,
 });
+
+/** What gossip holds of every node. */
+export function gossipView(gossip: Gossip): ReadonlyMap<NodeId, GossipView> {
+  const view = new Map<NodeId, GossipView>();
+  for (const { id, state, stateChangedAtMs, meta, address } of gossip.members()) {
+    const { nonce: boot, protocolMax: speaks } = meta;
+    view.set(id, { state, sinceMs: stateChangedAtMs, boot, address, speaks });
+  }
+  return view;
+}

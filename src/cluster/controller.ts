@@ -14,7 +14,7 @@ export function planControl(situation: ControlSituation, options: ControlOptions
   const verdicts = memberVerdicts(situation, options.deadGraceMs);
   if (verdicts.length > 0) return verdicts;
   const commands: MapCommand[] = [];
-  if (situation.nowMs - situation.membersChangedAtMs >= options.debounceMs) {
+  if (situation.usage !== null && situation.nowMs - situation.membersChangedAtMs >= options.debounceMs) {
     const placement = planPlacement(situation, options.movesMax);
     if (placement !== null) commands.push(placement);
   }

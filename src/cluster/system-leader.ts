@@ -5,6 +5,9 @@
 import type { GroupId, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
+import { unmetGoals } from "./capacity/capacity-status.ts";
+import type { FleetUsage } from "./capacity/fleet-usage.ts";
+import type { UsagePoll } from "./capacity/usage-poll.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";
 import { planControl } from "./controller.ts";
@@ -15,6 +18,7 @@ import type { SystemGroup } from "./system-group.ts";
 const SOON_MS = 20;
 /** How often it is looked at anyway. */
 const BEAT_MS = 250;
+const WARN_EVERY_MS = 600_000;
 
 export interface SystemLeaderParts {
   readonly self: NodeId;
@@ -23,6 +27,8 @@ export interface SystemLeaderParts {
   readonly map: () => ClusterMap | null;
   readonly gossip: () => ReadonlyMap<NodeId, GossipView>;
   readonly reports: () => ReadonlyMap<GroupId, GroupReport>;
+  readonly usage: UsagePoll;
+  readonly warn: (text: string) => void;
   readonly options: ControlOptions;
   readonly onCommand: (text: string) => void;
 }
@@ -31,6 +37,8 @@ export class SystemLeader {
   readonly #parts: SystemLeaderParts;
   readonly #timer: SoonestTimer;
   #busy = false;
+  #checkedUsage: FleetUsage | null = null;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
   #members = "";
   #membersChangedAtMs = 0;
   readonly counters = { commands: 0, refused: 0 };
@@ -64,10 +72,13 @@ export class SystemLeader {
     const map = this.#parts.map();
     if (map === null || !system.isLeader || this.#busy) return;
     this.#noteMembers(map);
+    const usage = this.#parts.usage.forPlanning(map, this.#membersChangedAtMs, () => this.look());
+    if (usage !== null) this.#warnOfUnmetGoals(map, usage);
     const commands = planControl(
       {
         map,
         self,
+        usage,
         gossip: this.#parts.gossip(),
         reports: this.#parts.reports(),
         membersChangedAtMs: this.#membersChangedAtMs,
@@ -93,6 +104,17 @@ export class SystemLeader {
         `${command.type}: ${result.type === "applied" ? `version ${result.version}` : result.message}`,
       );
       if (result.type === "refused") return;
+    }
+  }
+
+  #warnOfUnmetGoals(map: ClusterMap, usage: FleetUsage): void {
+    const nowMs = this.#parts.clock.nowMs();
+    const isDue = this.#warnedAtMs < this.#membersChangedAtMs || nowMs - this.#warnedAtMs >= WARN_EVERY_MS;
+    if (!isDue || usage === this.#checkedUsage) return;
+    this.#checkedUsage = usage;
+    for (const goal of unmetGoals(map, usage)) {
+      this.#warnedAtMs = nowMs;
+      this.#parts.warn(goal);
     }
   }
 

@@ -1,4 +1,5 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
+import type { CapacityStatus } from "../cluster/capacity/capacity-status.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { PlacementSuggestion } from "./placement-api.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
@@ -105,6 +106,8 @@ export interface ClusterStatus {
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;
   readonly shards: readonly ShardStatus[];
+  /** Absent before the node has joined a cluster, from a read replica, and from releases before 0.4.0. */
+  readonly capacity?: CapacityStatus;
   /** Human-readable problems with the responding node's address, network or seeds, and with the cluster's backups and exports. Absent if there are none. */
   readonly problems?: readonly string[];
   /** Absent without `backupTo`. */

@@ -10,11 +10,11 @@ import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../base/ids.ts";
 import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
-import type { Configuration } from "../raft/configuration.ts";
+import { type Configuration, isMember } from "../raft/configuration.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { Bulk } from "../transport/bulk.ts";
-import type { BulkSink } from "../transport/bulk-stream.ts";
+import type { BulkSink, BulkSource } from "../transport/bulk-stream.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { MultiRaft } from "./multi-raft.ts";
 import type { RaftGroup } from "./raft-group.ts";
@@ -32,6 +32,8 @@ export interface SnapshotTransferParts {
   readonly addressOf: (node: NodeId) => Address | null;
   /** The replica of `group`, opening the group first when the sender may fill it; null refuses. */
   readonly admit: (group: GroupId, from: NodeId) => RaftGroup<unknown> | null;
+  /** Whether a group with these voters lacks a copy, so that the one for `receiver` is urgent. null: this node receives. */
+  readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
   /** Told about transfers that failed, for the log; they are tried again by raft. */
   readonly onFailed: (group: GroupId, node: NodeId, error: unknown) => void;
   /** Told about transfers that wait for their turn: one of the two nodes has as many bulk streams as it takes. */
@@ -68,8 +70,19 @@ export class SnapshotTransfer {
     const leaderTerm = replica.raft.term;
     const source = replica.machine.beginSnapshot();
     groups.snapshotStarted(group, node, metadata);
+    const cutter = new SliceCutter(source);
+    let isObsolete = false;
+    const pieces: BulkSource = {
+      isUrgent: () => this.#parts.isUrgent(replica.raft.configuration.voters, node),
+      next: (bytesMax) => {
+        // The receiver would discard such a snapshot, which meanwhile takes bandwidth from those that are needed.
+        isObsolete = replica.raft.term !== leaderTerm || !isMember(replica.raft.configuration, node);
+        if (isObsolete) throw new CremaError("CREMA_ABORTED", "the snapshot is no longer needed");
+        return cutter.next(bytesMax);
+      },
+    };
     bulk
-      .send(node, address, encodeHeader(group, leaderTerm, metadata), new SliceCutter(source))
+      .send(node, address, encodeHeader(group, leaderTerm, metadata), pieces)
       .then(
         () => {
           this.counters.sent++;
@@ -77,7 +90,7 @@ export class SnapshotTransfer {
         },
         (error: unknown) => {
           groups.snapshotFinished(group, node, false, metadata.index);
-          this.#notSent(group, node, error);
+          if (!isObsolete) this.#notSent(group, node, error);
         },
       )
       .finally(() => {
@@ -139,9 +152,13 @@ export class SnapshotTransfer {
     const writer = isCopy ? null : this.#parts.groups.keepSnapshot(group);
     let aborted = false;
     const arrived: Promise<void>[] = [];
-    const joiner = new SliceJoiner((slice) => {
-      const taken = this.#inBackground(() => {
-        if (aborted) return;
+    const slices: Uint8Array<ArrayBuffer>[] = [];
+    const joiner = new SliceJoiner((received) => {
+      slices.push(received);
+      const taken = this.#inBackground(this.#parts.isUrgent(metadata.configuration.voters, null), () => {
+        // Steps overtake each other when a transfer becomes urgent, so each takes the oldest slice.
+        const slice = slices.shift();
+        if (aborted || slice === undefined) return;
         restore.write(slice);
         // What is kept must not change; the slice is filled again.
         const kept = writer?.write(new Uint8Array(slice));
@@ -179,9 +196,9 @@ export class SnapshotTransfer {
   }
 
   /** Does `work` as a step in the background. */
-  #inBackground(work: () => void | Promise<void>): Promise<void> {
+  #inBackground(isUrgent: boolean, work: () => void | Promise<void>): Promise<void> {
     return new Promise((resolve, reject) => {
-      this.#parts.background.queue("snapshot received", () => {
+      this.#parts.background[isUrgent ? "queueUrgent" : "queue"]("snapshot received", () => {
         try {
           resolve(work());
         } catch (error) {

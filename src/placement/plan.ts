@@ -2,11 +2,12 @@
  * Which nodes should hold each shard: a pure function of the members and the current plan, run by the system
  * group's leader. The shards' own leaders then carry the plan out by safe membership changes.
  *
- * Priorities: replicas on distinct nodes, then as many zones as possible, even loads by weight, and few
+ * Priorities: replicas on distinct nodes within their memory, then as many zones as possible, even loads by weight, and few
  * moves.
  */
 import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../base/limits.ts";
+import { LimitedReplicas } from "./limited-replicas.ts";
 import { evenOut } from "./load-balance.ts";
 import { eligibleMembers, type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { preferredLeaders } from "./preferred-leaders.ts";
@@ -15,6 +16,7 @@ import { nodeSeed, rendezvousScore } from "./rendezvous.ts";
 import { ReplicaTable } from "./replica-table.ts";
 import { Replicas } from "./replicas.ts";
 import { withUnavailable } from "./unavailable-replicas.ts";
+import { type FleetSizes, weightedByLimit } from "./usage.ts";
 import { smallestZoneMax, zoneNumbers } from "./zones.ts";
 
 export interface PlanInput {
@@ -26,7 +28,32 @@ export interface PlanInput {
   readonly members: readonly PlacementMember[];
   /** The current plan: nodes per shard, preferred leader first. May be shorter than `shards`. */
   readonly current: readonly (readonly NodeId[])[];
+  /** Default: every node has room for everything. */
+  readonly sizes?: FleetSizes | undefined;
 }
+
+/** The goals that a plan misses for lack of memory. */
+export interface UnmetGoals {
+  /** Shards with fewer replicas than the replication factor and the number of machines allow. */
+  readonly copies: number;
+  /** Shards that are not spread over the zones. */
+  readonly zones: number;
+  /** Machines with less than their share of the replicas. */
+  readonly balance: number;
+}
+
+/** A plan, and the effect of memory limits on it. */
+export interface SizedPlan {
+  readonly rows: ReplicaPlan;
+  readonly unmet: UnmetGoals;
+  /** Shards that get a missing copy on a node without room for it. */
+  readonly overfilling: ReadonlySet<number>;
+}
+
+const UNHINDERED = Object.freeze({
+  unmet: { copies: 0, zones: 0, balance: 0 },
+  overfilling: new Set<number>(),
+});
 
 /** Nodes per shard, the preferred leader first. */
 export type ReplicaPlan = NodeId[][];
@@ -42,39 +69,65 @@ export type ReplicaPlan = NodeId[][];
  * - Replicas stay where they can. Planning again from the result changes nothing.
  */
 export function planReplicas(input: PlanInput): ReplicaPlan {
-  const { shards, replicationFactor, current } = input;
+  return planWithinLimits(input).rows;
+}
+
+/** As {@link planReplicas}, whose promises hold as far as `input.sizes` allow. */
+export function planWithinLimits(input: PlanInput): SizedPlan {
+  const { shards, replicationFactor, current, sizes } = input;
   assertRange("shards", shards, SHARDS_MAX);
   assertRange("replicationFactor", replicationFactor, REPLICATION_FACTOR_MAX);
   const members = sortedMembers(input.members);
   const eligible = eligibleMembers(members);
-  if (eligible[0] === undefined) return Array.from({ length: shards }, () => []);
-  if (eligible[0].state !== "alive") return standStill(input, members, eligible);
+  if (eligible[0] === undefined) return { ...UNHINDERED, rows: Array.from({ length: shards }, () => []) };
+  if (eligible[0].state !== "alive") return { ...UNHINDERED, rows: standStill(input, members, eligible) };
 
   const target = Math.min(replicationFactor, eligible.length);
   const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
   const zoneOf = zoneNumbers(eligible);
   const zoneMax = smallestZoneMax(zoneOf, target);
-  const table = new ReplicaTable(shards, zoneOf, zoneMax);
-  const previous: (number | undefined)[] = [];
-  for (let shard = 0; shard < shards; shard++) {
-    const nodes = [...new Set(current[shard])].map((id) => indexOf.get(id));
-    for (const node of nodes) if (node !== undefined) table.adopt(shard, node);
-    previous.push(nodes[0]);
-  }
+  const held = Array.from({ length: shards }, (_, shard) =>
+    [...new Set(current[shard])].map((id) => indexOf.get(id)),
+  );
+  const currentTable = (): ReplicaTable => {
+    const table = new ReplicaTable(shards, zoneOf, zoneMax);
+    for (const [shard, nodes] of held.entries())
+      for (const node of nodes) if (node !== undefined) table.adopt(shard, node);
+    return table;
+  };
+  // Leading costs processor time, so memory limits do not change these weights.
+  const leaderWeights = eligible.map(({ weight }) => weight);
+  const previous = held.map(([leader]) => leader);
+  const rowsOf = (table: ReplicaTable): ReplicaPlan =>
+    preferredLeaders(table, leaderWeights, previous).map((leader, shard) => {
+      const live = [leader, ...table.nodesOf(shard).filter((node) => node !== leader)];
+      const ids = live.flatMap((node) => eligible[node]?.id ?? []);
+      return withUnavailable(ids, current[shard] ?? [], members, replicationFactor);
+    });
 
-  const weights = eligible.map(({ weight }) => weight);
-  const vessels = weights.map((weight, node) => ({ zone: zoneOf[node] ?? 0, weight, cap: shards }));
+  const weighted = sizes === undefined ? eligible : weightedByLimit(eligible, sizes);
+  const vessels = weighted.map(({ weight }, node) => ({ zone: zoneOf[node] ?? 0, weight, cap: shards }));
   const quotas = quotasOf(shards * target, vessels, shards * zoneMax);
-  const replicas = new Replicas(table, eligible);
+  const ideal = currentTable();
+  const replicas = new Replicas(ideal, weighted);
   replicas.trim(target, quotas);
   replicas.fill(target, quotas);
   evenOut(replicas, quotas);
+  if (sizes === undefined) return { ...UNHINDERED, rows: rowsOf(ideal) };
 
-  return preferredLeaders(table, weights, previous).map((leader, shard) => {
-    const live = [leader, ...table.nodesOf(shard).filter((node) => node !== leader)];
-    const ids = live.flatMap((node) => eligible[node]?.id ?? []);
-    return withUnavailable(ids, current[shard] ?? [], members, replicationFactor);
-  });
+  const table = currentTable();
+  const limited = new LimitedReplicas(table, weighted, quotas, sizes);
+  if (limited.hasRoomFor(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
+  limited.plan(
+    target,
+    held.map(({ length }) => length),
+  );
+  const unmet = {
+    copies: held.filter((_, shard) => table.nodesOf(shard).length < target).length,
+    zones: held.filter((_, shard) => table.isCrowded(shard)).length,
+    balance: quotas.filter(({ low }, node) => table.countOf(node) < low).length,
+  };
+  return { rows: rowsOf(table), unmet, overfilling: limited.overfilling };
 }
 
 /** Nobody is alive: nothing moves, and shards without a place go to the nodes that remain. */

@@ -52,6 +52,16 @@ export class ReplicaTable {
     return inZone < this.zoneMax;
   }
 
+  /** The number of replicas of `shard` in the zone of `node`. */
+  inZoneOf(node: NodeIndex, shard: number): number {
+    return this.nodesOf(shard).filter((other) => this.zoneOf[other] === this.zoneOf[node]).length;
+  }
+
+  /** Whether some zone has more replicas of `shard` than it should. */
+  isCrowded(shard: number): boolean {
+    return this.nodesOf(shard).some((node) => this.inZoneOf(node, shard) > this.zoneMax);
+  }
+
   /** Takes over an existing replica, even where no new one would be allowed. */
   adopt(shard: number, node: NodeIndex): void {
     assert(!this.holds(node, shard), "replicas of a shard are on distinct nodes", { shard, node });

@@ -5,6 +5,9 @@
  * processor, counts with all it took, so the busier a node is the longer its background rests.
  *
  * It never comes to a stand: the longer turns are, the more steps one of them may hold, and a rest is bounded.
+ *
+ * Urgent steps, which restore missing copies, never rest. They are limited by the delay that they add to a turn, so they take all
+ * the time of an idle node and a shrinking share of a busy one.
  */
 import type { Clock } from "../ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
@@ -16,12 +19,17 @@ const REST_MS_MAX = 25;
 const SHARE_OF_TURN = 0.1;
 /** A timer is not worth less: shorter rests are saved up. */
 const REST_MS_MIN = 1;
+/** Urgent steps end for a turn when they have delayed it by this much, or have reached this number. */
+const URGENT_DELAY_MS = 0.5;
+const URGENT_STEPS_MAX = 8;
 
 export class Background {
   readonly #clock: Clock;
   readonly #turns: TurnNotes;
   /** Steps in their order, with the name of their job. */
   readonly #queue = new Map<() => void, string>();
+  readonly #urgent = new Map<() => void, string>();
+  #isUrgentDue = false;
   /** A turn or the end of a rest is awaited. */
   #underWay = false;
   /** When the steps of the last turn that had any began; null: they are accounted for. */
@@ -48,6 +56,25 @@ export class Background {
   queue(job: string, step: () => void): void {
     this.#queue.set(step, job);
     this.#awaitTurn();
+  }
+
+  /** As {@link queue}, but without rests. Urgent steps keep their order, and may overtake the others. */
+  queueUrgent(job: string, step: () => void): void {
+    this.#urgent.set(step, job);
+    this.#awaitUrgentTurn();
+  }
+
+  #awaitUrgentTurn(): void {
+    if (this.#isUrgentDue || this.#urgent.size === 0) return;
+    this.#isUrgentDue = true;
+    const sinceMs = this.#clock.nowMs();
+    this.#clock.defer(() => {
+      const nowMs = this.#clock.nowMs();
+      const budgetMs = Math.max(URGENT_DELAY_MS, (nowMs - sinceMs) * SHARE_OF_TURN);
+      this.#run(this.#urgent, nowMs + budgetMs, (URGENT_STEPS_MAX * budgetMs) / URGENT_DELAY_MS);
+      this.#isUrgentDue = false;
+      this.#awaitUrgentTurn();
+    });
   }
 
   #awaitTurn(): void {
@@ -82,14 +109,18 @@ export class Background {
     const beganAtMs = this.#clock.nowMs();
     const untilMs = beganAtMs + this.#turnMs * SHARE_OF_TURN;
     this.#beganAtMs = beganAtMs;
-    do {
-      const [next] = this.#queue;
-      if (next === undefined) break;
-      const [step, job] = next;
-      this.#queue.delete(step);
+    this.#run(this.#queue, untilMs);
+    this.#awaitTurn();
+  }
+
+  /** Runs at least one step. */
+  #run(queue: Map<() => void, string>, untilMs: number, stepsMax = Number.POSITIVE_INFINITY): void {
+    let steps = 0;
+    for (const [step, job] of queue) {
+      queue.delete(step);
       this.#turns.begins("background", job);
       step();
-    } while (this.#clock.nowMs() < untilMs);
-    this.#awaitTurn();
+      if (++steps >= stepsMax || this.#clock.nowMs() >= untilMs) return;
+    }
   }
 }

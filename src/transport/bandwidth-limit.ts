@@ -27,7 +27,8 @@ export class BandwidthLimit {
   readonly #clock: Clock;
   readonly #background: Background;
   #bytesPerSecondMax = Number.POSITIVE_INFINITY;
-  readonly #queue = new Set<SendPiece>();
+  /** With whether each is urgent. */
+  readonly #queue = new Map<SendPiece, boolean>();
   /** What may be sent now. A piece may overdraw it; then nothing is sent until it is above zero again. */
   #tokenBytes = 0;
   #filledAtMs: number;
@@ -54,10 +55,25 @@ export class BandwidthLimit {
   }
 
   /** Calls `send` once, in its turn, never from within this call. */
-  queue(send: SendPiece): SendTurn {
-    this.#queue.add(send);
+  queue(send: SendPiece, isUrgent = false): SendTurn {
+    this.#queue.set(send, isUrgent);
     this.#schedule();
     return { cancel: () => this.#queue.delete(send) };
+  }
+
+  /**
+   * For data that travels outside the streams. Resolves in its turn with how many of `bytes` may be sent, and counts those. Stays
+   * pending after {@link close}.
+   */
+  reserve(bytes: number): Promise<number> {
+    if (this.#bytesPerSecondMax === Number.POSITIVE_INFINITY) return Promise.resolve(bytes);
+    const granted = Math.min(bytes, Math.ceil(this.#bytesPerSecondMax / PIECES_PER_SECOND));
+    return new Promise((resolve) => {
+      this.queue(() => {
+        resolve(granted);
+        return granted;
+      }, true);
+    });
   }
 
   close(): void {
@@ -70,7 +86,9 @@ export class BandwidthLimit {
     this.#scheduled = true;
     this.#fill();
     if (this.#tokenBytes > 0) {
-      this.#background.queue("snapshot or backup sent", () => this.#serve());
+      if ([...this.#queue.values()].includes(true))
+        this.#background.queueUrgent("snapshot sent", () => this.#serve());
+      else this.#background.queue("snapshot or backup sent", () => this.#serve());
       return;
     }
     // A little more than what is owed, so that rounding cannot make a timer come in vain.
@@ -81,7 +99,7 @@ export class BandwidthLimit {
   #serve(): void {
     this.#scheduled = false;
     this.#fill();
-    const first = this.#queue.values().next();
+    const first = this.#queue.keys().next();
     if (first.done) return;
     if (this.#tokenBytes > 0) {
       this.#queue.delete(first.value);

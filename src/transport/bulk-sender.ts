@@ -229,7 +229,7 @@ export class BulkSender {
       const bytes = this.#sendPiece(channel);
       this.#pump();
       return bytes;
-    });
+    }, this.#source.isUrgent?.());
   }
 
   /** Answers how many bytes it sent. */

@@ -29,6 +29,8 @@ export const BULK_WINDOW_BYTES = 2 * 1024 * 1024;
 
 /** Where a stream comes from. */
 export interface BulkSource {
+  /** Whether the next piece is urgent background work. Default false. */
+  isUrgent?(): boolean;
   /** The next piece, 1 to `bytesMax` bytes, which may be a view that is valid until the next call; null at the end, and not asked again. */
   next(bytesMax: number): Uint8Array | null;
 }

@@ -58,6 +58,11 @@ export class Bulk {
     this.#limit.bytesPerSecondMax = value;
   }
 
+  /** @see BandwidthLimit.reserve */
+  reserve(bytes: number): Promise<number> {
+    return this.#limit.reserve(bytes);
+  }
+
   get sending(): number {
     return this.#senders.size;
   }

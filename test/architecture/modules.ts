@@ -112,7 +112,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   backup: deterministic(
     `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     replica/capacity/member-usage.ts shard store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
+     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
     "node:buffer",
   ),
   api: deterministic(
@@ -127,7 +127,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts base",
+    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts placement/usage.ts base",
   ),
   contracts: deterministic("config cluster host transport ports shard base"),
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),

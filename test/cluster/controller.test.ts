@@ -224,11 +224,11 @@ describe("copies of large shards", () => {
     expect(cluster.plan()).toEqual([]);
   });
 
-  it("are two at a time for every node while one leaves, which many share", () => {
+  it("are not limited for a node while one leaves", () => {
     const cluster = clusterWith(7, 48, MEBIBYTE);
     cluster.drain(7);
     const { ofNode, all } = copiesUntilSettled(cluster);
-    expect(ofNode).toBe(2);
+    expect(ofNode).toBeGreaterThan(2);
     expect(all).toBeGreaterThan(2);
     expect(cluster.map.members).toHaveLength(6);
   });
@@ -562,3 +562,21 @@ function happen(cluster: VirtualCluster, kind: Event["kind"], name: number): voi
       return;
   }
 }
+
+it("moves the shards with the fewest remaining copies first", () => {
+  const cluster = clusterOf(6, 32, { movesMax: 1 });
+  cluster.apply({ type: "set-member-state", nodeId: node(6), boot: bootOf(node(6)), state: "dead" });
+  cluster.setGossip(6, "dead");
+  cluster.drain(4);
+  cluster.drain(5);
+  cluster.nowMs += 1_000;
+  const before = cluster.map.shards.map(({ wanted }) => wanted);
+  const remaining = before.map(
+    (row) => row.filter((id) => [1, 2, 3].some((name) => node(name) === id)).length,
+  );
+  const moved = cluster
+    .plan()
+    .flatMap((command) => (command.type === "set-placement" ? command.shards : []))
+    .filter(({ shard, wanted }) => wanted.some((id) => !before[shard]?.includes(id)));
+  expect(moved.map(({ shard }) => remaining[shard])).toEqual([Math.min(...remaining)]);
+});

@@ -23,6 +23,8 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
   const restored: string[] = [];
   const buffers = new Set<ArrayBufferLike>();
   let installed = false;
+  // The urgency changes with every slice, which must not change their order.
+  let slices = 0;
   const bulk: { onIncoming: BulkAdmission } = {
     onIncoming: () => {
       throw new Error("nobody listens");
@@ -55,6 +57,7 @@ function receiver(write: (slice: string) => void = () => {}, writer: CheckpointW
     background: new Background(clock),
     addressOf: () => null,
     admit: () => replica,
+    isUrgent: () => slices++ % 2 === 1,
     onFailed: () => {},
   } as unknown as SnapshotTransferParts);
   const sink = bulk.onIncoming(HEADER, { node: nodeId("00000000000000a1") } as never) as BulkSink;
@@ -146,6 +149,7 @@ test.each([
     },
     bulk: { send: () => Promise.reject(new CremaError(code, "no")) },
     addressOf: () => ({ host: "127.0.0.1", port: 1 }),
+    isUrgent: () => slices++ % 2 === 1,
     onFailed: () => told.push("failed"),
     onPostponed: () => told.push("postponed"),
   } as unknown as SnapshotTransferParts);

@@ -78,3 +78,16 @@ test("who hurries does not rest", () => {
   clock.turn();
   expect(doneAt).toEqual([0, 4, 8]);
 });
+
+test("urgent steps do not rest, and delay a turn by half a millisecond", () => {
+  const clock = new HandClock();
+  const background = new Background(clock);
+  for (let number = 0; number < 6; number++)
+    background.queueUrgent("a repair", () => {
+      clock.now += 0.25;
+    });
+  for (const nowMs of [0.5, 1, 1.5]) {
+    clock.turn();
+    expect(clock.now).toBe(nowMs);
+  }
+});

@@ -1,8 +1,9 @@
 /** Whether the members can hold the shards of a backup, and which keys a partial restore keeps. */
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
+import { fleetUsage } from "../../cluster/capacity/fleet-usage.ts";
+import type { MemberUsage } from "../../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
-import type { MemberUsage } from "../../replica/capacity/member-usage.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { bytesOf } from "../../store/value-table.ts";
@@ -34,7 +35,7 @@ export function planCapacity(
   usages: Usages,
   sizes: ReadonlyMap<ShardId, Size>,
 ): CapacityPlan {
-  const planned = map.settings.rebalancePaused ? [] : placementPlan(map).shards;
+  const planned = map.settings.rebalancePaused ? [] : placementPlan(map, fleetUsage(map, usages)).shards;
   const present = presentSizes(usages);
   const shortages: string[] = [];
   const shares = new Map<ShardId, number>();

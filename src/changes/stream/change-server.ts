@@ -14,6 +14,7 @@ import type { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Background } from "../../scheduler/background.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { Bulk } from "../../transport/bulk.ts";
 import { BacklogMemory, type ChangeLog } from "./change-log.ts";
 import {
   type ChangeRequest,
@@ -41,6 +42,7 @@ export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf"> {
   readonly options: Pick<Member["options"], "changeBacklogBytes" | "changeRetentionMs">;
   readonly shards: ShardService;
   readonly background: Background;
+  readonly bulk: Pick<Bulk, "reserve">;
 }
 
 export class ChangeServer {
@@ -259,7 +261,7 @@ export class ChangeServer {
   }
 
   async #nextOfSnapshot(consumer: ServedConsumer, shard: ShardId): Promise<Uint8Array | null> {
-    const { background, clock } = this.#deps;
+    const { background, bulk, clock } = this.#deps;
     const open = consumer.snapshots.get(shard);
     if (open !== undefined) {
       const { snapshot } = open;
@@ -270,19 +272,20 @@ export class ChangeServer {
             const isDue = clock.nowMs() - open.readAtMs > SNAPSHOT_RESPONSE_MS;
             if (snapshot.readyBytes >= SNAPSHOT_RESPONSE_BYTES || !advanceStep(snapshot, clock) || isDue)
               resolve();
-            else background.queue("snapshot for the change stream", step);
+            else background.queueUrgent("snapshot for the change stream", step);
           } catch (error) {
             reject(error);
           }
         };
-        background.queue("snapshot for the change stream", step);
+        background.queueUrgent("snapshot for the change stream", step);
       });
     }
+    const bytesMax = await bulk.reserve(Math.min(RESPONSE_BYTES_MAX, open?.snapshot.readyBytes ?? 0));
     if (open === undefined || open !== consumer.snapshots.get(shard))
       throw new CremaError("CREMA_WATCH_LAGGED", `the snapshot of shard ${shard} was closed`, {
         retryable: true,
       });
-    const bytes = open.snapshot.take(RESPONSE_BYTES_MAX);
+    const bytes = open.snapshot.take(bytesMax);
     if (bytes === null) open.endedAt = open.log.head.sequence;
     this.counters.sentBytes += bytes?.length ?? 0;
     return bytes;

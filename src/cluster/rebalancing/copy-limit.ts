@@ -3,7 +3,7 @@
  * purpose, for each node does them beside its clients' requests; more of them at a time are not done sooner, but all begin and end
  * at the same moment, and those are what clients notice.
  *
- * What is missing elsewhere is copied without asking: a shard that lacks a replica waits for nobody.
+ * Repairs and drains of the shards with the fewest remaining copies are exempt, but count towards the limit of the others.
  */
 import type { NodeId } from "../../base/ids.ts";
 import type { GroupReport } from "../group-report.ts";

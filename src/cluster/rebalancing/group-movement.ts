@@ -2,6 +2,7 @@
  * Whether a group is on its way to its wanted replicas, there, or unable to go anywhere.
  */
 import type { NodeId } from "../../base/ids.ts";
+import { type ClusterMap, findMember } from "../cluster-map.ts";
 import { type GroupReport, standbysOf } from "../group-report.ts";
 import { isPair, withoutLost } from "./electorate.ts";
 import type { MemberFacts } from "./member-facts.ts";
@@ -40,4 +41,14 @@ export function replicasInPlace(
 /** Whether `wanted`, if they are as they should be, can decide anything. Of a pair nobody knows from afar which one votes. */
 function mayDecide(wanted: readonly NodeId[], facts: MemberFacts): boolean {
   return isPair(wanted) ? wanted.some((node) => facts.isLive(node)) : facts.hasLiveMajority(wanted);
+}
+
+/** Whether a copy to `receiver` is a repair or part of a drain: without it, too few of `voters` stay. */
+export function lacksCopy(map: ClusterMap | null, voters: readonly NodeId[], receiver: NodeId): boolean {
+  if (map === null) return false;
+  const staying = voters.filter((node) => node !== receiver && findMember(map, node)?.state === "alive");
+  // The standby of a pair is not among the voters.
+  const factor = map.raisedFrom ?? map.replicationFactor;
+  if (factor === 2 && map.members.every(({ state }) => state === "alive")) return false;
+  return staying.length < factor;
 }

@@ -1,15 +1,17 @@
 /**
  * From the placement in force to the planned one, a bounded number of shards at a time. The plan says where everything
- * should end up; here it is decided which part of it is wanted now: what died first, what only improves the balance last.
+ * should end up; here it is decided which part of it is wanted now: shards with the fewest remaining copies first, balance last.
  */
 import { unreachable } from "../../base/assert.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
-import { planReplicas } from "../../placement/plan.ts";
+import { planWithinLimits, type SizedPlan } from "../../placement/plan.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
+import type { FleetSizes } from "../../placement/usage.ts";
+import { MoveBudget } from "../capacity/move-budget.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
-import type { GroupReport } from "../group-report.ts";
+import { type GroupReport, standbysOf } from "../group-report.ts";
 import { machinesOf } from "../machine-members.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
 import { isSplitting } from "../split-commands.ts";
@@ -20,7 +22,7 @@ import { MemberFacts } from "./member-facts.ts";
 import { repairOnly, sameSet, withLeader } from "./replica-lists.ts";
 
 /** Where everything should end up. */
-export interface PlacementPlan {
+export interface PlacementPlan extends Omit<SizedPlan, "rows"> {
   /** Nodes per shard, the preferred leader first. */
   readonly shards: readonly (readonly NodeId[])[];
   readonly systemVoters: readonly NodeId[];
@@ -39,52 +41,73 @@ interface Move {
   readonly current: readonly NodeId[];
   readonly wanted: readonly NodeId[];
   readonly urgency: number;
+  /** Complete copies on members that stay. */
+  readonly remaining: number;
 }
 
-/** The dead are replaced before missing replicas are added, then the draining go, then comes balance. */
+/** Among shards with equally many copies, the dead are replaced before missing replicas are added, then the draining go, then comes balance. */
 const URGENCY = { dead: 3, lacking: 2, draining: 1, balance: 0 };
 
-/** A plan depends on its map alone, and is asked for many times. */
-const plans = new WeakMap<ClusterMap, PlacementPlan>();
+/** A plan depends on its map and the sizes alone, and is asked for many times. */
+const plans = new WeakMap<
+  ClusterMap,
+  { readonly sizes: FleetSizes | undefined; readonly plan: PlacementPlan }
+>();
 
 /** The next change of the placement; null when there is none, or no room for it yet. */
 export function planPlacement(situation: ControlSituation, movesMax: number): SetPlacement | null {
   const { map, reports } = situation;
-  const plan = placementPlan(map);
+  const usage = situation.usage ?? undefined;
+  const plan = placementPlan(map, usage);
+  const memory = usage === undefined ? null : new MoveBudget(map, usage);
+  const fits = ({ shard, wanted, urgency }: Move): boolean =>
+    plan.overfilling.has(shard) || (memory?.has(shard, wanted, urgency > URGENCY.balance) ?? true);
   const facts = new MemberFacts(situation);
   const shards: WantedReplicas[] = [];
   const moves: Move[] = [];
   const copies = new CopyLimit();
   let moving = 0;
+  let fewestCopies = Number.POSITIVE_INFINITY;
   for (const [shard, { wanted: current }] of map.shards.entries()) {
     const report = reports.get(groupOfShard(shardId(shard)));
     const movement = groupMovement(report, current, facts);
+    const holders = report === undefined ? current : [...report.voters, ...standbysOf(report)];
+    const remaining = holders.filter((node) => facts.isAlive(node)).length;
     if (movement === "moving") {
+      fewestCopies = Math.min(fewestCopies, remaining);
       moving++;
       copies.take(report, current);
     }
     const planned = intended(current, plan.shards[shard] ?? current, map, facts);
     const change = changeOf(current, planned, movement, facts);
+    const move = {
+      shard,
+      report,
+      current,
+      wanted: planned,
+      remaining,
+      urgency: urgencyOf(current, planned, map, facts),
+    };
     if (change !== null && !change.free) {
-      moves.push({
-        shard,
-        report,
-        current,
-        wanted: planned,
-        urgency: urgencyOf(current, planned, map, facts),
-      });
+      moves.push(move);
       continue;
     }
-    const wanted = change?.wanted ?? withLiveLeader(current, planned, facts);
-    if (wanted !== null) shards.push({ shard: shardId(shard), wanted });
+    const wanted = change !== null && fits(move) ? change.wanted : withLiveLeader(current, planned, facts);
+    if (wanted === null) continue;
+    memory?.take(shard, wanted);
+    shards.push({ shard: shardId(shard), wanted });
   }
   // Sorting is stable: of equal urgency the lowest shard goes first.
-  moves.sort((left, right) => right.urgency - left.urgency);
-  for (const { shard, report, current, wanted: planned, urgency } of moves) {
-    const begins = moving < movesMax && (urgency >= URGENCY.lacking || copies.has(report, planned));
+  moves.sort((left, right) => left.remaining - right.remaining || right.urgency - left.urgency);
+  for (const move of moves) {
+    const { shard, report, current, wanted: planned, urgency, remaining } = move;
+    const isMostUrgent = urgency > URGENCY.balance && remaining <= fewestCopies;
+    const begins = moving < movesMax && (isMostUrgent || copies.has(report, planned)) && fits(move);
     if (begins) {
       moving++;
+      fewestCopies = Math.min(fewestCopies, remaining);
       copies.take(report, planned);
+      memory?.take(shard, planned);
     }
     const wanted = begins ? planned : withLiveLeader(current, planned, facts);
     if (wanted !== null) shards.push({ shard: shardId(shard), wanted });
@@ -95,14 +118,16 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
 }
 
 /** The plan for the members of `map`, whether or not rebalancing is paused. */
-export function placementPlan(map: ClusterMap): PlacementPlan {
-  let plan = plans.get(map);
+export function placementPlan(map: ClusterMap, sizes?: FleetSizes): PlacementPlan {
+  const cached = plans.get(map);
+  let plan = cached?.sizes === sizes ? cached?.plan : undefined;
   if (plan === undefined) {
     const machines = machinesOf(map);
     const { members } = machines;
     const current = map.shards.map(({ wanted }) => wanted);
     const voters = planSystemVoters(members, machines.of(map.systemVoters));
-    const shards = planReplicas({
+    const { rows: shards, ...limits } = planWithinLimits({
+      sizes,
       shards: shardsOf(map).count,
       replicationFactor: map.replicationFactor,
       members,
@@ -111,8 +136,8 @@ export function placementPlan(map: ClusterMap): PlacementPlan {
     const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
     const rows = shards.map((row) => ledTogether(row, voters, living));
     const [systemVoters = []] = machines.assign([voters], [map.systemVoters]);
-    plan = { shards: machines.assign(rows, current), systemVoters };
-    plans.set(map, plan);
+    plan = { ...limits, shards: machines.assign(rows, current), systemVoters };
+    plans.set(map, { sizes, plan });
   }
   return plan;
 }

@@ -20,7 +20,7 @@ import { intended, placementPlan } from "./placement-moves.ts";
 import { sameSet } from "./replica-lists.ts";
 
 /**
- * `moving`: in progress. `waiting`: the limit of concurrent moves is reached, the nodes are busy with other copies, or shards split.
+ * `moving`: in progress. `waiting`: the limit of concurrent moves is reached, the nodes are busy with other copies or lack memory, or shards split.
  * `paused`: the move only improves balance, and rebalancing is paused. `stuck`: the group has lost its majority.
  */
 export type MoveState = "moving" | "waiting" | "paused" | "stuck";
@@ -71,11 +71,11 @@ export interface RebalanceProgress {
   readonly leadersToMove: number;
 }
 
-export type RebalanceSituation = Pick<ControlSituation, "map" | "gossip" | "reports">;
+export type RebalanceSituation = Pick<ControlSituation, "map" | "gossip" | "reports" | "usage">;
 
 export function rebalanceProgress(situation: RebalanceSituation): RebalanceProgress {
   const { map, reports } = situation;
-  const plan = placementPlan(map);
+  const plan = placementPlan(map, situation.usage ?? undefined);
   const facts = new MemberFacts(situation);
   const counts = { settled: 0, moving: 0, waiting: 0, paused: 0, stuck: 0 };
   const moves: GroupMove[] = [];

@@ -7,6 +7,8 @@ import type { GroupId, NodeId } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+import { ExitNotices } from "./exit-notices.ts";
 import type { GroupGoal } from "./group-goal.ts";
 import { nextShardStep } from "./shard-steps.ts";
 
@@ -32,6 +34,7 @@ export interface ReplicaDriverParts {
   readonly self: NodeId;
   readonly groups: MultiRaft;
   readonly clock: Clock;
+  readonly calls: Rpc;
   /** What the map wants of `group` and how its members are; null when the map of today is not known. */
   readonly situation: (group: GroupId) => GroupGoal | null;
   /** A step was taken or refused, for the log. */
@@ -45,10 +48,12 @@ export class ReplicaDriver {
   readonly #offers = new Map<GroupId, Offer>();
   #timer: Timer | null = null;
   #lastRoundMs = 0;
+  readonly exits: ExitNotices;
   readonly counters = { steps: 0, transfers: 0, refused: 0 };
 
   constructor(parts: ReplicaDriverParts) {
     this.#parts = parts;
+    this.exits = new ExitNotices(parts.self, parts, () => this.lookAtAll());
   }
 
   start(): void {
@@ -95,6 +100,7 @@ export class ReplicaDriver {
       lastIndex: status.lastIndex,
       commit: status.commit,
       transferee: status.transferee,
+      exiting: this.exits,
       ...wish,
     });
     switch (step.type) {

@@ -23,6 +23,8 @@ export interface ShardSituation {
   readonly wanted: readonly NodeId[];
   /** An unknown id counts as removed. */
   readonly memberStates: Pick<ReadonlyMap<NodeId, ShardMemberState>, "get">;
+  /** Draining members that cannot wait for their replacements. Default: none. */
+  readonly exiting?: Pick<ReadonlySet<NodeId>, "has">;
   /** Equal for the workers of one machine. Default: each member is a machine. */
   readonly machineOf?: (node: NodeId) => string;
 }

@@ -78,6 +78,12 @@ export class ShardStanding {
     return state === "draining" || state === "removed";
   }
 
+  /** Every voter is leaving or gone, so the data survives only if a learner completes its copy. */
+  get needsFirstCopy(): boolean {
+    const { self, configuration } = this.#situation;
+    return this.isRetiring(self) && !configuration.voters.some((node) => this.mayRecover(node));
+  }
+
   /** Leadership handed to this voter arrives: it lives, stays, and lacks little. */
   canLead(node: NodeId): boolean {
     return this.isReady(node) && this.#lacksLittle(node);

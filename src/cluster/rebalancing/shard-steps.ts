@@ -2,8 +2,8 @@
  * The one next step by which a group's leader brings its replicas to where the cluster map wants them: first learners,
  * then, once they hold the log, one change of the voters, at last the leadership to where it is preferred.
  *
- * Never removes before adding, never acts without a live majority before and after the step, never needs a node that is
- * dead. Knows no past: asked twice in the same situation it answers the same, so a step that was refused or lost,
+ * Never removes before adding, unless a voter is about to exit. Never acts without a live majority before and after the step, never
+ * needs a node that is dead. Knows no past: asked twice in the same situation it answers the same, so a step that was refused or lost,
  * or a leader that was deposed half-way, costs nothing but time.
  *
  * Of two wanted replicas one votes, and the other is its standby: see `electorate.ts`.
@@ -50,17 +50,43 @@ export function nextShardStep(situation: ShardSituation): ShardStep {
     const successor = standing.successor(configuration.voters);
     if (successor !== null) return { type: "transfer", to: successor };
   }
-  return (
-    learnerStep(situation, standing) ?? voterStep(situation, standing) ?? leaderStep(situation, standing)
-  );
+  const step =
+    learnerStep(situation, standing) ?? voterStep(situation, standing) ?? leaderStep(situation, standing);
+  return step.type === "propose" ? step : (exitStep(situation, standing) ?? step);
 }
 
-/** Every wanted replica that is missing begins as a learner, all at once; learners that nobody wants or needs go. */
+/**
+ * Removes the voters that are about to exit, although their replacements are not ready. Dead voters go with them if the rest would
+ * otherwise lack a majority. Learners keep copying, and restore the number of voters later.
+ */
+function exitStep(
+  { self, configuration: { voters }, wanted, exiting }: ShardSituation,
+  standing: ShardStanding,
+): ShardStep | null {
+  const exits = (node: NodeId) => node !== self && standing.isRetiring(node) && exiting?.has(node) === true;
+  if (!voters.some(exits)) return null;
+  // A cluster that stops as a whole keeps all its copies to the end.
+  if (![...voters, ...wanted].some((node) => standing.mayRecover(node))) return null;
+  const others = voters.filter((node) => !exits(node));
+  const living = others.filter((node) => node === self || standing.stateOf(node) !== "dead");
+  const staying = [others, living].find((nodes) => standing.hasCaughtUpMajority(nodes));
+  if (staying === undefined) return wait("the voters that stay lack a majority");
+  return propose(voters.filter((node) => !staying.includes(node)).map((node) => ({ type: "remove", node })));
+}
+
+/**
+ * Every wanted replica that is missing begins as a learner, and learners that are no longer needed are removed. All begin at once,
+ * except that the first copy of a group whose voters are all leaving gets the whole bandwidth.
+ */
 function learnerStep(situation: ShardSituation, standing: ShardStanding): ShardStep | null {
   const { configuration, wanted } = situation;
   const { voters, learners } = configuration;
   const steps: MembershipStep[] = [];
+  const isCopying = learners.some(
+    (node) => wanted.includes(node) && standing.stateOf(node) === "alive" && standing.isLive(node),
+  );
   for (const node of wanted) {
+    if (standing.needsFirstCopy && (isCopying || steps.length > 0)) break;
     if (voters.includes(node) || learners.includes(node)) continue;
     if (wouldReplaceStandby(node, situation, standing)) continue;
     if (standing.stateOf(node) === "alive") steps.push({ type: "add-learner", node });
@@ -87,8 +113,9 @@ function voterStep(situation: ShardSituation, standing: ShardStanding): ShardSte
   const elected = electorate(situation, standing);
   const joining = elected.filter((node) => !voters.includes(node));
   const awaited = joining.find((node) => standing.isAwaited(node));
-  if (awaited !== undefined) return wait(`${awaited} is catching up`);
   const ready = joining.filter((node) => learners.includes(node) && standing.isReady(node));
+  const isFirstCopyReady = standing.needsFirstCopy && ready.length > 0;
+  if (awaited !== undefined && !isFirstCopyReady) return wait(`${awaited} is catching up`);
   return voterChange(situation, standing, elected, ready);
 }
 
@@ -117,8 +144,7 @@ function voterChange(
     if (isPair(wanted) && standby !== undefined) return wait(`${standby} is catching up`);
     return voterChange(situation, standing, elected, apart);
   }
-  const changed = added.length + removed.length;
-  if (changed === 0) return null;
+  if (added.length + removed.length === 0) return null;
   const steps = [
     ...added.map((node): MembershipStep => ({ type: "add-voter", node })),
     ...removed.map((node): MembershipStep => {
@@ -126,8 +152,13 @@ function voterChange(
       return { type: stays ? "add-learner" : "remove", node };
     }),
   ];
+  return propose(steps);
+}
+
+/** A change of several voters needs a joint configuration. */
+function propose(steps: readonly MembershipStep[]): ShardStep {
   const change: MembershipChange =
-    changed === 1 ? { type: "simple", steps } : { type: "joint", autoLeave: true, steps };
+    steps.length === 1 ? { type: "simple", steps } : { type: "joint", autoLeave: true, steps };
   return { type: "propose", change };
 }
 

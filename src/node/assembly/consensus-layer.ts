@@ -98,6 +98,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       storeVersion,
       leaderHint: leaderOf,
       log: (text) => base.log("debug", text),
+      warn: (text) => base.log("warn", text),
       formerBoots: () => above.listener.control.formerBoots(),
       shardMachine: (group) => above.listener.control.shardMachine(group),
       onMap: (map, previous) => above.listener.control.onMap(map, previous),

@@ -5,6 +5,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { groupOfShard } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
+import { lacksCopy } from "../../cluster/rebalancing/group-movement.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
 import { Eventual } from "../../eventual/eventual.ts";
@@ -18,6 +19,7 @@ import { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
 import { goingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
+import { ownUsage } from "../status/own-usage.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 
@@ -57,6 +59,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
     emit: (event) => node.events.emit(event),
   });
+  node.control.usage.serve(() => ownUsage(groups, capacity));
   shards.gate = capacity.gate;
   shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
@@ -69,6 +72,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
       if (groups.get(group) === undefined) node.control.openFor(group, { type: "install-snapshot" });
       return groups.get(group) ?? null;
     },
+    isUrgent: (voters, receiver) => lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
     onFailed: (group, peer, error) =>
       node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
     onPostponed: (group, peer, { message }) =>

@@ -155,7 +155,7 @@ export function createMembershipLayer({
   );
   const oldClients = new OldClientRequests(node, calls);
   const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
-  const resharding = new Resharding({ ...node, view, splits }, calls);
+  const resharding = new Resharding({ ...node, view, splits });
   const autoSplit = new AutoSplit(node, calls, resharding);
   return {
     membership,

@@ -6,7 +6,7 @@ const POLICIES = ["until-safe", "until-safe-or-all-leave", "until-timeout", "whi
 /**
  * - `until-safe`: as long as any data would be lost with the node, even beyond `drainTimeoutMs`.
  * - `until-safe-or-all-leave`: the same, unless all other members are leaving too.
- * - `until-timeout`: at most `drainTimeoutMs`, because the process is ending.
+ * - `until-timeout`: `drainTimeoutMs`, because the process is ending. Longer only while a healthy member takes over last copies.
  * - `while-peers-reachable`: the same, and only briefly if unreachable members would have to come back first.
  */
 export type DrainPolicy = (typeof POLICIES)[number];

@@ -1,18 +1,26 @@
 /**
  * The steps of the `draining` state: the node hands over its leaderships and replicas, is removed from the cluster map,
- * releases its clients, and gossips that it has left. The {@link DrainPolicy} decides whether it may exceed
- * `drainTimeoutMs` rather than take the last copy of some data with it.
+ * releases its clients, and gossips that it has left. Shortly before `drainTimeoutMs` it gives up the votes that it
+ * still has. The {@link DrainPolicy} decides how long it may exceed that timeout rather than take the last copy of some data with it.
  */
 import { CremaError } from "../../base/errors.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
-import { lossText } from "../../cluster/loss.ts";
+import { type Loss, lossText } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { Router } from "../../routing/router.ts";
 import { acceptsLoss, type DrainPolicy, shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
-import { canHandOver, decidesAlone, isSurvivor, isWholeStop, otherMembers } from "./whole-stop.ts";
+import {
+  canHandOver,
+  canPrevent,
+  decidesAlone,
+  isSurvivor,
+  isWholeStop,
+  otherMembers,
+} from "./whole-stop.ts";
 
 export interface DrainingMember extends Member {
   readonly router: Pick<Router, "outstanding" | "locks" | "refusal">;
@@ -31,6 +39,12 @@ const MAP_DELAY_MS = 2_000;
 const RECHECK_MS = 10_000;
 /** If no member can take over, a node that accepts loss waits this long for one to return or join. */
 const NO_SUCCESSOR_MS_MAX = 5_000;
+/** The node gives up its votes this long before its timeout: enough for a transfer of leadership, its retry and a change of voters. */
+const EXIT_NOTICE_MS = 5_000;
+const EXIT_NOTICE_REPEAT_MS = 250;
+/** Limit of the time beyond the timeout in which last copies are still handed over. */
+const OVERTIME_MS_MAX = 300_000;
+const OVERTIME_RECHECK_MS = 1_000;
 
 export class Drain {
   readonly #node: DrainingMember;
@@ -38,6 +52,8 @@ export class Drain {
   #deadlineMs: number;
   #policy: DrainPolicy;
   #isLeaveGossiped = false;
+  #overtimeSinceMs: number | null = null;
+  #noticeTimer: Timer | null = null;
   /** The map no longer lists the node, and other members have confirmed its eventual records. */
   hasHandedOver = false;
 
@@ -71,7 +87,8 @@ export class Drain {
         untilMs: () => earlyUntilMs,
         retries: () => false,
       });
-      await this.#drain();
+      this.#giveUpVotesInTime();
+      await this.#drain().finally(() => this.#noticeTimer?.cancel());
     }
     await logLoss(node);
     await releaseClients(this.#deadlineMs);
@@ -99,6 +116,7 @@ export class Drain {
       await this.#handOver();
       if (this.#isFree()) return;
       const loss = await lossNow(node);
+      if (loss !== null && acceptsLoss(this.#policy) && this.#extendFor(loss)) continue;
       if (loss === null || acceptsLoss(this.#policy)) {
         node.log(
           "warn",
@@ -110,6 +128,30 @@ export class Drain {
       node.log("warn", `waiting for other nodes to take over before leaving: the cluster would lose ${held}`);
       this.#deadlineMs = node.clock.nowMs() + RECHECK_MS;
     }
+  }
+
+  #giveUpVotesInTime(): void {
+    const { clock, control, lifecycle } = this.#node;
+    this.#noticeTimer = clock.setTimer(EXIT_NOTICE_REPEAT_MS, () => {
+      if (lifecycle.isClosed) return;
+      // A node that can wait keeps its votes: fewer voters tolerate fewer failures.
+      if (acceptsLoss(this.#policy) && this.#leftMs <= EXIT_NOTICE_MS) control.driver.exits.send();
+      this.#giveUpVotesInTime();
+    });
+  }
+
+  /** Moves the deadline if waiting can still prevent some of `loss`. Returns whether it did. */
+  #extendFor(loss: Loss): boolean {
+    const node = this.#node;
+    if (node.lifecycle.isClosed || !canPrevent(node, loss)) return false;
+    const nowMs = node.clock.nowMs();
+    if (this.#overtimeSinceMs === null) {
+      this.#overtimeSinceMs = nowMs;
+      node.log("warn", `draining beyond the timeout, because the cluster would lose ${lossText(loss)}`);
+    }
+    if (nowMs - this.#overtimeSinceMs >= OVERTIME_MS_MAX) return false;
+    this.#deadlineMs = nowMs + OVERTIME_RECHECK_MS;
+    return true;
   }
 
   async #handOver(): Promise<void> {

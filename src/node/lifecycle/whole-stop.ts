@@ -4,6 +4,7 @@
  */
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
+import type { Loss } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { goingWith } from "./going-together.ts";
@@ -29,6 +30,16 @@ export function canHandOver(node: Member): boolean {
   if (isSurvivor(node) || quorumLoss(node, SYSTEM_GROUP) !== null) return false;
   const held = [...node.groups.groups()].filter(({ id }) => id !== SYSTEM_GROUP);
   return held.length === 0 || held.some(({ id }) => quorumLoss(node, id) === null);
+}
+
+/** Whether a healthy member stays, and some group of `loss` has the majority that it needs to move there. */
+export function canPrevent(node: Member, { lastCopies, halted }: Loss): boolean {
+  const hasSuccessor = otherMembers(node).some((member) => {
+    const isReluctant = node.gossip.member(member.nodeId)?.meta.reluctant ?? true;
+    return stateOf(member, node) === "stays" && !isReluctant && node.links.isUp(member.nodeId);
+  });
+  if (!hasSuccessor || !canHandOver(node)) return false;
+  return [...lastCopies, ...halted].some((group) => quorumLoss(node, group) === null);
 }
 
 /** The members that do not go together with `node`. */

@@ -4,6 +4,8 @@
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { type NodeId, SHARDS_MAX } from "../../base/ids.ts";
+import { fleetUsage } from "../../cluster/capacity/fleet-usage.ts";
+import type { MemberUsage } from "../../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { sizeText } from "../../cluster/loss.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
@@ -12,7 +14,7 @@ import { splitOf } from "../../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
 import { isDoubled } from "../../placement/shard-tree.ts";
-import { type MemberUsage, NO_USAGE, USAGE_UNITS, type Usage } from "../../replica/capacity/member-usage.ts";
+import { NO_USAGE, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
 
 /** Obstacles of one kind that are listed. The others are counted. */
 const LISTED_MAX = 3;
@@ -32,9 +34,13 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
     items[shard % map.shardCount] as Item;
   const all = Array.from({ length: shardCount }, (_, shard) => shard);
   const placements = all.map((shard) => parentOf(map.shards, shard));
-  const planned = placementPlan({ ...map, replicationFactor, shardCount, shards: placements }).shards;
-  const wholeSizes = shardSizes(situation);
+  const { machines, shards: wholeSizes } = fleetUsage(map, situation.usages);
   const sizes = all.map((shard) => shareOf(parentOf(wholeSizes, shard), map.shardCount / shardCount));
+  const changed = { ...map, replicationFactor, shardCount, shards: placements };
+  const limited = placementPlan(changed, { machines, shards: sizes });
+  // If copies do not fit, a plan for empty shards shows which members lack the memory.
+  const planned = (limited.unmet.copies === 0 ? limited : placementPlan(changed, { machines, shards: [] }))
+    .shards;
   const add = { replicas: 0, bytes: 0 };
   const remove = { replicas: 0, bytes: 0 };
   for (const shard of all) {
@@ -80,14 +86,6 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
 /** The members that placement may use. The workers of a machine count as one. */
 export function eligibleCount({ members }: ClusterMap): number {
   return machineCount(members.filter(({ state }) => state === "alive"));
-}
-
-/** By shard, the size of its largest replica. */
-function shardSizes({ map, usages }: ReshardSituation): readonly Usage[] {
-  const sizes = map.shards.map(() => NO_USAGE);
-  for (const { shards } of usages.values())
-    for (const [shard, size] of shards) if (size.bytes > (sizes[shard]?.bytes ?? 0)) sizes[shard] = size;
-  return sizes;
 }
 
 /** Rounded down, so that the parts never exceed the whole. */

@@ -2,10 +2,10 @@
  * `crema reshard`: checks that the cluster can take more shards or another replication factor, commits that to the cluster map, and
  * follows the progress. The leaders of the system group and of the shards do the work, so the change does not depend on this node.
  */
-import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, SHARDS_MAX, shardId } from "../../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../base/limits.ts";
+import type { MemberUsage } from "../../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import type { MapCommand } from "../../cluster/map-command.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
@@ -19,20 +19,14 @@ import type {
   SplitStatus,
 } from "../../contracts/reshard-api.ts";
 import { reshardProgress, reshardText } from "../../contracts/reshard-progress.ts";
-import type { Capacity } from "../../replica/capacity/capacity.ts";
-import { decodeUsage, encodeUsage, type MemberUsage, ownUsage } from "../../replica/capacity/member-usage.ts";
-import type { Rpc } from "../../transport/rpc.ts";
-import { askMembers } from "../status/ask-members.ts";
 import type { ClusterView } from "../status/cluster-view.ts";
 import { eligibleCount, planReshard } from "./reshard-plan.ts";
 import type { SplitDriver } from "./split-driver.ts";
 import { readyShards } from "./split-reports.ts";
 
-const USAGE_CALL = { method: "node.usage", needs: SINCE.replicationFactorChanges };
 const POLL_MS = 500;
 
 type ReshardingMember = Member & {
-  readonly capacity: Capacity;
   readonly view: ClusterView;
   readonly splits: SplitDriver;
 };
@@ -58,12 +52,9 @@ export function checkedTarget(target: ReshardTarget): ReshardTarget {
 
 export class Resharding {
   readonly #node: ReshardingMember;
-  readonly #calls: Rpc;
 
-  constructor(node: ReshardingMember, calls: Rpc) {
+  constructor(node: ReshardingMember) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(USAGE_CALL.method, () => encodeUsage(this.#ownUsage()));
   }
 
   /** @see CremaNode.reshardPlan */
@@ -77,9 +68,7 @@ export class Resharding {
 
   /** Of this node and of the members that respond. */
   async usages(): Promise<ReadonlyMap<NodeId, MemberUsage>> {
-    const responses = await this.#whileOpen(askMembers(this.#node, this.#calls, USAGE_CALL));
-    const usages = new Map(responses.map(([member, usage]) => [member, decodeUsage(usage)]));
-    return usages.set(this.#node.nodeId, this.#ownUsage());
+    return (await this.#whileOpen(this.#node.control.usage.gather(this.#map()))).members;
   }
 
   /** @see CremaNode.reshard */
@@ -216,10 +205,6 @@ export class Resharding {
   /** What a closed node has gathered is incomplete, and its failures are caused by closing. */
   #whileOpen<Result>(work: Promise<Result>): Promise<Result> {
     return work.finally(() => this.#map());
-  }
-
-  #ownUsage(): MemberUsage {
-    return ownUsage(this.#node.groups, this.#node.capacity.shardLimit);
   }
 
   #map(): ClusterMap {

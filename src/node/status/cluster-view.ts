@@ -7,6 +7,7 @@ import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import { formatAddress } from "../../base/address.ts";
 import type { ClusterVersion } from "../../base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
+import { capacityStatus } from "../../cluster/capacity/capacity-status.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
@@ -80,14 +81,17 @@ export class ClusterView {
   }
 
   async status(): Promise<ClusterStatus> {
-    const [[reports, quarantined], troubles, settings, suggestedRules, backup, exports] = await Promise.all([
-      this.#reports(),
-      this.#troubles.gather(),
-      this.#node.settings.gather(),
-      this.#node.suggestions.gather(),
-      this.#node.automaticBackups.status(),
-      this.#node.exportProblems.gather(),
-    ]);
+    const { control } = this.#node;
+    const [[reports, quarantined], troubles, settings, suggestedRules, backup, exports, usage] =
+      await Promise.all([
+        this.#reports(),
+        this.#troubles.gather(),
+        this.#node.settings.gather(),
+        this.#node.suggestions.gather(),
+        this.#node.automaticBackups.status(),
+        this.#node.exportProblems.gather(),
+        control.map === null ? null : control.usage.gather(control.map),
+      ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
     const problems = [this.#node.problems(), backup?.problem ?? [], exports].flat();
@@ -115,6 +119,7 @@ export class ClusterView {
         ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
         ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
       })),
+      ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
       ...(problems.length === 0 ? {} : { problems }),
       ...(backup === null ? {} : { backup }),
       ...(differences.length === 0 ? {} : { differences }),

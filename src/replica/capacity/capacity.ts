@@ -12,6 +12,7 @@ import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../bas
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import type { MachineCapacity } from "../../placement/usage.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DataBounds } from "../../ports/machine.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
@@ -139,6 +140,27 @@ export class Capacity {
       bytes: Math.min(bytes, Math.max(0, allBytes * this.#share - beside.bytes)),
       entries,
       heapBytes: Math.max(0, heapBytes - beside.heapBytes),
+    };
+  }
+
+  /** The limits of the whole machine, for placement. The heap and the reserved memory are those of this process. */
+  get ofMachine(): MachineCapacity {
+    const { memory, processMemory, beside } = this.#node;
+    const none = Number.POSITIVE_INFINITY;
+    const { bytes, entries } = new CapacityLimits(this.#options).limit;
+    const processBytes = processMemory?.allBytes ?? none;
+    const allBytes = Math.min(memory?.allBytes ?? none, processBytes);
+    const limit = {
+      bytes: Math.min(bytes, allBytes),
+      entries,
+      heapBytes: (memory ?? processMemory)?.heapBytes ?? none,
+    };
+    // Data beside the shards counts against the memory of the process, but not against a configured limit.
+    const reservedBytes = Math.max(0, beside.bytes - (allBytes > bytes ? allBytes - bytes : 0));
+    return {
+      limit,
+      reserved: { bytes: reservedBytes, entries: 0, heapBytes: beside.heapBytes },
+      fatalBytes: bytes === none ? processBytes : this.limits.refuses ? Math.max(bytes, processBytes) : none,
     };
   }
 

@@ -436,3 +436,46 @@ describe("a move between two workers of one machine", () => {
     expect(workerStep({ voters: [A], learners: [E], wanted: [E] })).toMatchObject(changeOf(["add-voter", E]));
   });
 });
+
+describe("voters that cannot wait for their replacements", () => {
+  const copying = {
+    voters: [A, B, C],
+    learners: [D, E],
+    wanted: [A, D, E],
+    progress: [
+      [D, BEHIND],
+      [E, BEHIND],
+    ],
+  } as const;
+  const stepWith = (stateOfC: ShardMemberState, exiting: readonly NodeId[]) =>
+    nextShardStep({
+      ...situation({
+        ...copying,
+        states: [
+          [B, "draining"],
+          [C, stateOfC],
+        ],
+      }),
+      exiting: new Set(exiting),
+    });
+  const removing = (...removed: NodeId[]) => ({
+    change: { steps: removed.map((id) => ({ type: "remove", node: id })) },
+  });
+
+  it("are removed, while those that have time keep their votes", () => {
+    expect(stepWith("draining", []).type).toBe("wait");
+    expect(stepWith("draining", [B])).toMatchObject(removing(B));
+    expect(stepWith("draining", [B, C])).toMatchObject(removing(B, C));
+  });
+
+  it("take a dead voter with them, but not a suspected one", () => {
+    expect(stepWith("dead", [B])).toMatchObject(removing(B, C));
+    expect(stepWith("suspect", [B]).type).toBe("wait");
+  });
+
+  it("send the last copy to one learner first", () => {
+    const last = { voters: [A], wanted: [C, D, E], states: [[A, "draining"]] } as const;
+    expect(step(last)).toMatchObject({ change: { steps: [{ type: "add-learner", node: C }] } });
+    expect(step({ ...last, learners: [C], progress: [[C, BEHIND]] }).type).toBe("wait");
+  });
+});

@@ -16,8 +16,8 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/host/snapshot-transfer.ts",
-        find: "metadata), new SliceCutter(source))",
-        replace: "metadata), source)",
+        find: "const cutter = new SliceCutter(source);",
+        replace: "const cutter = source;",
       },
       {
         file: "src/host/snapshot-transfer.ts",

@@ -1,15 +1,10 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
-import { type ShardId, shardId, shardOfGroup } from "../../base/ids.ts";
-import type { MultiRaft } from "../../host/multi-raft.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
+import { type MachineCapacity, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import { ShardMachine } from "../shard-machine.ts";
 
-export const USAGE_UNITS = ["bytes", "entries", "heapBytes"] as const;
-
-/** Accounted bytes, keys, and the bytes that are on V8's heap. */
-export type Usage = Readonly<Record<(typeof USAGE_UNITS)[number], number>>;
-
-export const NO_USAGE: Usage = Object.freeze({ bytes: 0, entries: 0, heapBytes: 0 });
+/** Stands for Infinity on the wire. */
+const UNLIMITED = Number.MAX_SAFE_INTEGER;
 
 /** Releases before 0.4.0 report 0 for both counters. */
 export interface ReplicaUsage extends Usage {
@@ -22,29 +17,24 @@ export interface MemberUsage {
   /** For all replicas together. Infinity: no limit. */
   readonly limit: Usage;
   readonly shards: ReadonlyMap<ShardId, ReplicaUsage>;
+  /** The limits of its whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
+  readonly machine?: MachineCapacity;
 }
 
-export function ownUsage(groups: MultiRaft, limit: Usage): MemberUsage {
-  const shards = new Map<ShardId, ReplicaUsage>();
-  for (const { id, machine } of groups.groups()) {
-    if (!(machine instanceof ShardMachine)) continue;
-    const { accountedBytes: bytes, entryCount: entries, heapBytes, statistics, revision } = machine.cache;
-    shards.set(shardOfGroup(id), { bytes, entries, heapBytes, evictions: statistics.evictions, revision });
-  }
-  return { limit, shards };
-}
-
-export function encodeUsage({ limit, shards }: MemberUsage): unknown {
-  const numbers = (usage: Usage) => USAGE_UNITS.map((unit) => Math.min(usage[unit], Number.MAX_SAFE_INTEGER));
-  return [
+export function encodeUsage({ limit, shards, machine }: MemberUsage): unknown {
+  const numbers = (usage: Usage) => USAGE_UNITS.map((unit) => Math.min(usage[unit], UNLIMITED));
+  const own = [
     numbers(limit),
     [...shards].map(([shard, usage]) => [shard, numbers(usage), usage.evictions, usage.revision]),
   ];
+  if (machine === undefined) return own;
+  // Release 0.3.0 ignores further fields.
+  return [...own, numbers(machine.limit), numbers(machine.reserved), Math.min(machine.fatalBytes, UNLIMITED)];
 }
 
 /** Throws `WireError`. */
 export function decodeUsage(value: unknown): MemberUsage {
-  const [limit, shards] = list(value);
+  const [limit, shards, machineLimit, reserved, fatalBytes] = list(value);
   const entries = list(shards).map((entry) => {
     const [shard, usage, evictions = 0, revision = 0] = list(entry);
     return [
@@ -52,7 +42,12 @@ export function decodeUsage(value: unknown): MemberUsage {
       { ...usageOf(usage), evictions: amount(evictions), revision: amount(revision) },
     ] as const;
   });
-  return { limit: usageOf(limit), shards: new Map(entries) };
+  const own = { limit: usageOf(limit), shards: new Map(entries) };
+  if (machineLimit === undefined) return own;
+  return {
+    ...own,
+    machine: { limit: usageOf(machineLimit), reserved: usageOf(reserved), fatalBytes: amount(fatalBytes) },
+  };
 }
 
 function usageOf(value: unknown): Usage {
@@ -66,6 +61,6 @@ function list(value: unknown): readonly unknown[] {
 }
 
 function amount(value: unknown): number {
-  if (typeof value === "number" && value >= 0) return value;
+  if (typeof value === "number" && value >= 0) return value >= UNLIMITED ? Number.POSITIVE_INFINITY : value;
   throw new WireError("malformed usage report: expected a number", 0);
 }

@@ -1,0 +1,160 @@
+/** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
+import { groupOfShard, type NodeId, shardId } from "../../base/ids.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
+import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
+import type { ClusterMap } from "../cluster-map.ts";
+import type { GroupReport } from "../group-report.ts";
+import { machineOf, machineOfNode } from "../machine-members.ts";
+import { placementPlan } from "../rebalancing/placement-moves.ts";
+import type { FleetUsage } from "./fleet-usage.ts";
+import { MoveBudget } from "./move-budget.ts";
+
+/** The data on one machine, over all its replicas and workers. */
+export interface MachineUsage {
+  /** The node id, or the id that the workers of the machine share. */
+  readonly machine: string;
+  /** Accounted bytes, as `maxMemoryBytes` counts them. */
+  readonly bytes: number;
+  /** The configured limit, or what the memory of the machine allows if that is less. null: no limit. */
+  readonly bytesMax: number | null;
+  readonly keys: number;
+  /** null: no limit. */
+  readonly keysMax: number | null;
+}
+
+/**
+ * The worst result of a failure. `no-majority`: some group would stop. `no-room`: all groups would continue, but the lost replicas
+ * would not fit within the limits of the other machines.
+ */
+export type LossOutcome = "safe" | "no-room" | "no-majority";
+
+/** The memory of a cluster, and its reserves. */
+export interface CapacityStatus {
+  /** The machines that responded. */
+  readonly machines: readonly MachineUsage[];
+  /** The result of losing any one machine. */
+  readonly machineLoss: LossOutcome;
+  /** The result of losing any one zone. null if no member has a zone. */
+  readonly zoneLoss: LossOutcome | null;
+  /** Human-readable goals of placement that cannot be met for lack of memory. */
+  readonly unmetGoals: readonly string[];
+}
+
+type Reports = ReadonlyMap<number, GroupReport>;
+
+/** Counts only on the machines in `usage`: the others have not responded. */
+export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Reports): CapacityStatus {
+  const used = new Map<NodeId, Usage>();
+  const zones = new Map<string, Set<NodeId>>();
+  for (const member of map.members) {
+    const machine = machineOf(member);
+    zones.set(member.zone, (zones.get(member.zone) ?? new Set<NodeId>()).add(machine));
+    const shards = usage.members.get(member.nodeId)?.shards.values();
+    if (shards !== undefined) used.set(machine, [...shards].reduce(addUsage, used.get(machine) ?? NO_USAGE));
+  }
+  const worstOf = (domains: readonly ReadonlySet<NodeId>[]): LossOutcome => {
+    if (!keepsMajorities(map, usage, reports, domains)) return "no-majority";
+    return hasRoomToRepair(map, usage, reports, domains) ? "safe" : "no-room";
+  };
+  const finite = (limit = Number.POSITIVE_INFINITY) => (Number.isFinite(limit) ? Math.floor(limit) : null);
+  return {
+    machines: [...used].map(([machine, { bytes, entries }]) => {
+      const limit = usage.machines.get(machine)?.limit;
+      return {
+        machine,
+        bytes,
+        bytesMax: finite(limit?.bytes),
+        keys: entries,
+        keysMax: finite(limit?.entries),
+      };
+    }),
+    machineLoss: worstOf([...new Set(map.members.map(machineOf))].map((machine) => new Set([machine]))),
+    zoneLoss: map.members.some(({ zone }) => zone !== "") ? worstOf([...zones.values()]) : null,
+    unmetGoals: unmetGoals(map, usage),
+  };
+}
+
+/** What placement cannot achieve for lack of memory. Empty while the limit of some machine is unknown. */
+export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
+  if (map.members.some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
+    return [];
+  const { unmet, shards, overfilling } = placementPlan(map, usage);
+  const budget = new MoveBudget(map, usage);
+  const blocked = shards.filter(
+    (row, shard) => !overfilling.has(shard) && !budget.has(shard, row, false),
+  ).length;
+  const ofShards = (count: number): string => `${count} of ${map.shardCount} shards`;
+  const goals = [
+    ...(unmet.copies > 0 ? [`to keep all copies of ${ofShards(unmet.copies)}`] : []),
+    ...(unmet.zones > 0 ? [`to spread ${ofShards(unmet.zones)} over the zones`] : []),
+  ];
+  if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
+  return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
+}
+
+/** Whether every group has a majority of voters that keep up, without any one of the failure `domains`. */
+function keepsMajorities(
+  map: ClusterMap,
+  usage: FleetUsage,
+  reports: Reports,
+  domains: readonly ReadonlySet<NodeId>[],
+): boolean {
+  const domainOf = new Map(
+    domains.flatMap((domain) => [...domain].map((machine) => [machine, domain] as const)),
+  );
+  return shardsOf(map).allGroups.every((group) => {
+    const report = reports.get(group);
+    if (report?.isLeader !== true) return false;
+    return [report.voters, report.votersOutgoing].every((voters) => {
+      const live = voters
+        .filter((node) => !report.lagging.includes(node))
+        .map((node) => machineOfNode(map, node))
+        .filter((machine) => usage.machines.has(machine))
+        .map((machine) => domainOf.get(machine));
+      const survives = (lost: unknown) => live.filter((domain) => domain !== lost).length * 2 > voters.length;
+      return voters.length === 0 || (live.length > 0 && live.every(survives));
+    });
+  });
+}
+
+/** Whether the replicas of any one of the failure `domains` fit on the other machines, as far as there are machines without a copy. */
+function hasRoomToRepair(
+  map: ClusterMap,
+  usage: FleetUsage,
+  reports: Reports,
+  domains: readonly ReadonlySet<NodeId>[],
+): boolean {
+  const alive = [...new Set(map.members.filter(({ state }) => state === "alive").map(machineOf))];
+  const held = new Map(map.members.map((member) => [machineOf(member), new Set<number>()]));
+  for (const shard of map.shards.keys())
+    for (const node of reports.get(groupOfShard(shardId(shard)))?.voters ?? [])
+      held.get(machineOfNode(map, node))?.add(shard);
+  const used = new Map<NodeId, Usage>();
+  for (const [machine, shards] of held) {
+    const reserved = usage.machines.get(machine)?.reserved ?? NO_USAGE;
+    used.set(
+      machine,
+      [...shards].reduce((sum, shard) => addUsage(sum, usage.shards[shard]), reserved),
+    );
+  }
+  return domains.every((lost) => {
+    const grown = new Map<NodeId, Usage>();
+    const takers = new Map<number, readonly NodeId[]>();
+    return [...lost]
+      .flatMap((machine) => [...(held.get(machine) ?? [])])
+      .every((shard) => {
+        const taken = takers.get(shard) ?? [];
+        const isFree = (machine: NodeId) =>
+          !lost.has(machine) && !held.get(machine)?.has(shard) && !taken.includes(machine);
+        const after = (machine: NodeId) =>
+          addUsage(grown.get(machine) ?? used.get(machine) ?? NO_USAGE, usage.shards[shard]);
+        const taker = alive.find(
+          (machine) => isFree(machine) && fillOf(after(machine), usage.machines.get(machine)?.limit) <= 1,
+        );
+        if (taker === undefined) return !alive.some(isFree);
+        grown.set(taker, after(taker));
+        takers.set(shard, [...taken, taker]);
+        return true;
+      });
+  });
+}

@@ -34,6 +34,9 @@ export interface BootOptions
       | keyof typeof BACKUP_OPTIONS
       | "deadGraceMs"
       | "drainTimeoutMs"
+      | "maxMemoryBytes"
+      | "evictionPolicy"
+      | "snapshotBytesPerSecondMax"
     >
   > {
   /** The caller sees to it that the program can read the disk. */

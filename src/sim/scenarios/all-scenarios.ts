@@ -31,6 +31,8 @@ import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
 import { shardRefill } from "./shard-refill.ts";
 import { silentLeaver } from "./silent-leaver.ts";
+import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
+import { unequalMachines } from "./sized/unequal-machines.ts";
 import { pausedProcess, slowDisk } from "./slow-machines.ts";
 import { orderlyEnds, twoMachines } from "./two-machines.ts";
 import { twoReleases } from "./two-releases.ts";
@@ -57,6 +59,9 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   rollingReplacement,
   safeToStop,
   silentLeaver,
+  slowDrains,
+  lastCopiesDrain,
+  unequalMachines,
   scaleOutAndIn,
   growingFleet,
   loseSixOfNine,

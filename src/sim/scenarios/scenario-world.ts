@@ -80,7 +80,7 @@ export class ScenarioWorld {
       seed,
       keyHash,
       nodeOptions: { shards: this.pick(shards), replicationFactor: 3, fsync },
-      host: drawHost(random),
+      host: { ...drawHost(random), ...scenario.host },
       durable: this.durable,
       ...(scenario.addresses === undefined || scenario.addresses === "fixed"
         ? { resolver: this.#resolver() }

@@ -3,6 +3,7 @@
  * apart they are is drawn from the seed; what must hold, and within which virtual time, the script says.
  */
 
+import type { HostOptions } from "../../host/options.ts";
 import type { Storage } from "../run-options.ts";
 import type { RunFailure } from "../run-report.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
@@ -23,6 +24,8 @@ export interface Scenario {
    * it advertises the name of its machine. Default `fixed`.
    */
   readonly addresses?: "fixed" | "change" | "names";
+  /** Overrides the drawn limits of the Raft logs. */
+  readonly host?: Partial<HostOptions>;
   /** How far a clock may be off, as a fraction: what the judge of expiry must forgive. Default 0. */
   readonly clockDriftMax?: number;
   /** Whether all that ever belong to a cluster belong to the same one. Default true. */

@@ -11,6 +11,7 @@ import { COMPUTED_MUTANTS } from "./computed-mutants.ts";
 import { CROSS_SHARD_MUTANTS } from "./cross-shard-mutants.ts";
 import { DATA_MUTANTS } from "./data-mutants.ts";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.ts";
+import { DRAIN_MUTANTS } from "./drain-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
@@ -54,5 +55,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...SPLIT_STREAM_MUTANTS,
   ...WORKER_MUTANTS,
   ...REDIS_MUTANTS,
+  ...DRAIN_MUTANTS,
   ...FOUND_BUGS,
 ]);

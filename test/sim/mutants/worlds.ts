@@ -405,6 +405,9 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** Clients read large values through one machine, over slow ways. */
   workers: { patience: 1, scenario: "workers", options: {} },
+  "slow-drains": { patience: 1, scenario: "slow-drains", options: {} },
+  "last-copies-drain": { patience: 1, scenario: "last-copies-drain", options: {} },
+  "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
   /** An in-memory cluster is founded anew under a busy client. */

@@ -1,0 +1,44 @@
+/** Bugs in drains and in placement that show only with large shards and slow transfers. */
+import type { Mutant } from "./mutant.ts";
+
+export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
+  {
+    name: "exiting-node-keeps-its-votes",
+    what: "A leader waits for the replacement of a voter that is about to exit.",
+    edits: [
+      {
+        file: "src/cluster/rebalancing/exit-notices.ts",
+        find: "const VALID_MS = 5_000;",
+        replace: "const VALID_MS = 0;",
+      },
+    ],
+    world: "slow-drains",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "last-copy-exits-at-the-timeout",
+    what: "A node exits at its drain timeout while the last copy of a shard is still being transferred.",
+    edits: [
+      {
+        file: "src/node/lifecycle/drain.ts",
+        find: "const OVERTIME_MS_MAX = 300_000;",
+        replace: "const OVERTIME_MS_MAX = 0;",
+      },
+    ],
+    world: "last-copies-drain",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "placement-ignores-sizes",
+    what: "Placement takes every shard for empty, and fills a small machine beyond its limit.",
+    edits: [
+      {
+        file: "src/cluster/capacity/fleet-usage.ts",
+        find: "return { shards, machines, members };",
+        replace: "return { shards: [], machines, members };",
+      },
+    ],
+    world: "unequal-machines",
+    caughtBy: ["evictions", "scenario"],
+  },
+]);

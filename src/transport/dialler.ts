@@ -6,7 +6,7 @@ import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Timer } from "../ports/clock.ts";
-import type { Streams } from "../ports/network.ts";
+import type { Connection, Streams } from "../ports/network.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FrameLengthError } from "../wire/frame.ts";
 import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "../wire/frame-types.ts";
@@ -39,6 +39,8 @@ export type DialDone = (channel: Channel | null, error: CremaError | null) => vo
 export interface Dial {
   /** The connection is there, and the other end has not answered the hello. */
   readonly isUnanswered: boolean;
+  /** The connection goes through another member. */
+  readonly isRelayed: boolean;
   cancel(): void;
 }
 
@@ -51,6 +53,8 @@ export interface DialEvents {
   /** Who answered runs a program that does not speak what it has to. */
   onTooOld(remote: Identity, reason: string): void;
   onDialFailed(error: CremaError): void;
+  /** A connection to use instead of a direct one; null: connect directly. */
+  detour(target: DialTarget): Connection | null;
 }
 
 /** Dials other nodes in the name of `identity()`, which is asked for each attempt. */
@@ -75,6 +79,7 @@ export class Dialler {
 }
 
 class Attempt implements Dial {
+  readonly isRelayed: boolean;
   readonly #context: LinkContext;
   readonly #identity: () => Identity;
   readonly #events: DialEvents;
@@ -99,7 +104,9 @@ class Attempt implements Dial {
     this.#target = target;
     this.#done = done;
     this.#local = identity();
-    const connection = streams.connect(target.to, context.options.connectTimeoutMs);
+    const detour = events.detour(target);
+    this.isRelayed = detour !== null;
+    const connection = detour ?? streams.connect(target.to, context.options.connectTimeoutMs);
     this.#frames = new FrameStream(context, connection, HANDSHAKE_FRAME_BYTES_MAX);
     connection.onOpen = () => this.#sayHello();
     this.#frames.onFrame = (type, body) => this.#hear(type, body);

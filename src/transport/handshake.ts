@@ -139,7 +139,10 @@ function objectionTo(remote: Identity, local: Identity, purpose: Purpose): Objec
       message: `${formatAddress(local.address)} belongs to cluster ${local.clusterId}, ${formatAddress(remote.address)} to cluster ${remote.clusterId}`,
     };
   }
-  if (purpose === "link" && (remote.clusterId === null || local.clusterId === null)) {
+  if (
+    (purpose === "link" || purpose === "relay") &&
+    (remote.clusterId === null || local.clusterId === null)
+  ) {
     return { code: "CREMA_NOT_READY", message: "a link needs both nodes to belong to a cluster" };
   }
   // A client belongs to none.

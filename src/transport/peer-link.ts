@@ -45,7 +45,7 @@ export class PeerLink {
   #state: LinkState = { type: "idle" };
   /** Failures in a row. */
   #failures = 0;
-  /** Since when no connection comes about, in monotonic milliseconds; null: one did, or nobody tried. */
+  /** Since when no direct connection comes about, in monotonic milliseconds; null: one did, or nobody tried. */
   #blockedSinceMs: number | null = null;
   /** Somebody asked while the link was waiting. */
   #wanted = false;
@@ -124,7 +124,11 @@ export class PeerLink {
       state.timer.cancel();
       this.#state = { type: "idle" };
       if (this.#wanted && !this.#closed) this.#dial();
-    } else if (state.type === "dialling" && this.#context.clock.nowMs() - state.sinceMs >= STALE_DIAL_MS) {
+    } else if (
+      state.type === "dialling" &&
+      !state.dial.isRelayed &&
+      this.#context.clock.nowMs() - state.sinceMs >= STALE_DIAL_MS
+    ) {
       state.dial.cancel();
       this.#dial();
     }
@@ -139,13 +143,27 @@ export class PeerLink {
     if (state.type === "waiting") {
       state.timer.cancel();
       this.#dial();
-    } else if (state.type === "dialling" && !state.dial.isUnanswered) {
+    } else if (state.type === "dialling" && !state.dial.isUnanswered && !state.dial.isRelayed) {
       if (this.#context.clock.nowMs() - state.sinceMs < REPEATED_AFTER_MS) return;
       state.dial.cancel();
       this.#dial();
       const reason = `node ${this.node} did not respond within ${REPEATED_AFTER_MS} ms`;
       this.#answer(null, new CremaError("CREMA_UNREACHABLE", reason, { retryable: true }));
     }
+  }
+
+  /** The path to the peer has changed: replaces the connection, or the attempt at one. */
+  reconnect(): void {
+    const state = this.#state;
+    this.#failures = 0;
+    if (state.type === "up") {
+      this.#wanted = true;
+      state.channel.close();
+      return;
+    }
+    if (state.type === "dialling") state.dial.cancel();
+    if (state.type === "waiting") state.timer.cancel();
+    this.#dial();
   }
 
   /** Says goodbye and never dials again. */
@@ -169,7 +187,8 @@ export class PeerLink {
     const target = { to: this.#address, purpose: this.#context.purpose, expected: this.node } as const;
     const dial = this.#dialler.dial(target, (channel, error) => {
       // Whoever answers at all, if only to refuse, can be reached.
-      if (channel !== null || !(error?.cause instanceof Error)) this.#blockedSinceMs = null;
+      const hasAnswered = channel !== null || !(error?.cause instanceof Error);
+      if (hasAnswered && !dial.isRelayed) this.#blockedSinceMs = null;
       else this.#blockedSinceMs ??= this.#context.clock.nowMs();
       if (channel !== null) this.#up(channel);
       else this.#retryLater(error);

@@ -9,7 +9,7 @@ import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { Streams } from "../ports/network.ts";
+import type { Connection, Streams } from "../ports/network.ts";
 import type { Identity, Proof, Purpose } from "../wire/handshake-codec.ts";
 import { Acceptor } from "./acceptor.ts";
 import type { Channel } from "./channel.ts";
@@ -94,6 +94,8 @@ export class PeerLinks {
 
   /** A dial failed, for a link or a call. */
   onDialFailed: (error: CremaError) => void = () => {};
+  /** Called for every dial. Returns a connection through another member, or null to connect directly. */
+  detour: (target: DialTarget) => Connection | null = () => null;
   /** Authenticates clients that log in as users; null: they are refused as too early. */
   logins: () => Logins | null = () => null;
 
@@ -118,6 +120,7 @@ export class PeerLinks {
     this.#dialler = new Dialler(this.#context, config.streams, config.identity, {
       onForeignCluster: (remote, dialled) => this.onForeignCluster(remote, dialled),
       onReplaced: (expected, found) => this.onReplaced(expected, found),
+      detour: (target) => this.detour(target),
       onDialFailed: (error) => this.onDialFailed(error),
       onTooOld: (remote, reason) => this.onTooOld(remote, reason),
     });
@@ -129,12 +132,15 @@ export class PeerLinks {
       onClusterHeard: (remote) => this.onClusterHeard(remote),
       onTooOld: (remote, reason) => this.onTooOld(remote, reason),
     });
-    config.streams.onConnection = (connection) => {
-      if (this.#closed) connection.destroy();
-      else this.#acceptor.accept(connection);
-    };
+    config.streams.onConnection = (connection) => this.accept(connection);
     this.#lastKeepAliveMs = config.clock.nowMs();
     this.#scheduleKeepAlive();
+  }
+
+  /** Begins the handshake on an incoming connection. */
+  accept(connection: Connection): void {
+    if (this.#closed) connection.destroy();
+    else this.#acceptor.accept(connection);
   }
 
   /** Makes `node` known at `address`, or moves it there. Nothing is dialled before it is needed. */
@@ -226,7 +232,17 @@ export class PeerLinks {
     this.#peers.get(node)?.redial();
   }
 
-  /** Since when `node` is dialled in vain because no connection comes about, in monotonic milliseconds; null when that is not so. */
+  /** Replaces the outgoing link to `node`, because {@link PeerLinks.detour} now chooses another path. */
+  reconnect(node: NodeId): void {
+    this.#peers.get(node)?.reconnect();
+  }
+
+  /** Peers whose outgoing link is established. */
+  get linkedPeers(): readonly NodeId[] {
+    return [...this.#peers.keys()].filter((node) => this.isUp(node));
+  }
+
+  /** Since when `node` is dialled in vain because no direct connection comes about, in monotonic milliseconds; null when that is not so. */
   blockedSinceMs(node: NodeId): number | null {
     return this.#peers.get(node)?.blockedSinceMs ?? null;
   }

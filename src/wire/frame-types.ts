@@ -43,3 +43,10 @@ export const FRAME_BULK_FINISH = 36;
 export const FRAME_BULK_RESULT = 37;
 /** Either side gives up or refuses a stream, with the reason. */
 export const FRAME_BULK_ABORT = 38;
+
+/** The first frame on a connection of purpose `relay`: the node at which the tunnel ends. @see SINCE.relays */
+export const FRAME_TUNNEL_OPEN = 48;
+/** Bytes of the relayed connection. */
+export const FRAME_TUNNEL_DATA = 49;
+/** The other end of the tunnel may send this many bytes more. */
+export const FRAME_TUNNEL_CREDIT = 50;

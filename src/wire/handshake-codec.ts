@@ -22,10 +22,10 @@ const RELEASE_BYTES_MAX = 64;
 /**
  * What a connection is for. `link`: the permanent connection of two members; `call`: one question, perhaps
  * between strangers; `bulk`: one large stream; `client`: the permanent connection of a program that uses the cache and is no member.
- * Only who speaks `SINCE.clients` knows `client`.
+ * Only who speaks `SINCE.clients` knows `client`. `relay`: one hop of a tunnel between members; needs `SINCE.relays`.
  */
-export type Purpose = "link" | "call" | "bulk" | "client";
-const PURPOSES: readonly Purpose[] = ["link", "call", "bulk", "client"];
+export type Purpose = "link" | "call" | "bulk" | "client" | "relay";
+const PURPOSES: readonly Purpose[] = ["link", "call", "bulk", "client", "relay"];
 
 /** Who an end of a connection is. */
 export interface Identity {

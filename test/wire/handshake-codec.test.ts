@@ -69,7 +69,7 @@ describe("handshake frames", () => {
       if (length === hello.length - RELEASE_BYTES) continue;
       expect(() => readHello(new ByteReader(hello.slice(0, length)))).toThrow(WireError);
     }
-    for (const [at, value] of [[0, 0x44] as const, [8, 4] as const]) {
+    for (const [at, value] of [[0, 0x44] as const, [8, 5] as const]) {
       const changed = hello.slice();
       changed[at] = value;
       expect(() => readHello(new ByteReader(changed))).toThrow(WireError);

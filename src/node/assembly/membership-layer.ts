@@ -5,6 +5,7 @@ import { Repairs } from "../../backup/restore/repairs.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
 import type { Random } from "../../base/random.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
+import { Relays } from "../../transport/relay/relays.ts";
 import { OldClientRequests } from "../legacy/old-client-requests.ts";
 import { Shutdown } from "../lifecycle/shutdown.ts";
 import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
@@ -49,6 +50,7 @@ export interface MembershipLayer {
   readonly neighbours: Neighbours;
   readonly invitations: Invitations;
   readonly portWatch: PortWatch;
+  readonly relays: Relays;
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
   readonly clients: MemberClients;
@@ -99,6 +101,7 @@ export function createMembershipLayer({
       emit: (event) => node.events.emit(event),
     }),
   );
+  const relays = resources.add(new Relays({ ...node, stateOf: (peer) => gossip.member(peer)?.state }));
   const lookout = resources.add(
     new ClusterProbe({
       self: nodeId,
@@ -138,7 +141,7 @@ export function createMembershipLayer({
 
   const releases = new MemberReleases();
   const problems = (): readonly string[] =>
-    [ownAddress.problem, ...portWatch.problems(), membership.seedProblem].filter(
+    [ownAddress.problem, ...portWatch.problems(), ...relays.problems(), membership.seedProblem].filter(
       (problem) => problem !== null,
     );
   const settings = new SettingDifferences(node, calls);
@@ -167,6 +170,7 @@ export function createMembershipLayer({
     neighbours: new Neighbours(calls, nodeId),
     invitations: new Invitations(node, calls, (member) => membership.invited(member)),
     portWatch,
+    relays,
     releases,
     figures: new MemberMetrics(nodeId, calls),
     clients: new MemberClients(node, calls),

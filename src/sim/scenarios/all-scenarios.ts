@@ -3,6 +3,7 @@
  */
 
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
+import { brokenLinks } from "./broken-links.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
@@ -67,6 +68,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   loseSixOfNine,
   minorityPartition,
   lopsidedPartitions,
+  brokenLinks,
   leaderReturns,
   clonedDisk,
   removedReturns,

@@ -23,6 +23,7 @@ import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
+import { RELAY_MUTANTS } from "./relay-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
@@ -35,6 +36,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...HOST_MUTANTS,
   ...CLUSTER_MUTANTS,
   ...DISCOVERY_MUTANTS,
+  ...RELAY_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...BACKUP_MUTANTS,
   ...CACHE_MUTANTS,

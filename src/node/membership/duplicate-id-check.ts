@@ -25,9 +25,13 @@ export function formerAddress(past: StoredPast | undefined, node: NodeId): Addre
 }
 
 /** Why the process at `address` is this very node, in the words of the handshake; null when nobody there is. */
-export async function formerSelfAt(address: Address, calls: Rpc): Promise<string | null> {
+export async function formerSelfAt(
+  address: Address,
+  calls: Rpc,
+  timeoutMs = ANSWER_WITHIN_MS,
+): Promise<string | null> {
   try {
-    await calls.callAddress(address, METHOD_WHO, null, { timeoutMs: ANSWER_WITHIN_MS });
+    await calls.callAddress(address, METHOD_WHO, null, { timeoutMs });
     return null;
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;

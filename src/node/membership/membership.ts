@@ -25,6 +25,7 @@ import type { NodeStanding } from "../lifecycle/standing.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
+import { CloneWatch } from "./clone-watch.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import { ignoredFoundingOptions } from "./founding-options.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
@@ -59,6 +60,7 @@ export class Membership {
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
   readonly #seedWatch: SeedWatch;
+  readonly #cloneWatch: CloneWatch;
   readonly #relocation: Relocation;
   readonly #returning: Returning;
   /** Its next life will know of this one: it may tell others of itself. */
@@ -99,6 +101,7 @@ export class Membership {
       addresses: () => node.otherClusters.seeds,
       providerProblems: () => this.#joining.providerProblems,
     });
+    this.#cloneWatch = new CloneWatch(parts);
     this.#relocation = new Relocation({ identity, control, clock });
     this.#returning = new Returning({
       identity,
@@ -133,11 +136,14 @@ export class Membership {
       begin();
       return;
     }
-    void formerSelfAt(former, calls).then((conflict) => {
-      if (node.lifecycle.isClosed) return;
-      if (conflict === null) begin();
-      else this.#displaced(conflict);
-    });
+    void Promise.all([formerSelfAt(former, calls), this.#cloneWatch.findAtStart()]).then(
+      ([original, clone]) => {
+        const conflict = original ?? clone;
+        if (node.lifecycle.isClosed) return;
+        if (conflict === null) begin();
+        else this.#displaced(conflict);
+      },
+    );
   }
 
   /** Writes this life down; resolves when the next one will know of it. */
@@ -149,7 +155,9 @@ export class Membership {
   enter(isBack: boolean): void {
     this.#entered = true;
     this.#joining.start();
-    if (isBack) this.#returning.start();
+    if (!isBack) return;
+    this.#returning.start();
+    this.#cloneWatch.start();
   }
 
   addSeeds(seeds: readonly Address[]): void {
@@ -244,6 +252,7 @@ export class Membership {
   close(): void {
     this.#joining.close();
     this.#seedWatch.close();
+    this.#cloneWatch.close();
     this.#returning.close();
     this.#relocation.close();
   }

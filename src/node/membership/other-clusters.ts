@@ -60,6 +60,7 @@ export class OtherClusters {
   /** Who has the seed of this node. */
   #atSeed: Encounter | null = null;
   #ofOtherWorker: string | null = null;
+  #ofClone: string | null = null;
   #refusal: string | null = null;
   /** People were told what to do about it. */
   #told = false;
@@ -98,6 +99,17 @@ export class OtherClusters {
   workerGaveWay(reason: string | null): void {
     this.#ofOtherWorker = reason;
     this.#look();
+  }
+
+  /** A clone of this node runs, as `reason` says, or none does (null). @see clone-watch.ts */
+  cloneFound(reason: string | null): void {
+    this.#ofClone = reason;
+    this.#look();
+  }
+
+  /** Why the other workers of this machine must refuse requests too; null if they may serve. */
+  get machineRefusal(): string | null {
+    return this.givesWay ? this.#refusal : this.#ofClone;
   }
 
   /** A living member of the own cluster is heard. The workers of one machine come back together, and so prove nothing to each other. */
@@ -169,7 +181,7 @@ export class OtherClusters {
   }
 
   #look(): void {
-    const reason = this.#reason() ?? this.#ofOtherWorker;
+    const reason = this.#reason() ?? this.#ofClone ?? this.#ofOtherWorker;
     if (reason === this.#refusal) return;
     this.#refusal = reason;
     this.#onRefusal(reason);

@@ -119,7 +119,7 @@ export class RunningWorker {
         member === null ? "none" : member.worker?.machine === this.#link.machine ? "named" : unnamed,
       isListening: this.#link.isListening,
       notReadyReason: node.notReadyReason(),
-      gaveWay: node.otherClusters.givesWay ? node.otherClusters.refusal : null,
+      gaveWay: node.otherClusters.machineRefusal,
     };
   }
 }

@@ -54,3 +54,38 @@ test("a node whose machine has another address now is itself, when nobody answer
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);
   expect(witness.violations).toEqual([]);
 });
+
+/** Starts machines on copies of the disk of a stopped single node. */
+async function imageIn(cluster: VirtualCluster): Promise<(machine: number) => Promise<VirtualMember>> {
+  const builder = await cluster.startDurable(1, []);
+  expect(await cluster.until(() => cluster.ready, 3_000)).toBe(true);
+  await cluster.run(1_000);
+  cluster.kill(builder);
+  return (machine) =>
+    cluster.startDurable(machine, [2, 3], {}, { disk: cluster.disk(1).cutAt(Number.POSITIVE_INFINITY) });
+}
+
+const isReady = ({ node }: VirtualMember): boolean => node.notReadyReason() === null;
+
+test("a second machine from an image exits before it serves, and the first goes on", async () => {
+  const cluster = new VirtualCluster(721);
+  const boot = await imageIn(cluster);
+  const first = await boot(2);
+  expect(await cluster.until(() => isReady(first), 10_000)).toBe(true);
+  const second = await boot(3);
+  expect(await cluster.until(() => isReady(second) || !isReady(first), 15_000)).toBe(false);
+  expect(second.node.lifecycle.isClosed).toBe(true);
+});
+
+test("clones that meet after their start refuse requests until one is left", async () => {
+  const cluster = new VirtualCluster(722);
+  const boot = await imageIn(cluster);
+  cluster.network.partition(cluster.address(2), cluster.address(3));
+  const [one, other] = [await boot(2), await boot(3)];
+  expect(await cluster.until(() => isReady(one) && isReady(other), 10_000)).toBe(true);
+  cluster.network.heal();
+  expect(await cluster.until(() => !isReady(one) && !isReady(other), 15_000)).toBe(true);
+  expect(one.node.notReadyReason()).toContain("copies of each other");
+  cluster.kill(other);
+  expect(await cluster.until(() => isReady(one), 10_000)).toBe(true);
+});

@@ -64,7 +64,7 @@ export class Access {
       return user;
     });
     this.store = store;
-    await store.load();
+    await store.open();
     await warnIfOthersRead(path, log);
     if (secret === null) {
       if (!store.definesDefault)

@@ -4,6 +4,7 @@ import { formatAclFile, parseAclFile } from "../access/acl-file.ts";
 import { DEFAULT_USER, type User } from "../access/user.ts";
 import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
+import { loadAtStart, reportAccepted } from "./accepted-files.ts";
 
 /** Only the owner reads and writes. */
 const PRIVATE = 0o600;
@@ -22,8 +23,20 @@ export class AclFileStore implements UserStore {
     this.#implicitDefault = implicitDefault;
   }
 
+  /** The first load. A restarted worker gets the file as it was last loaded or saved. */
+  async open(): Promise<void> {
+    await loadAtStart([this.#path], ([content = Buffer.alloc(0)]) => this.#take(content));
+  }
+
   async load(): Promise<readonly User[]> {
-    const { users, errors } = parseAclFile(await readFile(this.#path), this.#users.rights);
+    const content = await readFile(this.#path);
+    const users = this.#take(content);
+    reportAccepted([this.#path], [content]);
+    return users;
+  }
+
+  #take(content: Buffer): readonly User[] {
+    const { users, errors } = parseAclFile(content, this.#users.rights);
     if (errors.length > 0) throw new Error(`${this.#path}: ${errors.join("; ")}`);
     this.definesDefault = users.some(({ name }) => name === DEFAULT_USER);
     return this.#users.replaceAll(this.definesDefault ? users : [this.#implicitDefault(), ...users]);
@@ -43,6 +56,7 @@ export class AclFileStore implements UserStore {
     const draft = `${this.#path}.${process.pid}.new`;
     await writeFile(draft, text, { encoding: "latin1", mode });
     await rename(draft, this.#path);
+    reportAccepted([this.#path], [Buffer.from(text, "latin1")]);
     this.definesDefault = !omitsDefault;
   }
 }

@@ -2,6 +2,7 @@
  * Files that a node reads at its start, and again whenever they change: certificates are renewed and passwords replaced while it runs.
  */
 import { readFile, stat } from "node:fs/promises";
+import { loadAtStart, reportAccepted } from "./accepted-files.ts";
 import type { NodeLog } from "./node-log.ts";
 
 /** Watching files would miss how Kubernetes replaces them, and a network share. */
@@ -32,8 +33,10 @@ export class FollowedFiles {
     log: NodeLog,
   ): Promise<FollowedFiles> {
     const files = new FollowedFiles(paths, take, log);
-    files.#contents = await files.#read();
-    take(files.#contents);
+    await loadAtStart(paths, (contents) => {
+      take(contents);
+      files.#contents = contents;
+    });
     files.#readLater();
     return files;
   }
@@ -45,6 +48,7 @@ export class FollowedFiles {
       if (contents.every((content, at) => this.#contents[at]?.equals(content) === true)) return;
       this.#take(contents);
       this.#contents = contents;
+      reportAccepted(this.#paths, contents);
       this.#problem = null;
       this.#log("info", `${this.#paths.join(", ")}: reloaded after a change`);
     } catch (error) {
@@ -75,7 +79,10 @@ export class FollowedFiles {
 /** Warns when others than its owner may read or change the file at `path`, which has something to hide. */
 export async function warnIfOthersRead(path: string, log: NodeLog): Promise<void> {
   if (process.platform === "win32") return;
-  const { mode, uid } = await stat(path);
+  // A restarted worker runs on inherited contents, even if the file is gone.
+  const found = await stat(path).catch(() => null);
+  if (found === null) return;
+  const { mode, uid } = found;
   // What belongs to somebody else, as mounted secrets do, can only be read here because a group may.
   const tooMuch = uid === process.getuid?.() ? OPEN | GROUP_READS : OPEN;
   if ((mode & tooMuch) === 0) return;

@@ -1,9 +1,9 @@
 /** Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set. */
-import { readFile } from "node:fs/promises";
 import type { CloseStack } from "../base/close-stack.ts";
 import { parseZonedTime } from "../base/zoned-time.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { BackupStores } from "../ports/object-store.ts";
+import { loadAtStart } from "./accepted-files.ts";
 import type { NodeLog } from "./node-log.ts";
 
 /** Rejects with `TypeError` for an invalid location, endpoint, key file or choice of backup. */
@@ -31,9 +31,11 @@ async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> 
   const { warnIfOthersRead } = await import("./followed-files.ts");
   try {
     await warnIfOthersRead(path, log);
-    const ring = KeyRing.parse(await readFile(path));
-    if (ring.opensPlain) throw new Error("it contains 'plain'; only keys are allowed");
-    return ring.keys.map(({ backup }) => backup);
+    return await loadAtStart([path], ([content = Buffer.alloc(0)]) => {
+      const ring = KeyRing.parse(content);
+      if (ring.opensPlain) throw new Error("it contains 'plain'; only keys are allowed");
+      return ring.keys.map(({ backup }) => backup);
+    });
   } catch (cause) {
     throw new TypeError(`the key file ${path} cannot be used: ${(cause as Error).message}`, { cause });
   }

@@ -3,6 +3,7 @@ import type { NodeId } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { WorkerAnswers } from "../../contracts/other-workers.ts";
 import type { ShutdownStep } from "../../ports/worker.ts";
+import type { AcceptedFiles } from "../accepted-files.ts";
 
 /** What a worker is started with. */
 export interface Launch {
@@ -12,6 +13,8 @@ export interface Launch {
   /** null: the first worker reads it from the data directory, or draws it. */
   readonly machine: NodeId | null;
   readonly options: Partial<NodeOptions>;
+  /** What earlier workers have read. Absent at the first start of this worker. */
+  readonly files?: AcceptedFiles;
   /** Whether the operator named seeds. Those of `options` may be only other workers. */
   readonly hasSeeds: boolean;
   /** When it accepts connections on the shared ports. While others do, a worker that is not ready would only delay clients. */
@@ -48,6 +51,7 @@ export type ToParent =
   | { readonly type: "state"; readonly state: WorkerState }
   /** The worker has begun to leave the cluster, or (`left`) has handed over everything. */
   | { readonly type: "leaving" | "left" }
+  | { readonly type: "files"; readonly files: AcceptedFiles }
   | { readonly type: "reached"; readonly step: ShutdownStep }
   | {
       readonly type: "ask";

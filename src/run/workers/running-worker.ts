@@ -5,6 +5,7 @@ import { findMember } from "../../cluster/cluster-map.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { NodeMetrics } from "../../contracts/status.ts";
 import { handOverReplicas } from "../../node/lifecycle/retirement.ts";
+import { inheritFiles } from "../accepted-files.ts";
 import { RunningNode, type RunningNodeHooks } from "../running-node.ts";
 import type { WorkerState } from "./messages.ts";
 import type { WorkerLink } from "./worker-link.ts";
@@ -37,6 +38,7 @@ export class RunningWorker {
 
   /** Resolves once the worker is a member. */
   static async open(link: WorkerLink, hooks: RunningNodeHooks): Promise<RunningWorker> {
+    inheritFiles(link.launch.files ?? {}, (files) => link.send({ type: "files", files }));
     let created: RunningWorker | undefined;
     const onCreated = (running: RunningNode): RunningWorker => {
       created ??= new RunningWorker(link, running);

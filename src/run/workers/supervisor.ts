@@ -7,6 +7,7 @@ import type { NodeId } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import { removeWorkerFolder } from "../../disk/worker-folders.ts";
 import type { ShutdownStep } from "../../ports/worker.ts";
+import type { AcceptedFiles } from "../accepted-files.ts";
 import type { NodeLog } from "../node-log.ts";
 import { CallRelay } from "./call-relay.ts";
 import type { Launch, MachineState, ToParent, WorkerState } from "./messages.ts";
@@ -39,6 +40,7 @@ export class Supervisor {
   /** By ascending number. */
   #slots: readonly WorkerSlot[];
   #phase: "starting" | "running" | "leaving" | "stopping" = "starting";
+  #files: AcceptedFiles = {};
   #machine: NodeId | null = null;
   #lost: readonly NodeId[] = [];
   /** The worker that is told of the lost ones. */
@@ -136,6 +138,7 @@ export class Supervisor {
         siblings,
         boundPort: slot.lastState?.boundPort ?? null,
       }),
+      ...(slot.starts > 0 && { files: this.#files }),
       hasSeeds: (options.seeds ?? []).length > 0,
       listens: number > count ? "never" : isServed ? "when-ready" : "at-once",
     };
@@ -147,6 +150,10 @@ export class Supervisor {
   }
 
   #received(slot: WorkerSlot, message: ToParent): void {
+    if (message.type === "files") {
+      this.#files = { ...this.#files, ...message.files };
+      return;
+    }
     if (message.type === "ask") {
       this.#relay.ask(slot, message, this.#running);
       return;

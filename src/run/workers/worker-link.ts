@@ -8,6 +8,7 @@ import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../contracts/o
 import { storedMachineId } from "../../disk/worker-folders.ts";
 import type { ShutdownStep, WorkerPlace } from "../../ports/worker.ts";
 import { listen } from "../../server/listen.ts";
+import { closeSurplusConnections } from "./connection-limit.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
 
 /** For the other workers to release their clients, beyond the time that their drain may take. */
@@ -77,6 +78,7 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
 
   /** Listens on a port that all workers share, now or at {@link openPorts}. */
   readonly listen = async (server: Server, wanted: Address, flag: string): Promise<Address> => {
+    closeSurplusConnections(server);
     if (this.#deferred === null) return listen(server, wanted, flag);
     this.#deferred.push(() => listen(server, wanted, flag));
     return wanted;

@@ -3,7 +3,7 @@
  * A setting is text on the command line and in the environment, JSON in a file: all three are read here, once, so that
  * a bad value is refused in the same words wherever it came from.
  */
-import { parseAddress } from "../../src/base/address.ts";
+import { bracketIpv6, parseAddress } from "../../src/base/address.ts";
 import { unreachable } from "../../src/base/assert.ts";
 import { parseFsync } from "../../src/base/fsync-policy.ts";
 import { isBinding, isNameOrAny, type OptionDescription } from "../../src/config/option-kinds.ts";
@@ -113,8 +113,9 @@ export function bindingsFlag(words: FlagWords): Flag<readonly string[]> {
 /** `host` or `host:port`. */
 export function addressFlag(words: FlagWords): Flag<string> {
   return singleValue(described(words, "host[:port]"), (text, origin) => {
-    checkAddress(text, origin);
-    return text;
+    const address = bracketIpv6(text);
+    checkAddress(address, origin);
+    return address;
   });
 }
 

@@ -46,3 +46,11 @@ export function isLinkLocalHost(host: string): boolean {
 export function isWildcardHost(host: string): boolean {
   return host === "0.0.0.0" || (host.includes(":") && /^[0:]+$/.test(host));
 }
+
+/** Puts a bare IPv6 address in brackets, and returns any other text unchanged. */
+export function bracketIpv6(text: string): string {
+  const halves = text.split("::");
+  const groups = halves.flatMap((half) => (half === "" ? [] : half.split(":")));
+  const isComplete = halves.length === 1 ? groups.length === 8 : halves.length === 2 && groups.length < 8;
+  return isComplete && groups.every((group) => /^[0-9a-f]{1,4}$/i.test(group)) ? `[${text}]` : text;
+}

@@ -23,6 +23,8 @@ export {
   MEMORY_BYTES_MIN,
 } from "./option-table.ts";
 
+import { bracketIpv6 } from "../base/address.ts";
+
 type OptionTable = typeof NODE_OPTIONS;
 type OptionName = keyof OptionTable;
 
@@ -58,6 +60,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   // Anything else than a list is refused below.
   if (Array.isArray(given.seeds)) defined.seeds = given.seeds.map(seedText);
   if (Array.isArray(defined.replicaOf)) defined.replicaOf = defined.replicaOf.map(seedText);
+  if (typeof given.advertise === "string") defined.advertise = bracketIpv6(given.advertise);
   const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.advertise !== null) {

@@ -2,7 +2,8 @@
  * What a node that listens on all interfaces tells the others to dial. `0.0.0.0` is where to listen; whoever dials it
  * meets himself, and a fleet that advertises it elects nobody.
  */
-import { isWildcardHost } from "../base/address.ts";
+import { isIPv4, isIPv6 } from "node:net";
+import { isWildcardHost, parseAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import { type Interfaces, ownInterfaces } from "./own-interfaces.ts";
 
@@ -30,4 +31,10 @@ export function reachableHosts(host: string, interfaces: Interfaces): readonly s
   const four = reachable.filter(({ family }) => family === "IPv4");
   const chosen = four.length > 0 || host === "0.0.0.0" ? four : reachable;
   return [...new Set(chosen.map(({ address }) => address))];
+}
+
+/** A warning if the node advertises IPv6 but listens on IPv4, else null. No error, because a proxy may translate between them. */
+export function addressFamilyWarning(host: string, advertise: string | null): string | null {
+  if (advertise === null || !isIPv4(host) || !isIPv6(parseAddress(advertise, 1)?.host ?? "")) return null;
+  return `this node advertises the IPv6 address ${advertise}, but --host ${host} accepts only IPv4 connections: use --host ::`;
 }

@@ -18,6 +18,7 @@ import { openProviders } from "../discovery/open-providers.ts";
 import type { DataDirectory } from "../disk/data-directory.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { EventualStorage } from "../eventual/storage.ts";
+import { addressFamilyWarning } from "../net/advertised-host.ts";
 import { refuseInsecureHost } from "../net/cluster-address.ts";
 import { boundsOfData, boundsUnlessLimited } from "../net/data-memory.ts";
 import { type ConnectionShares, sharesOfProcess } from "../net/descriptors.ts";
@@ -116,6 +117,8 @@ export async function openWorld(
   });
   const warning = await refuseLoopbackHost(options, fixedSeeds(options), resolver);
   if (warning !== null) log("warn", warning);
+  const mismatch = addressFamilyWarning(options.host, options.advertise);
+  if (mismatch !== null) log("warn", mismatch);
   const seedProviders = await openProviders(given.seeds ?? [], resources);
   const remote = seedProviders.find(({ name }) => /^(aws|k8s|mdns):/.test(name));
   if (remote !== undefined && options.advertise === null && isLoopbackHost(options.host))

@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../base/address.ts";
 import type { Connection } from "../ports/network.ts";
 import { peekFirstRecord } from "./first-record.ts";
+import { handshakeFailure } from "./secret/handshake-failure.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import type { SharedInput } from "./shared-input.ts";
 import type { UserTlsAcceptor } from "./user-tls.ts";
@@ -204,7 +205,9 @@ export class TcpConnection implements Connection {
   #closeError(): Error | null {
     const cause = this.#error;
     const dial = this.#unproven;
-    return dial === null ? cause : (dial.finalError?.(cause) ?? new Error(dial.mistrust, { cause }));
+    return dial === null
+      ? cause
+      : (dial.finalError?.(cause) ?? new Error(handshakeFailure(cause, dial.mistrust), { cause }));
   }
 
   #read(): void {

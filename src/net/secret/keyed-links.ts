@@ -50,6 +50,7 @@ export class KeyedLinks implements SecureLinks {
 
   accept(plain: Socket, { ready, failed }: Accepted): void {
     let keyId: string | null = null;
+    let isKeyUnknown = false;
     const options: TLSSocketOptions & Pick<TlsOptions, "pskCallback"> = {
       isServer: true,
       secureContext: this.#context,
@@ -57,20 +58,27 @@ export class KeyedLinks implements SecureLinks {
       pskCallback: (_socket, identity) => {
         const key = this.secret.ring.find(identity);
         keyId = key?.id ?? null;
+        isKeyUnknown = key === undefined;
         return key?.link ?? null;
       },
     };
     const socket = new TLSSocket(plain, options);
     let isSettled = false;
-    const refuse = (): void => {
-      if (!isSettled) failed("it has a different secret");
+    const refuse = (why: string): void => {
+      if (!isSettled) failed(why);
       isSettled = true;
     };
-    socket.on("error", refuse);
+    socket.on("error", (error: Error & { readonly reason?: string }) =>
+      refuse(
+        isKeyUnknown
+          ? "it has a different secret"
+          : `the TLS handshake failed: ${error.reason ?? error.message}`,
+      ),
+    );
     socket.once("secure", () => {
       // The key may have been removed during the handshake.
       if (keyId === null || !this.allows(keyId) || !usedPreSharedKey(socket)) {
-        refuse();
+        refuse("it did not prove a current key of the secret");
         socket.destroy();
         return;
       }

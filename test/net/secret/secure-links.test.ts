@@ -1,5 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { connect } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { connect as connectTls } from "node:tls";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { ClusterSecret } from "../../../src/net/secret/cluster-secret.ts";
 import { KeyedLinks } from "../../../src/net/secret/keyed-links.ts";
@@ -76,6 +78,22 @@ describe("a link under a secret", () => {
     const [ours, theirs] = [await member(newKey()), await member(newKey())];
     await expect(dial(theirs, ours)).rejects.toThrow("a different secret or none");
     expect(ours.log).toEqual(["refused 127.0.0.1: it has a different secret"]);
+  });
+
+  it("does not blame the secret for a peer that stays silent", async () => {
+    const silent = createServer((socket) => socket.resume());
+    await once(silent.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void silent.close());
+    const { port } = silent.address() as AddressInfo;
+    const { streams } = await member(newKey());
+    expect(String(await closed(streams.connect({ host: "127.0.0.1", port }, 200)))).toContain("ETIMEDOUT");
+  });
+
+  it("does not blame the secret for another version of TLS", async () => {
+    const { streams, log } = await member(newKey());
+    streams.onConnection = () => {};
+    await once(connectTls({ ...streams.local, maxVersion: "TLSv1.2" }), "error");
+    await expect.poll(() => log).toEqual([expect.stringContaining("the TLS handshake failed")]);
   });
 
   it("is refused by who has no secret, and both sides say so", async () => {

@@ -29,6 +29,8 @@ import type { SystemGroup } from "./system-group.ts";
 
 const METHOD_JOIN = "cluster.join";
 const TIMEOUT_MS = 5_000;
+/** Early enough for the response to arrive within {@link TIMEOUT_MS}. */
+const EXPLAIN_AFTER_MS = 4_000;
 /** How often the map is looked at while it has not arrived. */
 const POLL_MS = 10;
 
@@ -43,6 +45,8 @@ export interface AdmissionParts {
   readonly worker: WorkerIdentity | undefined;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusal: () => string | null;
+  /** The cause and the remedy if the system group has lost its majority; else null. */
+  readonly lostMajority: () => string | null;
 }
 
 export class Admission {
@@ -140,7 +144,22 @@ export class Admission {
     const refusal = this.#parts.refusal();
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     links.setPeer(member.nodeId, member.address);
-    return await this.#mapListing(member.nodeId, await this.add(member, formerBoots, speaks));
+    return await this.#mapListing(
+      member.nodeId,
+      await this.#explained(this.add(member, formerBoots, speaks)),
+    );
+  }
+
+  /** As `adding`, but reports a lost majority, which the joining node would otherwise see only as a timeout. */
+  #explained(adding: Promise<number>): Promise<number> {
+    const { clock, lostMajority } = this.#parts;
+    return new Promise((resolve, reject) => {
+      const timer = clock.setTimer(EXPLAIN_AFTER_MS, () => {
+        const reason = lostMajority();
+        if (reason !== null) reject(new CremaError("CREMA_NOT_READY", reason, { retryable: true }));
+      });
+      void adding.then(resolve, reject).finally(() => timer.cancel());
+    });
   }
 
   /** This node's map, once it has reached `version` and lists `node`. */

@@ -73,6 +73,8 @@ export interface ControlPlaneParts {
   readonly onReplicaClosed: (group: GroupId) => void;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusesMembers: () => string | null;
+  /** @see AdmissionParts.lostMajority */
+  readonly lostMajority: () => string | null;
   readonly log: (text: string) => void;
   readonly warn: (text: string) => void;
 }
@@ -165,6 +167,7 @@ export class ControlPlane {
       version: parts.version,
       worker: parts.worker,
       refusal: parts.refusesMembers,
+      lostMajority: parts.lostMajority,
     });
     this.#gathering = new ReportGathering(groups, calls, () => this.map?.version ?? 0);
     this.#tidier = new ReplicaCleanup({

@@ -8,6 +8,7 @@ import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { servePeers } from "../peer-services.ts";
+import { lostSystemMajority } from "../status/loss-advice.ts";
 import type { BaseLayer, BaseListener } from "./base-layer.ts";
 import type { ConsensusLayer, ConsensusListener } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
@@ -113,5 +114,6 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
       node.changeServer.replicaClosed(shardOfGroup(group));
     },
     refusesMembers: () => node.otherClusters.refusal,
+    lostMajority: () => lostSystemMajority(node),
   };
 }

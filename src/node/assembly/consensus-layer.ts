@@ -53,6 +53,7 @@ export interface ConsensusListener {
     | "onRemoved"
     | "onReplicaClosed"
     | "refusesMembers"
+    | "lostMajority"
   >;
   gossipEvent(event: SwimEvent): void;
   /** Requests for `group` may have a new destination. */
@@ -107,6 +108,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       onRecovered: (shard, lastIndex) => base.events.emit({ type: "shard-recovered", shard, lastIndex }),
       onReplicaClosed: (group) => above.listener.control.onReplicaClosed(group),
       refusesMembers: () => above.listener.control.refusesMembers(),
+      lostMajority: () => above.listener.control.lostMajority(),
     }),
   );
   if (options.autoRecoverMs > 0)

@@ -1,15 +1,20 @@
 /**
  * The `Clock` port on the real clocks and timers of Node.js.
  */
+import { uptime } from "node:os";
 import type { Clock, Timer } from "../ports/clock.ts";
+import { SuspendedTime } from "./suspended-time.ts";
 
 /** Node.js fires a longer timer at once. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-/** Monotonic time from `performance.now`, wall time from `Date.now`. Its timers keep the process alive. */
+/** Monotonic time from `performance.now` plus the time in suspend, wall time from `Date.now`. Its timers keep the process alive. */
 export class SystemClock implements Clock {
+  readonly #suspended = new SuspendedTime(() => performance.now(), { wallMs: () => Date.now(), uptimeMs });
+
   nowMs(): number {
-    return performance.now();
+    const nowMs = performance.now();
+    return nowMs + this.#suspended.totalMs(nowMs);
   }
 
   wallMs(): number {
@@ -22,6 +27,15 @@ export class SystemClock implements Clock {
 
   defer(callback: () => void): void {
     setImmediate(callback);
+  }
+}
+
+/** NaN in a sandbox that hides the uptime. */
+function uptimeMs(): number {
+  try {
+    return uptime() * 1_000;
+  } catch {
+    return Number.NaN;
   }
 }
 

@@ -218,7 +218,10 @@ function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): Wat
   const garbage = limitMs === 0 ? null : new GarbagePauses();
   const lines = new LongTurnLog({
     clock,
-    garbageMs: (fromMs, toMs) => garbage?.msWithin(fromMs, toMs) ?? 0,
+    garbageMs: (fromMs, toMs) => {
+      const suspendedMs = clock.nowMs() - performance.now();
+      return garbage?.msWithin(fromMs - suspendedMs, toMs - suspendedMs) ?? 0;
+    },
     write: (line) => log("warn", line),
   });
   return {

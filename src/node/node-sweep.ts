@@ -16,6 +16,7 @@ import type { NodeHooks } from "./assembly/base-layer.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
 import type { AutoSplit } from "./reshard/auto-split.ts";
 import type { SplitDriver } from "./reshard/split-driver.ts";
+import type { HealthReports } from "./status/health-reports.ts";
 import type { ServingMember } from "./status/member-health.ts";
 import type { OutageWatch } from "./status/outage-watch.ts";
 import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
@@ -26,6 +27,7 @@ const SWEEP_MS = 100;
 export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
+  readonly health: HealthReports;
   readonly moves: ShardMoves;
   readonly shardClocks: ShardClocks;
   readonly router: Router;
@@ -81,6 +83,7 @@ export class NodeSweep {
     this.#node.knownLeaders.recall();
     const ready = this.#readiness.change();
     if (this.#readiness.isReady) router.prepare();
+    if (ready !== null) this.#node.health.readinessChanged(ready);
     if (ready === true) events.emit({ type: "ready" });
     if (ready === false)
       events.emit({ type: "not-ready", reason: notReadyReason(this.#node) ?? "for a moment" });

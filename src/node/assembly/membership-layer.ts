@@ -27,6 +27,7 @@ import { SplitWatch } from "../reshard/split-watch.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { ExportProblems } from "../status/export-problems.ts";
+import { HealthReports } from "../status/health-reports.ts";
 import { MemberClients } from "../status/member-clients.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
 import { MemberReleases } from "../status/member-releases.ts";
@@ -152,8 +153,9 @@ export function createMembershipLayer({
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
+  const health = new HealthReports({ ...serving, relays, portWatch }, calls);
   const view = new ClusterView(
-    { ...serving, releases, settings, suggestions, problems, exportProblems },
+    { ...serving, releases, settings, suggestions, problems, health, exportProblems },
     calls,
   );
   const oldClients = new OldClientRequests(node, calls);
@@ -185,7 +187,9 @@ export function createMembershipLayer({
     splits,
     splitWatch,
     oldClients,
-    sweep: resources.add(new NodeSweep({ ...serving, moves, outages, splits, autoSplit, oldClients })),
+    sweep: resources.add(
+      new NodeSweep({ ...serving, health, moves, outages, splits, autoSplit, oldClients }),
+    ),
     repairs: resources.add(new Repairs({ ...node, usages }, stores)),
     usages,
     shutdown: new Shutdown(serving),

@@ -10,14 +10,18 @@ import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "
 import { capacityStatus } from "../../cluster/capacity/capacity-status.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
+import { workersWith } from "../../cluster/machine-members.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
 import { unsafeToStop } from "../../cluster/safe-to-stop.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/status.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { RuleSuggestions } from "../placement/rule-suggestions.ts";
 import type { ExportProblems } from "./export-problems.ts";
+import type { HealthReports } from "./health-reports.ts";
+import { healthProblems, unsafeByHealth } from "./health-verdicts.ts";
 import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
@@ -32,6 +36,7 @@ export interface ReportingMember extends ServingMember {
   readonly shards: ShardService;
   readonly automaticBackups: Pick<AutomaticBackups, "status">;
   readonly exportProblems: ExportProblems;
+  readonly health: HealthReports;
   problems(): readonly string[];
 }
 
@@ -82,9 +87,10 @@ export class ClusterView {
 
   async status(): Promise<ClusterStatus> {
     const { control } = this.#node;
-    const [[reports, quarantined], troubles, settings, suggestedRules, backup, exports, usage] =
+    const [[reports, quarantined], health, troubles, settings, suggestedRules, backup, exports, usage] =
       await Promise.all([
         this.#reports(),
+        this.#node.health.gather(),
         this.#troubles.gather(),
         this.#node.settings.gather(),
         this.#node.suggestions.gather(),
@@ -95,6 +101,8 @@ export class ClusterView {
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
     const problems = [this.#node.problems(), backup?.problem ?? [], exports].flat();
+    const isLed = shardsOf(map).groups.every((group) => reports.get(group)?.leader != null);
+    problems.push(...healthProblems({ health, troubles }, this.members(), isLed));
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
     const isSplitting = (group: GroupId) =>
       reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
@@ -132,7 +140,12 @@ export class ClusterView {
     const { map } = this.#node.control;
     if (map === null) return null;
     const { control, quarantines, shards, durable } = this.#node;
-    const [reports, quarantined] = await Promise.all([control.gatherReports(), quarantines.gather()]);
+    const [reports, quarantined, health, troubles] = await Promise.all([
+      control.gatherReports(),
+      quarantines.gather(),
+      this.#node.health.gather(),
+      this.#troubles.gather(),
+    ]);
     for (const shard of quarantined.keys()) {
       const replica = shards.group(shard);
       // A quarantined replica on a disk loses nothing by a restart, which may bring the release that fixes it.
@@ -145,7 +158,10 @@ export class ClusterView {
       if (state === "alive") living.add(id);
       if (meta.protocolMax < HANDS_OVER_SINCE) elders.add(id);
     }
-    return unsafeToStop(map, reports, living, this.#node.nodeId, elders);
+    return (
+      unsafeToStop(map, reports, living, this.#node.nodeId, elders) ??
+      unsafeByHealth({ health, troubles }, [...reports.values()], workersWith(map, this.#node.nodeId))
+    );
   }
 
   #reports(): Promise<Gathered> {

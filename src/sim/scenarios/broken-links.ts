@@ -39,13 +39,14 @@ export const brokenLinks: Scenario = {
     world.measure("every node serves every shard (ms)", world.nowMs - cutAtMs);
     await world.pass(SERVED_LIMIT_MS);
     await writeEverywhere(world, WRITE_LIMIT_MS);
+    await checkVerdicts(world);
 
     fleet.network.heal();
     world.say("healed");
     await world.until(
       "all links are direct again",
       DIRECT_LIMIT_MS,
-      () => fleet.lives.find(({ node }) => node.relays.peers.length > 0)?.name ?? null,
+      () => fleet.lives.find(({ node }) => node.relays.inUse.length > 0)?.name ?? null,
     );
     await world.whole("the cluster is healthy after healing", 30_000);
   },
@@ -64,4 +65,25 @@ async function writeEverywhere(world: ScenarioWorld, timeoutMs: number): Promise
     ),
   );
   await world.settled(Promise.all(writes), "the writes end", timeoutMs + 500);
+}
+
+/** Every node's status names a relayed link, and no relay calls itself safe to stop. */
+async function checkVerdicts(world: ScenarioWorld): Promise<void> {
+  const { lives } = world.fleet;
+  const relays = lives.flatMap(({ node }) => node.relays.inUse);
+  const asked = Promise.all(
+    lives.map(async ({ name, node }) => {
+      const [{ problems = [] }, unsafe] = await Promise.all([
+        node.view.status(),
+        node.view.unsafeToStopReason(),
+      ]);
+      return { name, problems, unsafe, isRelay: relays.includes(node.nodeId) };
+    }),
+  );
+  await world.settled(asked, "the nodes report their health", 5_000);
+  for (const { name, problems, unsafe, isRelay } of await asked) {
+    const isNamed = problems.some((problem) => problem.includes("relayed"));
+    world.demand(isNamed || relays.length === 0, "the status names a relayed link", () => name);
+    world.demand(!isRelay || unsafe !== null, "a relay is not safe to stop", () => name);
+  }
 }

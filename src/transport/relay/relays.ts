@@ -55,9 +55,9 @@ export class Relays {
     });
   }
 
-  /** Peers that are reached through a relay. */
-  get peers(): readonly NodeId[] {
-    return [...this.#routes.keys()];
+  /** The relay of each relayed link. */
+  get inUse(): readonly NodeId[] {
+    return [...this.#routes.values()].map(({ relay }) => relay);
   }
 
   /** One line for operators per relayed peer. */

@@ -9,4 +9,13 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "broken-links",
     caughtBy: ["scenario"],
   },
+  {
+    name: "relay-is-safe-to-stop",
+    what: "A node calls itself safe to stop while two others depend on it as their relay.",
+    edits: [
+      { file: "src/node/status/health-reports.ts", find: "relays: relays.inUse,", replace: "relays: []," },
+    ],
+    world: "broken-links",
+    caughtBy: ["scenario"],
+  },
 ]);

@@ -68,7 +68,7 @@ export interface Picture {
   readonly before: string | null;
   /** A member that is looked at closely. */
   readonly member: string | null;
-  /** A member whose shards stand out. */
+  /** A machine whose shards stand out. */
   readonly pointedAt: string | null;
   readonly shard: number;
   readonly question: Question | null;

@@ -3,6 +3,7 @@
  */
 import { labelsOf } from "../cli/operator/node-labels.ts";
 import { troublesOf } from "../cli/operator/status-trouble.ts";
+import { type MachineStatus, machinesIn } from "../cli/workers/machine-status.ts";
 import type { ClusterStatus } from "../src/index.ts";
 
 export function remembered<Found>(
@@ -15,19 +16,28 @@ export function remembered<Found>(
   };
 }
 
-/** What machines are called: by their names, else by their addresses. The beginning of the id distinguishes equal names. */
+/** The machines, and the machine of each member. */
+export const fleetIn = remembered((status) => {
+  const machines = machinesIn(status.members);
+  const byMember = new Map<string, MachineStatus>(
+    machines.flatMap((machine) => machine.workers.map(({ nodeId }) => [nodeId, machine] as const)),
+  );
+  return { machines, machineIdOf: (nodeId: string): string => byMember.get(nodeId)?.id ?? nodeId, byMember };
+});
+
+/** What machines and their workers are called: by their names, else by their addresses. The beginning of the id distinguishes equal names. */
 export const namesIn = remembered((status) => {
   const labels = labelsOf(status);
-  const plain = status.members.map(({ name, address }) => name || address);
-  const names = new Map<string, string>(
-    status.members.map(({ nodeId }, at) => {
-      const name = plain[at] ?? "";
-      return [
-        nodeId,
-        plain.indexOf(name) === plain.lastIndexOf(name) ? name : `${name} (${labels.of(nodeId)})`,
-      ];
-    }),
-  );
+  const { machines } = fleetIn(status);
+  const plain = machines.map(({ first, workers: [lowest = first] }) => lowest.name || lowest.address);
+  const names = new Map<string, string>();
+  for (const [at, { id, workers }] of machines.entries()) {
+    const given = plain[at] ?? "";
+    const name = plain.indexOf(given) === plain.lastIndexOf(given) ? given : `${given} (${labels.of(id)})`;
+    for (const { nodeId, worker } of workers)
+      names.set(nodeId, workers.length > 1 ? `${name}/${worker?.number}` : name);
+    names.set(id, name);
+  }
   return {
     of: (nodeId: string): string => names.get(nodeId) ?? `former member ${labels.of(nodeId)}`,
     /** Replaces the node ids in `text`. `former`: names of nodes that may no longer be members. */

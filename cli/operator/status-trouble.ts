@@ -2,6 +2,7 @@
  * What is wrong in a cluster, read off its status. Replicas on their way and machines that leave are no trouble.
  */
 import type { ClusterStatus, GroupStatus, MemberStatus, MemberTroubleKind } from "../../src/index.ts";
+import { machinesIn } from "../workers/machine-status.ts";
 import { labelsOf } from "./node-labels.ts";
 
 /** The state of a shard that has lost replicas, while no replacement is planned. */
@@ -87,8 +88,8 @@ export function quarantinedShards(status: ClusterStatus, nameOf?: NameOf): reado
 /** Members that are gone, or do not do their part. */
 function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
   const labels = labelsOf(status);
-  return status.members.flatMap((member) => {
-    const { nodeId, name, address, state, trouble } = member;
+  return subjectsOf(status.members).flatMap(([nodeId, member]) => {
+    const { name, address, state, trouble } = member;
     const hasName = name !== "" && name !== address;
     const who =
       nameOf === undefined
@@ -99,6 +100,15 @@ function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Troub
     if (trouble === undefined || state === "left" || state === "draining") return [];
     return { state: memberState(member), text: `${who}: ${trouble.reason}` };
   });
+}
+
+/** A machine whose workers all fare alike appears once, under its own id. */
+function subjectsOf(members: readonly MemberStatus[]): readonly (readonly [string, MemberStatus])[] {
+  return machinesIn(members).flatMap(({ id, first, workers }) =>
+    workers.length > 1 && workers.every((worker) => memberState(worker) === memberState(first))
+      ? [[id, first] as const]
+      : workers.map((worker) => [worker.nodeId, worker] as const),
+  );
 }
 
 function troubledGroups({ system, shards, members, shardCount }: ClusterStatus): readonly Trouble[] {

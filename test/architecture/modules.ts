@@ -36,7 +36,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts index
+    `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts cli/workers/machine-status.ts index
      base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
     "",
   ),

@@ -6,6 +6,7 @@ import type { RecordedEvent } from "../../src/contracts/recorded-event.ts";
 import type { ClusterStatus } from "../../src/index.ts";
 import { describeEvent } from "../../src/node/logging/event-text.ts";
 import { type Content, html } from "../dom/element.ts";
+import { mergeWorkerEvents, withoutRepeatedAddress } from "../machine-events.ts";
 import { change, type Picture } from "../picture.ts";
 import { namesIn } from "../remembered.ts";
 
@@ -21,7 +22,7 @@ export function eventList({ events, showsRoutine, status }: Picture): Content {
   const observed = new Set<string>(
     events.events.flatMap(({ event }) => (event.type === "member-joined" ? [event.nodeId] : [])),
   );
-  const listed = events.events.filter(
+  const listed = mergeWorkerEvents(events.events, status).filter(
     ({ event, nodeId }) =>
       (showsRoutine || !ROUTINE.includes(event.type)) && !(event.type === "joined" && observed.has(nodeId)),
   );
@@ -68,6 +69,6 @@ function line({ wallMs, nodeId, event, names }: RecordedEvent, status: ClusterSt
     "li",
     { class: eventLevel(event) },
     html("time", { datetime: time.toISOString() }, day + time.toTimeString().slice(0, 8)),
-    html("span", {}, namesIn(status).within(text, names)),
+    html("span", {}, withoutRepeatedAddress(namesIn(status).within(text, names))),
   );
 }

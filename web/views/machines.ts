@@ -2,12 +2,13 @@
  * The machines by zone, and one of them closely.
  */
 import { memberState } from "../../cli/operator/status-trouble.ts";
+import type { MachineStatus } from "../../cli/workers/machine-status.ts";
 import type { MemberStatus } from "../../src/index.ts";
 import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";
 import { change, type Picture } from "../picture.ts";
-import { namesIn, remembered } from "../remembered.ts";
+import { fleetIn, namesIn, remembered } from "../remembered.ts";
 import { httpAddress, showLoadOf } from "../watching.ts";
 
 /** More of a zone are shown in fewer words. */
@@ -22,26 +23,27 @@ export function machines({ status, member }: Picture): Content {
   if (status === null) return null;
   const shares = sharesOf(status);
   const names = namesIn(status);
-  const zones = new Map<string, MemberStatus[]>();
-  for (const each of [...status.members].sort(byName))
-    zones.set(each.zone, [...(zones.get(each.zone) ?? []), each]);
-  const tile = (each: MemberStatus): ElementData => {
-    const { leads, holds } = shares.get(each.nodeId) ?? { leads: 0, holds: 0 };
+  const fleet = fleetIn(status).machines;
+  const zones = new Map<string, MachineStatus[]>();
+  for (const each of [...fleet].sort((left, right) => byName(left.first, right.first)))
+    zones.set(each.first.zone, [...(zones.get(each.first.zone) ?? []), each]);
+  const tile = ({ id, first: each, workers }: MachineStatus): ElementData => {
+    const { leads, holds } = shares.get(id) ?? { leads: 0, holds: 0 };
     return html(
       "button",
       {
-        key: each.nodeId,
-        class: `machine ${mood(each)}`,
-        style: colourOf(each.nodeId),
+        key: id,
+        class: `machine ${mood(workers)}`,
+        style: colourOf(id),
         "aria-pressed": each.nodeId === member,
         onclick: () => change({ member: each.nodeId }),
-        onpointerenter: () => change({ pointedAt: each.nodeId }),
+        onpointerenter: () => change({ pointedAt: id }),
         onpointerleave: () => change({ pointedAt: null }),
-        onfocus: () => change({ pointedAt: each.nodeId }),
+        onfocus: () => change({ pointedAt: id }),
         onblur: () => change({ pointedAt: null }),
       },
       html("span", { class: "swatch", "aria-hidden": "true" }),
-      html("strong", {}, names.of(each.nodeId)),
+      html("strong", {}, names.of(id)),
       html("span", { class: "state" }, memberState(each)),
       html("span", { class: "facts" }, `leaders ${leads} · replicas ${holds}`),
       html("span", { class: "facts" }, `${each.address} · ${each.release ?? "release unknown"}`),
@@ -53,7 +55,7 @@ export function machines({ status, member }: Picture): Content {
     html("h2", { id: "machines" }, "Machines"),
     html(
       "div",
-      { class: status.members.length > MANY * 3 ? "zones long" : "zones" },
+      { class: fleet.length > MANY * 3 ? "zones long" : "zones" },
       [...zones]
         .sort(([left], [right]) => left.localeCompare(right))
         .map(([zone, members]) =>
@@ -72,13 +74,16 @@ export function machines({ status, member }: Picture): Content {
 export function memberDialog({ status, member }: Picture): readonly ElementData[] {
   const found = status?.members.find(({ nodeId }) => nodeId === member);
   if (status === null || found === undefined) return [];
-  const { leads, holds } = sharesOf(status).get(found.nodeId) ?? { leads: 0, holds: 0 };
-  const name = namesIn(status).of(found.nodeId);
+  const { id = found.nodeId, workers = [found] } = fleetIn(status).byMember.get(found.nodeId) ?? {};
+  const states = workers.map((each) => `${each.worker?.number}: ${memberState(each)}`);
+  const { leads, holds } = sharesOf(status).get(id) ?? { leads: 0, holds: 0 };
+  const name = namesIn(status).of(id);
   const facts: readonly (readonly [string, Content])[] = [
     [
       "State",
       found.trouble === undefined ? memberState(found) : `${memberState(found)}: ${found.trouble.reason}`,
     ],
+    ...(workers.length > 1 ? [["Workers", states.join(", ")] as const] : []),
     ["Node id", found.nodeId],
     ["Release", found.release ?? "unknown"],
     ["Zone", found.zone === "" ? "none" : found.zone],
@@ -104,7 +109,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
       html(
         "p",
         { class: "actions" },
-        !found.self &&
+        !workers.some(({ self }) => self) &&
           found.httpPort !== 0 &&
           found.state === "alive" &&
           html(
@@ -118,7 +123,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
           found.state !== "draining" &&
           html(
             "button",
-            { class: "risky", onclick: () => askToDrain(found, name, leads, holds) },
+            { class: "risky", onclick: () => askToDrain(found, workers, name, { leads, holds }) },
             drainWord(found),
           ),
         html("button", { onclick: close, autofocus: true }, "Close"),
@@ -131,7 +136,12 @@ function drainWord({ state }: MemberStatus): string {
   return state === "dead" ? "Remove" : "Drain";
 }
 
-function askToDrain(member: MemberStatus, name: string, leads: number, holds: number): void {
+function askToDrain(
+  member: MemberStatus,
+  workers: readonly MemberStatus[],
+  name: string,
+  { leads, holds }: Share,
+): void {
   const isDead = member.state === "dead";
   change({
     member: null,
@@ -143,20 +153,24 @@ function askToDrain(member: MemberStatus, name: string, leads: number, holds: nu
       yes: drainWord(member),
       order: async () => {
         // The page's own node answers before it has gone.
-        await node.order("/admin/leave", member.self ? {} : { nodeId: member.nodeId });
-        return member.self ? `${name} is leaving the cluster.` : `${name} has left the cluster.`;
+        const isOwn = !isDead && workers.some(({ self }) => self);
+        // A living worker leaves with its whole machine; dead ones are removed one by one.
+        for (const { nodeId } of isDead ? workers.filter(({ state }) => state === "dead") : [member])
+          await node.order("/admin/leave", isOwn ? {} : { nodeId });
+        return isOwn ? `${name} is leaving the cluster.` : `${name} has left the cluster.`;
       },
     },
   });
 }
 
 const sharesOf = remembered((status): ReadonlyMap<string, Share> => {
-  const shares = new Map<string, Share>(status.members.map(({ nodeId }) => [nodeId, { leads: 0, holds: 0 }]));
+  const fleet = fleetIn(status);
+  const shares = new Map<string, Share>(fleet.machines.map(({ id }) => [id, { leads: 0, holds: 0 }]));
   for (const { leader, voters, learners } of status.shards) {
-    const leading = leader === null ? undefined : shares.get(leader);
+    const leading = leader === null ? undefined : shares.get(fleet.machineIdOf(leader));
     if (leading !== undefined) leading.leads++;
     for (const holder of [...voters, ...learners]) {
-      const holding = shares.get(holder);
+      const holding = shares.get(fleet.machineIdOf(holder));
       if (holding !== undefined) holding.holds++;
     }
   }
@@ -167,7 +181,9 @@ function byName(left: MemberStatus, right: MemberStatus): number {
   return left.name.localeCompare(right.name, "en", { numeric: true });
 }
 
-function mood({ state, trouble }: MemberStatus): string {
-  if (state === "dead") return "bad";
-  return state === "alive" && trouble === undefined ? "good" : "uneasy";
+function mood(workers: readonly MemberStatus[]): string {
+  if (workers.every(({ state }) => state === "dead")) return "bad";
+  return workers.every(({ state, trouble }) => state === "alive" && trouble === undefined)
+    ? "good"
+    : "uneasy";
 }

@@ -3,7 +3,7 @@
  */
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { change, type Picture, type View } from "../picture.ts";
-import { namesIn } from "../remembered.ts";
+import { fleetIn, namesIn } from "../remembered.ts";
 import { eventList } from "./events.ts";
 import { keyView } from "./keys.ts";
 import { clusterLoad, loadView } from "./load.ts";
@@ -32,7 +32,8 @@ export function pageOf(picture: Picture): readonly ElementData[] {
 
 function headline({ status, isLost }: Picture): Content {
   if (status === null) return html("h1", {}, "Crema");
-  const alive = status.members.filter(({ state }) => state === "alive").length;
+  const fleet = fleetIn(status).machines;
+  const alive = fleet.filter(({ first }) => first.state === "alive").length;
   const led = status.shards.filter(({ leader }) => leader !== null).length;
   const asked = isLost ? "last known state" : `as seen by ${namesIn(status).of(status.nodeId)}`;
   return [
@@ -40,7 +41,7 @@ function headline({ status, isLost }: Picture): Content {
     html(
       "p",
       { class: "summary" },
-      `${alive} of ${status.members.length} members alive · ${led} of ${status.shardCount} shards led · ${asked}`,
+      `${alive} of ${fleet.length} members alive · ${led} of ${status.shardCount} shards led · ${asked}`,
     ),
   ];
 }

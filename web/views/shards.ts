@@ -6,7 +6,7 @@ import type { ClusterStatus, ShardStatus } from "../../src/index.ts";
 import { type Attributes, type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";
 import { change, type Picture, picture } from "../picture.ts";
-import { namesIn, remembered } from "../remembered.ts";
+import { fleetIn, namesIn, remembered } from "../remembered.ts";
 
 /** Up to so many have room for their number. */
 const NUMBERED_MAX = 256;
@@ -22,7 +22,7 @@ const cellsOf = remembered((status): readonly ElementData[] => {
         "aria-selected": "false",
         class: `cell ${markOf(groupState(shard, status.members))}`,
         "data-shard": shard.shard,
-        style: shard.leader === null ? undefined : colourOf(shard.leader),
+        style: shard.leader === null ? undefined : colourOf(fleetIn(status).machineIdOf(shard.leader)),
       },
       isNumbered ? String(shard.shard) : null,
     ),
@@ -39,7 +39,9 @@ export function shards({ status, shard: chosen, pointedAt }: Picture): Content {
     if (shard === undefined) return cell;
     if (shard === shown)
       return marked(cell, { id: "chosen-shard", "aria-selected": "true", "aria-label": told });
-    return isAside(shard, pointedAt) ? marked(cell, { class: `${cell.attributes.class} aside` }) : cell;
+    return isAside(shard, pointedAt, fleetIn(status).machineIdOf)
+      ? marked(cell, { class: `${cell.attributes.class} aside` })
+      : cell;
   });
   return html(
     "section",
@@ -81,8 +83,12 @@ function marked(cell: ElementData, attributes: Attributes): ElementData {
 }
 
 /** Another machine is pointed at, and has no copy. */
-function isAside({ voters, learners }: ShardStatus, pointedAt: string | null): boolean {
-  return pointedAt !== null && ![...voters, ...learners].some((holder) => holder === pointedAt);
+function isAside(
+  { voters, learners }: ShardStatus,
+  pointedAt: string | null,
+  machineIdOf: (nodeId: string) => string,
+): boolean {
+  return pointedAt !== null && ![...voters, ...learners].some((holder) => machineIdOf(holder) === pointedAt);
 }
 
 function inWords(shard: ShardStatus, status: ClusterStatus): string {

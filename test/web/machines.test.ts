@@ -1,0 +1,47 @@
+import { expect, test } from "vitest";
+import { nodeId } from "../../src/base/ids.ts";
+import type { ClusterStatus } from "../../src/contracts/status.ts";
+import { mergeWorkerEvents, withoutRepeatedAddress } from "../../web/machine-events.ts";
+import { fleetIn, namesIn, troublesIn } from "../../web/remembered.ts";
+import { drawnCluster } from "./drawn-cluster.ts";
+
+/** Three machines with two workers each. `m0` is dead, and so is the first worker of `m1`. */
+const drawn = drawnCluster(6, 0).status;
+const status: ClusterStatus = {
+  ...drawn,
+  members: drawn.members.map(({ trouble: _, ...member }, at) => ({
+    ...member,
+    name: `m${at >> 1}`,
+    state: at < 3 ? "dead" : "alive",
+    worker: { machine: nodeId(String((at >> 1) + 1).repeat(16)), number: (at % 2) + 1 },
+  })),
+};
+
+test("a problem of all workers is one problem of their machine", () => {
+  expect(fleetIn(status).machines).toHaveLength(3);
+  expect(troublesIn(status).map(({ text }) => text)).toEqual([
+    "m0 at 10.0.0.0:7946 is dead",
+    "m1/1 at 10.0.0.2:7946 is dead",
+  ]);
+});
+
+test("an event of all workers is one event of their machine", () => {
+  const deaths = status.members.slice(0, 3).map((member) => ({
+    wallMs: 0,
+    nodeId: status.nodeId,
+    names: {},
+    event: { type: "member-died", nodeId: member.nodeId, address: { host: "a", port: 1 } } as const,
+  }));
+  const named = mergeWorkerEvents(deaths, status).map(
+    ({ event }) => "nodeId" in event && namesIn(status).of(event.nodeId),
+  );
+  expect(named).toEqual(["m0", "m1/1"]);
+});
+
+test.each([
+  ["member a:1 joined at a:1", "member a:1 joined"],
+  ["member a:1 at a:1 is dead", "member a:1 is dead"],
+  ["member a:1 joined at a:10", "member a:1 joined at a:10"],
+])("'%s' is shown as '%s'", (text, shown) => {
+  expect(withoutRepeatedAddress(text)).toBe(shown);
+});

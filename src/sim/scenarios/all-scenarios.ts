@@ -3,7 +3,6 @@
  */
 
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
-import { brokenLinks } from "./broken-links.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
@@ -21,6 +20,7 @@ import { leaderReturns } from "./leader-returns.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
 import { minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
+import { brokenLinks } from "./network/broken-links.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";

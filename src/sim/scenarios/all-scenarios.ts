@@ -3,6 +3,9 @@
  */
 
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
+import { faultyBucket } from "./backups/faulty-bucket.ts";
+import { fleetFromBucket } from "./backups/fleet-from-bucket.ts";
+import { shardRefill } from "./backups/shard-refill.ts";
 import { bulkReaders, bulkWriters } from "./bulk-clients.ts";
 import { clientOutlivesCluster } from "./client-outlives.ts";
 import { clonedDisk } from "./cloned-disk.ts";
@@ -10,9 +13,7 @@ import { downtime } from "./downtime.ts";
 import { emptySeed } from "./empty-seed.ts";
 import { eventualKeyspaces } from "./eventual-keyspaces.ts";
 import { failingEntry } from "./failing-entry.ts";
-import { faultyBucket } from "./faulty-bucket.ts";
 import { fieldExpiry } from "./field-expiry.ts";
-import { fleetFromBucket } from "./fleet-from-bucket.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { growingFleet } from "./growing-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
@@ -30,7 +31,6 @@ import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
 import type { Scenario } from "./scenario.ts";
 import { foreignDisk, founderReturns } from "./second-clusters.ts";
 import { seedsDown } from "./seeds-down.ts";
-import { shardRefill } from "./shard-refill.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";

@@ -2,17 +2,17 @@
  * Shards lose all their replicas, or all but one that lags, in a cluster with `--backup-to`. No client and no later backup may see them
  * without their keys, although the bucket fails and the refilling node pauses. Tags, functions and locks hold across the recovery.
  */
-import { findArchivedState } from "../../backup/archive/archive-reader.ts";
-import { restoredState } from "../../backup/history/restored-state.ts";
-import { CremaError } from "../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../base/ids.ts";
-import { repairStateOf } from "../../cluster/settings/repair-state.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
-import type { FleetLife } from "../machine.ts";
-import { memberProgram } from "../program.ts";
-import { VirtualBucket } from "../virtual-bucket.ts";
-import type { Scenario } from "./scenario.ts";
-import type { ScenarioWorld } from "./scenario-world.ts";
+import { findArchivedState } from "../../../backup/archive/archive-reader.ts";
+import { restoredState } from "../../../backup/history/restored-state.ts";
+import { CremaError } from "../../../base/errors.ts";
+import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { repairStateOf } from "../../../cluster/settings/repair-state.ts";
+import { promisedReply } from "../../../contracts/promised-reply.ts";
+import type { FleetLife } from "../../machine.ts";
+import { memberProgram } from "../../program.ts";
+import { VirtualBucket } from "../../virtual-bucket.ts";
+import type { Scenario } from "../scenario.ts";
+import type { ScenarioWorld } from "../scenario-world.ts";
 
 const KEYS = Array.from({ length: 24 }, (_, at) => `order:${at}`);
 const LIBRARY = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";

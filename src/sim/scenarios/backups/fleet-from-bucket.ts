@@ -1,12 +1,12 @@
 /** `--backup-to` and `--restore-from`: the backup survives its writers, and a new fleet restores it exactly once. */
-import { CremaError } from "../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../base/ids.ts";
-import { isRestoring, PENDING } from "../../cluster/settings/restore-state.ts";
-import type { FleetLife } from "../machine.ts";
-import { memberProgram } from "../program.ts";
-import { VirtualBucket } from "../virtual-bucket.ts";
-import type { Scenario } from "./scenario.ts";
-import type { ScenarioWorld } from "./scenario-world.ts";
+import { CremaError } from "../../../base/errors.ts";
+import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { isRestoring, PENDING } from "../../../cluster/settings/restore-state.ts";
+import type { FleetLife } from "../../machine.ts";
+import { memberProgram } from "../../program.ts";
+import { VirtualBucket } from "../../virtual-bucket.ts";
+import type { Scenario } from "../scenario.ts";
+import type { ScenarioWorld } from "../scenario-world.ts";
 
 const ACCOUNTS = Array.from({ length: 12 }, (_, at) => `account:${at}`);
 const COUNT = "transfers";

@@ -1,13 +1,13 @@
 /** Automatic backups under outages, lost objects, a rival cluster, clock steps and paused writers, up to the final backup of the fleet. */
-import { CremaError } from "../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../base/ids.ts";
-import { BackupAge } from "../checkers/backup-age.ts";
-import type { BootOptions } from "../fleet-options.ts";
-import type { FleetLife } from "../machine.ts";
-import { memberProgram } from "../program.ts";
-import { VirtualBucket } from "../virtual-bucket.ts";
-import type { Scenario } from "./scenario.ts";
-import { ScenarioOver, type ScenarioWorld } from "./scenario-world.ts";
+import { CremaError } from "../../../base/errors.ts";
+import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { BackupAge } from "../../checkers/backup-age.ts";
+import type { BootOptions } from "../../fleet-options.ts";
+import type { FleetLife } from "../../machine.ts";
+import { memberProgram } from "../../program.ts";
+import { VirtualBucket } from "../../virtual-bucket.ts";
+import type { Scenario } from "../scenario.ts";
+import { ScenarioOver, type ScenarioWorld } from "../scenario-world.ts";
 
 const LIMIT_MS = 60_000;
 const RETENTION_MS = 20_000;

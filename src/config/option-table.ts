@@ -285,10 +285,10 @@ export const NODE_OPTIONS = Object.freeze({
     zeroIsNone: true,
   }),
   /**
-   * Total bandwidth for snapshots that this node sends, in bytes per second; 0 = no limit. Transfers yield to requests
-   * on the processor in any case. Set a limit if they would saturate the network.
+   * Total bandwidth for snapshots that this node sends, in bytes per second; 0 = no limit. The default leaves half of a 1
+   * Gbit/s network for requests and moves a 1 GiB shard in 16 s.
    */
-  snapshotBytesPerSecondMax: bytes(0, [65_536, 2 ** 40], {
+  snapshotBytesPerSecondMax: bytes(64 * MIB, [65_536, 2 ** 40], {
     flag: "snapshot-bandwidth",
     group: "cluster",
     meaning: "bytes per second for sending snapshots; 0 = no limit",

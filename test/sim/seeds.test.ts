@@ -10,6 +10,8 @@ import { runSeed } from "../../src/sim/run-seed.ts";
 import { amount } from "../support/amount.ts";
 
 const CHAOS_MS = 12_000;
+/** Splits multiply them, and the cost of a run. */
+const SHARDS = amount(4, 16);
 const RARE_MAX = 22;
 const EITHER = ["memory", "disk"] as const;
 const SEEDS = Array.from({ length: amount(9, 24) }, (_, at) => 1 + at);
@@ -31,7 +33,9 @@ describe("a fleet of five under faults drawn from the seed", () => {
   let acknowledged = 0;
 
   test.each(SEEDS)("keeps every promise (seed %i)", async (seed) => {
-    const report = await runSeed(resolveRunOptions({ seed: BigInt(seed), chaosMs: CHAOS_MS, shards: 8 }));
+    const report = await runSeed(
+      resolveRunOptions({ seed: BigInt(seed), chaosMs: CHAOS_MS, shards: SHARDS }),
+    );
     expect(report.failure, told(report)).toBeNull();
     // Where the network comes up late, nobody may have founded anything before the storm is over.
     if (!report.enabled.includes("late-network")) expect(report.operations.acknowledged).toBeGreaterThan(0);
@@ -53,7 +57,14 @@ describe("a fleet of five under faults drawn from the seed", () => {
         const few = rare.filter((_, at) => at % runs === run);
         // Somebody has to have written what is read in bulk.
         if (few.includes("bulk-reads")) few.push("large-values");
-        const apart = { seed: 1n, chaosMs: CHAOS_MS, faults: few, swarm: false, storage: "disk" } as const;
+        const apart = {
+          seed: 1n,
+          chaosMs: CHAOS_MS,
+          shards: SHARDS,
+          faults: few,
+          swarm: false,
+          storage: "disk",
+        } as const;
         const report = await runSeed(resolveRunOptions(apart));
         expect(report.failure, told(report)).toBeNull();
         for (const [kind, count] of Object.entries(report.injected)) injected.set(kind, count);
@@ -71,7 +82,7 @@ describe("a fleet at its limits", () => {
   const removed = { memory: 0, idle: 0 };
 
   test.each(SEEDS.slice(0, 3))("loses keys by committed removals only (seed %i)", async (seed) => {
-    const options = { seed: BigInt(seed), chaosMs: CHAOS_MS, limits: "small" as const };
+    const options = { seed: BigInt(seed), chaosMs: CHAOS_MS, shards: SHARDS, limits: "small" as const };
     const report = await runSeed(resolveRunOptions(options));
     expect(report.failure, told(report)).toBeNull();
     removed.memory += report.evictions.memory;

@@ -11,6 +11,7 @@ import { Findings, fakeGroup, fakeLife, ready } from "./support.ts";
 
 /** Files of the room that hold no checker. */
 const NO_CHECKERS = [
+  "backup-age",
   "all-checkers",
   "checker",
   "entry-checksum",

@@ -21,10 +21,11 @@ import type {
 } from "../../src/index.ts";
 import type { ServerTrust } from "../../src/net/server-trust.ts";
 import { CommandFailed } from "../command-failed.ts";
-import { escapeControls, escapingReviver } from "../terminal/escaping.ts";
+import { escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused, NodeUnreachable } from "./answer-refused.ts";
 import { type Credentials, NO_CREDENTIALS } from "./credentials.ts";
+import { accepted, isMissingKey, refusalOf } from "./http-errors.ts";
 import type { HttpAnswer } from "./http-exchange.ts";
 import { NodeApis, type ServerRequest } from "./node-apis.ts";
 
@@ -463,45 +464,6 @@ export class ClusterHttp {
 
 function keyPath(key: string, query = ""): string {
   return `/kv/${encodeURIComponent(key)}${query}`;
-}
-
-/** The body of a good answer; throws the words of any other. */
-function accepted({ status, body }: HttpAnswer): Buffer {
-  if (status >= 200 && status < 300) return body;
-  throw refusalOf(status, body.toString());
-}
-
-/** The node knows the request and has no such key; any other 404 comes from something that is not a crema node. */
-function isMissingKey({ status, body }: HttpAnswer): boolean {
-  return status === 404 && body.includes('"KEY_NOT_FOUND"');
-}
-
-/** Errors come as JSON: a message, a code, and whether the write may have happened. */
-function refusalOf(status: number, text: string): AnswerRefused {
-  const failure = failureIn(text);
-  if (failure === null)
-    return new AnswerRefused(`HTTP ${status}: ${escapeControls(text.slice(0, 200))}`, { status });
-  const code = "code" in failure ? String(failure.code) : undefined;
-  const ambiguous = "ambiguous" in failure && failure.ambiguous === true;
-  const retryable = "retryable" in failure && failure.retryable === true;
-  const shown = code === undefined ? "" : ` [${code}]`;
-  const doubt = ambiguous ? "\nThe write may or may not have been applied." : "";
-  return new AnswerRefused(`${String(failure.message)}${shown}${doubt}`, {
-    status,
-    retryable: retryable || ambiguous,
-    ...(code === undefined ? {} : { code }),
-  });
-}
-
-/** null: it was not a crema node that answered. */
-function failureIn(text: string): { readonly message: unknown } | null {
-  let failure: unknown;
-  try {
-    failure = JSON.parse(text, escapingReviver);
-  } catch {
-    return null;
-  }
-  return typeof failure === "object" && failure !== null && "message" in failure ? failure : null;
 }
 
 /** The chunks of `response`; a node that sends nothing for long is taken for gone. */

@@ -22,7 +22,7 @@ import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts
 
 /** A collection of this size costs about as much to copy as one further query. */
 const SMALL_BYTES_MAX = 16 * 1024;
-/** Likewise for an earlier write that a query repeats, beside its arguments. */
+/** The cost of replaying one earlier write in a query, in copied bytes, excluding its arguments. */
 const REPEATED_CALL_BYTES = 1024;
 const KEYS_PER_QUERY = 2_000;
 

@@ -198,6 +198,10 @@ async function recoverFromUnsplitParent(seed) {
   cluster.network.heal();
   await cluster.run(20_000);
   const { control, cache } = cluster.living.find((each) => each !== late).node;
+  // A member that has missed the gossip about a death detects it by its own probes.
+  const isAgreed = () =>
+    cluster.living.every((each) => each.node.gossip.livingCount === cluster.living.length);
+  expect(await cluster.until(isAgreed, 30_000)).toBe(true);
   await cluster.settle(control.recovery.run((await cluster.settle(control.recovery.plan())).lost));
   expect(await cluster.until(() => isSplit(cluster, 4), 60_000)).toBe(true);
   const read = (keys) => cluster.settle(Promise.all(keys.map((key) => cache.consistentGet(key))));

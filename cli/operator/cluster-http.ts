@@ -23,9 +23,8 @@ import type { ServerTrust } from "../../src/net/server-trust.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
-import { AnswerRefused, NodeUnreachable } from "./answer-refused.ts";
+import { AnswerRefused, accepted, isMissingKey, NodeUnreachable, refusalOf } from "./answer-refused.ts";
 import { type Credentials, NO_CREDENTIALS } from "./credentials.ts";
-import { accepted, isMissingKey, refusalOf } from "./http-errors.ts";
 import type { HttpAnswer } from "./http-exchange.ts";
 import { NodeApis, type ServerRequest } from "./node-apis.ts";
 

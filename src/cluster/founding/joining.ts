@@ -264,7 +264,8 @@ export class Joining {
       random: random.fork(),
       nowMs: clock.nowMs(),
       settled: this.#parts.control.clusterId !== null,
-      listens: !this.#parts.listening.isOver,
+      // Even if the period is over: it must not found a cluster before it has been told who spoke.
+      listens: true,
       onPersist: (state) => this.#keep(state),
       // What was promised under the old list of seeds, or in an earlier life, still binds.
       ...this.#promised(),
@@ -272,6 +273,7 @@ export class Joining {
     if (this.#poller?.isComplete === true) founding.seedsListed(this.#seeds, true, clock.nowMs());
     for (const { from, clusterId } of this.#speakers.values())
       founding.spokenTo(from, clusterId, clock.nowMs());
+    if (this.#parts.listening.isOver) founding.listened(clock.nowMs());
     return founding;
   }
 

@@ -53,6 +53,15 @@ describe("a founder that is started again without a seed", () => {
     }
   });
 
+  test("joins its old cluster although opening its servers takes longer than the listening period", async () => {
+    const { cluster, founder, clusterId } = await clusterOf(11, 3);
+    cluster.kill(founder);
+    const again = cluster.create(1, [], OPTIONS);
+    await cluster.run(2 * LISTEN_MS);
+    again.node.start();
+    expect(await joins(cluster, again, clusterId, 20_000)).toBe(true);
+  });
+
   test("is expected by members that were given other seeds, and joined when it was gone", async () => {
     const cluster = new VirtualCluster(13);
     cluster.start(1, [], OPTIONS);

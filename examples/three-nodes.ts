@@ -3,10 +3,12 @@
  */
 import { CremaNode } from "crema-node";
 
-const founder = await CremaNode.open({ port: 0, gossip: "local" });
+// The nodes share one thread and are still copying shards during the first writes, which is slow on a busy machine.
+const options = { port: 0, gossip: "local", requestTimeoutMs: 20_000 } as const;
+const founder = await CremaNode.open(options);
 const seeds = [founder.clusterAddress];
-const second = await CremaNode.open({ port: 0, gossip: "local", seeds });
-const third = await CremaNode.open({ port: 0, gossip: "local", seeds });
+const second = await CremaNode.open({ ...options, seeds });
+const third = await CremaNode.open({ ...options, seeds });
 
 await third.waitUntilReady(20_000);
 console.log("members:", third.members().length);

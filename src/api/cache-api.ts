@@ -370,13 +370,12 @@ export class CacheApi {
   ): Promise<Result> {
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options, known);
-    const isHeard = this.writeListeners.size > 0;
     return promisedResult(
       (sink) =>
         removesGuards(this.#shardApi)
           ? writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink)
           : this.#shardApi.write(shard, command, timeoutMs, sink),
-      isHeard ? (reply) => this.#written(key, reply, resultOf) : resultOf,
+      (reply) => this.#written(key, reply, resultOf),
       options.signal,
     );
   }

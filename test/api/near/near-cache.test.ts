@@ -63,6 +63,15 @@ describe("a near cache", () => {
     expect(near.nearStats).toMatchObject({ entries: 2, bytes: expect.any(Number) });
   });
 
+  test("is notified of a write that was in flight at its first use", async () => {
+    const { cache } = await connected(cluster, 30);
+    const writing = cache.put("near:early", "value");
+    const notified = [];
+    cache.writeListeners.add((key) => notified.push(key));
+    await settle(writing);
+    expect(notified).toEqual(["near:early"]);
+  });
+
   test("forgets what somebody else changes", async () => {
     await settle(near.getMany(["b", "c"]));
     await settle(other.transaction([{ type: "put", key: "near:b", value: "1" }]));

@@ -6,7 +6,7 @@
  * the next one removes.
  */
 import { execFileSync } from "node:child_process";
-import { it, onTestFinished } from "vitest";
+import { it, onTestFinished, type TestContext } from "vitest";
 import { lacks } from "../support/requirements.ts";
 
 /** `cxr<process id>n<serial>` is the bridge, `...h<host>` a host and its link. Interface names have at most 15 characters. */
@@ -121,7 +121,11 @@ export class Hosts {
 }
 
 /** A test that needs network namespaces. */
-export function itOnHosts(claim: string, run: () => Promise<void>, limitMs?: number): void {
+export function itOnHosts(
+  claim: string,
+  run: (context: TestContext) => Promise<void>,
+  limitMs?: number,
+): void {
   const reason = impossibleReason();
   it.skipIf(lacks(`network namespaces (${reason})`, reason === null))(claim, run, limitMs);
 }

@@ -2,6 +2,8 @@
  * `--auto-recover`. A recovery gives up acknowledged writes on purpose, so the checkers of one unbroken history do not apply. These scripts
  * demand what must hold instead: it waits its time, only one side does it, and afterwards nothing of the lost history is reused.
  */
+
+import { CLUSTER_VERSION_MIN, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { type GroupId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { ballotOf } from "../../cluster/recovery/recovery.ts";
@@ -34,7 +36,10 @@ export const automaticRecovery: Scenario = {
   losesHistory: true,
   async run(world) {
     const { fleet } = world;
-    await world.found(world.pick([5, 7]), () => OPTIONS);
+    // Before the upgrade no repair follows a recovery, so the shard alone must keep its counters rising.
+    const speaks = { min: CLUSTER_VERSION_MIN, max: SINCE.recoveryRepair - 1 };
+    const options = world.pick([OPTIONS, { ...OPTIONS, speaks }]);
+    await world.found(world.pick([5, 7]), () => options);
     const pasts = await usePast(world);
     const victims = chooseVictims(world, pasts);
     const observer = world.pick(fleet.lives.filter((life) => !victims.includes(life)));

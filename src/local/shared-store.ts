@@ -5,7 +5,7 @@ import { Engine, type EngineParts } from "./engine/engine.ts";
 import { resolveSharedOptions, type SharedStoreOptions, type StoreSettings } from "./options.ts";
 
 /** The layout of shared memory. Threads may have loaded different releases, so any change of the engine's layout raises it. */
-const LAYOUT = 1;
+const LAYOUT = 2;
 
 /** Gives another thread access to a {@link SharedStore}. Pass it as `workerData` or with `postMessage`. */
 export interface SharedStoreHandle {

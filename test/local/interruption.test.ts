@@ -100,6 +100,12 @@ const CASES = {
     (s) => s.set("key", filled(16_000, 1)),
     "evictions",
   ],
+  "an eviction that promotes a key from probation": [
+    { eviction: "lfu" },
+    (s) => [fill(s, 52, 16_000), s.get("filler:1")],
+    (s) => s.set("key", filled(16_000, 1)),
+    "evictions",
+  ],
   "a compaction of a full store": [
     { eviction: "none" },
     (s) => {

@@ -1,7 +1,7 @@
 /** Checks the memory of a store against itself: every block has one purpose, and all counters and indexes are exact. */
 import assert from "node:assert/strict";
 import { Counter, Field } from "../../src/local/engine/control.ts";
-import { Block, NONE, offsetOf } from "../../src/local/engine/layout.ts";
+import { Block, NONE, offsetOf, PAYLOAD_BYTES, Queue } from "../../src/local/engine/layout.ts";
 import { expiryOf, extentsOf, sizeOf } from "../../src/local/engine/record.ts";
 
 export function checkInvariants(store): void {
@@ -14,11 +14,9 @@ function checkStripe(stripe): void {
   const pages = [...new Set<number>(state.directory.subarray(0, 2 ** state.get(Field.DEPTH)))];
   const blocks = [...pages, state.get(Field.SPARE)].filter((block) => block !== NONE);
   const totals = { entries: 0, segments: 0, recordBytes: 0, deadBytes: 0 };
-  for (
-    let segment = state.get(Field.OLDEST);
-    segment !== NONE;
-    segment = memory.field(segment, Block.NEWER)
-  ) {
+  const probation = [0, 0];
+  for (const [queue, segment] of segmentsOf(stripe)) {
+    assert.equal(log.queueOf(segment), queue);
     let deadBytes = memory.field(segment, Block.USED_BYTES);
     log.eachLive(segment, (record) => {
       const [view, at] = [memory.view(record), offsetOf(record)];
@@ -29,6 +27,9 @@ function checkStripe(stripe): void {
       blocks.push(...extentsOf(view, at));
       deadBytes -= sizeOf(view, at);
       totals.entries++;
+      if (queue === Queue.MAIN) return;
+      probation[0]++;
+      probation[1] += sizeOf(view, at) + extentsOf(view, at).length * PAYLOAD_BYTES;
     });
     assert.equal(memory.field(segment, Block.DEAD_BYTES), deadBytes);
     blocks.push(segment);
@@ -36,6 +37,7 @@ function checkStripe(stripe): void {
     totals.recordBytes += memory.field(segment, Block.USED_BYTES);
     totals.deadBytes += deadBytes;
   }
+  assert.deepEqual(probation, [state.get(Field.PROBATION_ENTRIES), state.counter(Counter.PROBATION_BYTES)]);
   assert.deepEqual(totals, {
     entries: state.get(Field.ENTRIES),
     segments: state.get(Field.SEGMENTS),
@@ -52,4 +54,10 @@ function checkStripe(stripe): void {
     stripe.context.pool.blocksOf(state),
   );
   assert.equal(blocks.length, state.get(Field.BLOCKS));
+}
+
+function* segmentsOf({ state, memory }) {
+  for (const queue of Object.values(Queue))
+    for (let at = state.get(Field.OLDEST + queue); at !== NONE; at = memory.field(at, Block.NEWER))
+      yield [queue, at];
 }

@@ -42,6 +42,7 @@ const KINDS = {
   "a shared store that evicts by entries": () =>
     shared({ maxBytes: 8 * MIB, maxEntries: 3, eviction: "lfu" }),
   "a private store that evicts by bytes": () => [new LocalStore({ maxBytes: MIB })],
+  "a private store that evicts by bytes with lfu": () => [new LocalStore({ maxBytes: MIB, eviction: "lfu" })],
   "a persistent store that is reopened": async (directory) => [
     await LocalStore.open({ directory, fsync: "never", snapshotLogBytes: 30_000, maxEntries: 5 }),
   ],

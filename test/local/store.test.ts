@@ -94,6 +94,40 @@ describe.each([
     expect(survivors).toEqual([20, 0]);
   });
 
+  test.each([
+    { eviction: "lru", maxBytes: 8 * MIB },
+    { eviction: "lfu", maxBytes: 8 * MIB },
+    { eviction: "lru", maxBytes: MIB },
+    { eviction: "lru", maxBytes: 32 * MIB, maxEntries: 18_000 },
+  ])("keeps the hottest keys when all others have been read too, with %j", (options) => {
+    const store = create(options);
+    const page = Buffer.alloc(1_000);
+    for (const at of range(20_000)) {
+      store.set(`page:${at}`, page);
+      store.getView(`page:${at}`);
+      // The counters are spread over the log, and each is used every 50 requests.
+      if (at >= (at % 50) * 100) store.increment(`counter:${at % 50}`);
+    }
+    expect(range(50).map((at) => Number(store.get(`counter:${at}`)))).toEqual(
+      range(50).map((at) => 400 - 2 * at),
+    );
+  });
+
+  test.each([{ maxEntries: 1_000 }, { maxBytes: 4 * MIB }])(
+    "with lfu and %j, holds a part of a loop that does not fit",
+    (limit) => {
+      const [lfu, lru] = ["lfu", "lru"].map((eviction) => {
+        const store = create({ ...limit, eviction });
+        const value = Buffer.alloc(limit.maxBytes ? 3_800 : 1);
+        for (const at of range(12_000))
+          if (store.getView(`key:${at % 1_200}`) === null) store.set(`key:${at % 1_200}`, value);
+        checkInvariants(store);
+        return store.stats().hits;
+      });
+      expect(lfu).toBeGreaterThan(lru + 2_000);
+    },
+  );
+
   test("evicts even if every key is in use", () => {
     const store = create({ maxBytes: 4 * MIB, eviction: "lfu" });
     for (const at of range(8_000)) {

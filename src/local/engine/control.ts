@@ -20,20 +20,25 @@ export const Field = Object.freeze({
   BLOCKS: 17,
   PAGES: 18,
   SEGMENTS: 19,
-  OLDEST: 20,
-  NEWEST: 21,
-  /** The segment that takes new records, or none. */
-  TAIL: 22,
-  /** Bytes of the oldest segment that eviction has passed. */
-  HAND: 23,
+  /** Live records in the probation queue. */
+  PROBATION_ENTRIES: 20,
   COMPACTION_CURSOR: 24,
   EXPIRY_CURSOR: 25,
   IS_CLEARING: 26,
+  // Each queue has the following fields, at the index plus its number.
+  OLDEST: 48,
+  NEWEST: 50,
+  /** The segment that takes new records, or none. */
+  TAIL: 52,
+  /** Bytes of the oldest segment that eviction has passed. */
+  HAND: 54,
 });
 
 /** Fields of a stripe that may exceed 32 bits. They are doubles in the same memory, so their indexes count 8 bytes. */
 export const Counter = Object.freeze({
   VERSION: 4,
+  /** Bytes of the live records in the probation queue, with their extents. */
+  PROBATION_BYTES: 16,
   /** Bytes of all records in segments, dead ones included. */
   RECORD_BYTES: 17,
   DEAD_BYTES: 18,

@@ -7,12 +7,13 @@
 import { CremaError } from "../../base/errors.ts";
 import { LOCAL_VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { HashSeed } from "../../store/engine/key-hasher.ts";
-import { USES_MAX } from "../../store/heat.ts";
 import { Kernel } from "../kernel/kernel.ts";
 import { StripeLocks } from "../threads/stripe-locks.ts";
 import { BlockPool } from "./block-pool.ts";
 import { cleanAfterWrite } from "./cleaning.ts";
 import { Control, Counter } from "./control.ts";
+import { USES_MAX } from "./eviction.ts";
+import { Ghosts } from "./ghosts.ts";
 import type { Key } from "./key.ts";
 import { KeyHash } from "./key-hash.ts";
 import { blocksIn, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
@@ -26,7 +27,7 @@ import { NO_ROOM, type Outcome } from "./write.ts";
 export interface EngineSettings {
   readonly maxBytes: number;
   readonly maxEntries: number;
-  readonly eviction: keyof typeof USES_MAX;
+  readonly eviction: "lru" | "lfu" | "none";
   /** A power of two. */
   readonly stripes: number;
   readonly lockTimeoutMs: number;
@@ -38,6 +39,7 @@ export interface EngineSettings {
 export interface EngineParts {
   readonly settings: EngineSettings;
   readonly storage: Storage;
+  readonly ghosts: ArrayBufferLike | null;
 }
 
 /** Reads a record, which may be none. It may run several times and see torn data; only the last result counts. */
@@ -84,7 +86,8 @@ export class Engine {
       control,
       pool: new BlockPool(memory, control, blocks),
       hasher: new KeyHash(settings.seed),
-      usesMax: USES_MAX[settings.eviction],
+      usesMax: settings.eviction === "none" ? 0 : USES_MAX,
+      ghosts: parts.ghosts && new Ghosts(parts.ghosts),
       entriesMax: settings.maxEntries,
       nowMs: () => Date.now(),
       journal: null,
@@ -101,7 +104,9 @@ export class Engine {
 
   static create(settings: EngineSettings, isShared: boolean): Engine {
     const storage = allocateStorage(settings.maxBytes, settings.stripes, isShared, settings.wantsKernel);
-    const engine = new Engine({ settings, storage });
+    const ghosts =
+      settings.eviction === "lfu" ? Ghosts.allocate(settings.maxBytes, settings.maxEntries, isShared) : null;
+    const engine = new Engine({ settings, storage, ghosts });
     for (const stripe of engine.stripes) {
       stripe.state.setCounter(Counter.VERSION, Date.now() * VERSIONS_PER_MS);
       rebuild(stripe);

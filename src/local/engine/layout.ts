@@ -25,6 +25,10 @@ const OFFSET_BITS = 18;
 export const MEMORY_BYTES_MAX = 2 ** (31 - OFFSET_BITS) * CHUNK_BYTES;
 export const NONE = 0;
 
+/** The two queues of segments in a stripe. Only the policy `lfu` uses the second. @see eviction.ts */
+export const Queue = Object.freeze({ MAIN: 0, PROBATION: 1 } as const);
+export type Queue = (typeof Queue)[keyof typeof Queue];
+
 /** Offsets in the header of a block. */
 export const Block = Object.freeze({
   /** 1 while the block is a segment. A repair trusts the records of exactly these blocks. */
@@ -35,6 +39,8 @@ export const Block = Object.freeze({
   DEAD_BYTES: 8,
   OLDER: 12,
   NEWER: 16,
+  /** Segment: the {@link Queue} that it belongs to. */
+  QUEUE: 20,
   /** Segment: no record expires before this time. A double. */
   EARLIEST_EXPIRY: 24,
   /** Segment: position in the order in which all stripes opened their segments. A double. */

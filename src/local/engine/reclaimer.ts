@@ -5,20 +5,19 @@
 import {
   compact,
   EXPIRY_LOOKS,
-  evictEntry,
-  evictSegment,
   GARBAGE_BEFORE_EVICTION,
   GARBAGE_BEFORE_REFUSAL,
   sweepExpired,
 } from "./cleaning.ts";
 import { Counter, Field } from "./control.ts";
+import { evictEntry, evictSegment, PROBATION_SHARE } from "./eviction.ts";
 import type { Key } from "./key.ts";
-import { NONE, offsetOf } from "./layout.ts";
+import { NONE, offsetOf, PAYLOAD_BYTES, Queue } from "./layout.ts";
 import { rebuild } from "./repair.ts";
 import type { Stripe, StripeContext } from "./stripe.ts";
 
 const ALL_SEGMENTS = Number.POSITIVE_INFINITY;
-/** Segments in a row whose used records get a second chance. The next one is evicted whole, which bounds the pause. */
+/** Segments in a row whose used records get a second chance. Each further one demands one more use, which bounds the pause. */
 const SPARED_SEGMENTS_MAX = 32;
 /** Other threads may take the room that a write has made. It gives up after this many attempts. */
 const ATTEMPTS_MAX = 10_000;
@@ -45,12 +44,12 @@ export class Reclaimer {
     const { pool } = this.#engine.context;
     let steps = 0;
     for (let free = pool.free, spared = 0; steps === 0 || free < blocks; steps++) {
-      const sparesUsed = spared < SPARED_SEGMENTS_MAX;
+      const usesMin = 1 + Math.max(0, spared - SPARED_SEGMENTS_MAX);
       // A growing collection or session must not be evicted to make room for itself.
       this.#engine.read(key, touch, undefined);
       // Another thread may have freed memory meanwhile, and compaction may have left room in the tail.
-      if (!this.#freeMemory(sparesUsed)) return steps > 0 || (attempts === 0 && pool.free >= blocks);
-      spared = pool.free > free || !sparesUsed ? 0 : spared + 1;
+      if (!this.#freeMemory(usesMin)) return steps > 0 || (attempts === 0 && pool.free >= blocks);
+      spared = pool.free > free ? 0 : spared + 1;
       free = pool.free;
     }
     return true;
@@ -60,7 +59,7 @@ export class Reclaimer {
   enforceLimits(): void {
     const { pool, entriesMax } = this.#engine.context;
     this.#limitEntries(entriesMax);
-    while (pool.free < 0 && this.#freeMemory(false));
+    while (pool.free < 0 && this.#freeMemory(Number.POSITIVE_INFINITY));
     pool.trim();
   }
 
@@ -92,14 +91,16 @@ export class Reclaimer {
   }
 
   /** Does one step towards a free block. Returns false if nothing is left to do. */
-  #freeMemory(sparesUsed: boolean): boolean {
+  #freeMemory(usesMin: number): boolean {
     const engine = this.#engine;
-    const victim = engine.context.usesMax === 0 ? null : this.#stripeWithOldestSegment();
+    const queue = this.#queueToEvictFrom();
+    const victim = engine.context.usesMax === 0 ? null : this.#stripeWithOldestSegment(queue);
     if (victim === null) return engine.stripes.some((stripe) => this.#freeWithoutEviction(stripe));
     if (!this.#sweep(victim, EXPIRY_LOOKS))
       engine.exclusive(
         victim,
-        () => shrink(victim) || compact(victim, GARBAGE_BEFORE_EVICTION) || evictSegment(victim, sparesUsed),
+        () =>
+          shrink(victim) || compact(victim, GARBAGE_BEFORE_EVICTION) || evictSegment(victim, queue, usesMin),
       );
     return true;
   }
@@ -116,12 +117,20 @@ export class Reclaimer {
     return earliest <= nowMs && this.#engine.exclusive(stripe, () => sweepExpired(stripe, nowMs, looksMax));
   }
 
+  #queueToEvictFrom(): Queue {
+    const { control, pool } = this.#engine.context;
+    if (control.states.every((state) => state.get(Field.OLDEST + Queue.MAIN) === NONE))
+      return Queue.PROBATION;
+    const bytes = control.states.reduce((sum, state) => sum + state.counter(Counter.PROBATION_BYTES), 0);
+    return bytes > PROBATION_SHARE * pool.limit * PAYLOAD_BYTES ? Queue.PROBATION : Queue.MAIN;
+  }
+
   /** Reads without locks: a stale answer only picks a slightly younger segment. */
-  #stripeWithOldestSegment(): Stripe | null {
+  #stripeWithOldestSegment(queue: Queue): Stripe | null {
     let oldest: Stripe | null = null;
     let oldestSerial = Number.POSITIVE_INFINITY;
     for (const stripe of this.#engine.stripes) {
-      const segment = stripe.state.get(Field.OLDEST);
+      const segment = stripe.state.get(Field.OLDEST + queue);
       if (segment === NONE) continue;
       const serial = stripe.log.serialOf(segment);
       if (oldest !== null && !(serial < oldestSerial)) continue;

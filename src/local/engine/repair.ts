@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import { evacuate } from "./cleaning.ts";
 import { Counter, Field } from "./control.ts";
-import { Block, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
+import { Block, NONE, offsetOf, PAYLOAD_BYTES, Queue } from "./layout.ts";
 import { extentsOf, isExtended, versionOf } from "./record.ts";
 import type { Stripe } from "./stripe.ts";
 
@@ -65,7 +65,10 @@ function unusedBlocks(stripe: Stripe, blocks: readonly number[], segments: reado
   return blocks.filter((block) => !used.has(block)).reverse();
 }
 
-/** Of two live records of a key the later one wins: the write that committed it was only left to mark the other dead. */
+/**
+ * Of two live records of a key the later one wins: the write that committed it was only left to mark the other dead. Records in
+ * different queues have no order, but they are equal copies.
+ */
 function indexRecord(stripe: Stripe, record: number, takeBlock: () => number): void {
   const { index, memory } = stripe;
   const key = stripe.keyOf(record);
@@ -85,15 +88,16 @@ function indexRecord(stripe: Stripe, record: number, takeBlock: () => number): v
 
 /**
  * An interrupted compaction may have turned the spare block into the tail. Without a spare, a full stripe could never
- * compact again. The rest of the half-emptied segment fits that tail, so emptying it restores the spare.
+ * compact again. The rest of the half-emptied segment fits that tail, so emptying it restores the spare. A store with a
+ * probation queue evicts, which restores the spare too.
  */
 function resumeCompaction(stripe: Stripe): void {
   const { state, memory } = stripe;
-  const tail = state.get(Field.TAIL);
+  const tail = state.get(Field.TAIL + Queue.MAIN);
   if (state.get(Field.SPARE) !== NONE || tail === NONE) return;
   const roomBytes = PAYLOAD_BYTES - memory.field(tail, Block.USED_BYTES);
   for (
-    let segment = state.get(Field.OLDEST);
+    let segment = state.get(Field.OLDEST + Queue.MAIN);
     segment !== tail;
     segment = memory.field(segment, Block.NEWER)
   ) {

@@ -1,5 +1,5 @@
 /**
- * The segments of one stripe, from oldest to newest. Records are appended to the tail segment.
+ * The segments of one stripe, in queues from oldest to newest. Records are appended to the tail segment of a queue.
  *
  * Segments are the source of truth after a thread was terminated. A record counts from the single store that advances
  * `USED_BYTES` over it, until the single store that marks it dead. A repair recomputes everything else in this file.
@@ -15,11 +15,16 @@ import {
   NONE,
   offsetOf,
   PAYLOAD_BYTES,
+  Queue,
 } from "./layout.ts";
 import type { Memory } from "./memory.ts";
-import { DEAD, expiryOf, flagsOf, markDead, NEVER, sizeOf } from "./record.ts";
+import { DEAD, expiryOf, extentCountOf, flagsOf, markDead, NEVER, sizeOf } from "./record.ts";
 
 const CURSORS = [Field.COMPACTION_CURSOR, Field.EXPIRY_CURSOR];
+const QUEUE_FIELDS = [Field.OLDEST, Field.NEWEST, Field.TAIL, Field.HAND].flatMap((field) => [
+  field + Queue.MAIN,
+  field + Queue.PROBATION,
+]);
 
 export class SegmentLog {
   /** Set when a write opens a segment, and reset by the cleaner in the same call. */
@@ -36,20 +41,23 @@ export class SegmentLog {
 
   /** Forgets all segments, without changing them. */
   reset(): void {
-    for (const field of [Field.SEGMENTS, Field.OLDEST, Field.NEWEST, Field.TAIL, Field.HAND, ...CURSORS])
+    for (const field of [Field.SEGMENTS, Field.PROBATION_ENTRIES, ...QUEUE_FIELDS, ...CURSORS])
       this.#state.set(field, 0);
+    this.#state.setCounter(Counter.PROBATION_BYTES, 0);
     this.#state.setCounter(Counter.RECORD_BYTES, 0);
     this.#state.setCounter(Counter.DEAD_BYTES, 0);
     this.#state.setCounter(Counter.EARLIEST_EXPIRY, NEVER);
   }
 
-  /** Makes an existing segment the newest, and counts its records again. */
+  /** Makes an existing segment the newest of its queue, and counts its records again. */
   adopt(segment: number): void {
     const usedBytes = this.#memory.field(segment, Block.USED_BYTES);
     let deadBytes = usedBytes;
     this.#link(segment);
     this.eachLive(segment, (record) => {
-      deadBytes -= sizeOf(this.#memory.view(record), offsetOf(record));
+      const size = sizeOf(this.#memory.view(record), offsetOf(record));
+      deadBytes -= size;
+      this.#countProbation(segment, record, size, 1);
       this.noteExpiry(record);
     });
     this.#memory.setField(segment, Block.DEAD_BYTES, deadBytes);
@@ -58,10 +66,10 @@ export class SegmentLog {
   }
 
   /** The address at which the next record of `size` bytes is to be written, or none if memory is full. */
-  reserve(size: number, mayUseSpare: boolean): number {
-    let tail = this.#state.get(Field.TAIL);
+  reserve(queue: Queue, size: number, mayUseSpare: boolean): number {
+    let tail = this.#state.get(Field.TAIL + queue);
     if (tail === NONE || this.#memory.field(tail, Block.USED_BYTES) + size > PAYLOAD_BYTES) {
-      tail = this.#open(mayUseSpare);
+      tail = this.#open(queue, mayUseSpare);
       if (tail === NONE) return NONE;
     }
     return advance(tail, BLOCK_HEADER_BYTES + this.#memory.field(tail, Block.USED_BYTES));
@@ -69,9 +77,10 @@ export class SegmentLog {
 
   /** Commits the complete record at the reserved address. */
   commit(record: number, size: number): void {
-    const tail = this.#state.get(Field.TAIL);
+    const tail = segmentOf(record);
     this.#memory.setField(tail, Block.USED_BYTES, this.#memory.field(tail, Block.USED_BYTES) + size);
     this.#state.count(Counter.RECORD_BYTES, size);
+    this.#countProbation(tail, record, size, 1);
     this.noteExpiry(record);
   }
 
@@ -82,6 +91,7 @@ export class SegmentLog {
     markDead(view, offsetOf(record));
     this.#memory.setField(segment, Block.DEAD_BYTES, this.#memory.field(segment, Block.DEAD_BYTES) + size);
     this.#state.count(Counter.DEAD_BYTES, size);
+    this.#countProbation(segment, record, size, -1);
   }
 
   /** Keeps the earliest expiry of the segment and the stripe at or before that of a record. */
@@ -92,6 +102,11 @@ export class SegmentLog {
     if (expiresAtMs < this.earliestExpiry(segment)) this.setEarliestExpiry(segment, expiresAtMs);
     if (expiresAtMs < this.#state.counter(Counter.EARLIEST_EXPIRY))
       this.#state.setCounter(Counter.EARLIEST_EXPIRY, expiresAtMs);
+  }
+
+  /** The queue of a segment or of a record. */
+  queueOf(address: number): Queue {
+    return this.#memory.field(segmentOf(address), Block.QUEUE) as Queue;
   }
 
   serialOf(segment: number): number {
@@ -118,14 +133,18 @@ export class SegmentLog {
 
   /** Returns the segment at a cursor and moves the cursor on, in a circle. The stripe must have a segment. */
   next(cursor: number): number {
-    const segment = this.#state.get(cursor) || this.#state.get(Field.OLDEST);
-    this.#state.set(cursor, this.#memory.field(segment, Block.NEWER));
+    const segment =
+      this.#state.get(cursor) ||
+      this.#state.get(Field.OLDEST + Queue.MAIN) ||
+      this.#state.get(Field.OLDEST + Queue.PROBATION);
+    this.#state.set(cursor, this.#after(segment));
     return segment;
   }
 
   /** Lets no further record into a segment. */
   seal(segment: number): void {
-    if (this.#state.get(Field.TAIL) === segment) this.#state.set(Field.TAIL, NONE);
+    const tail = Field.TAIL + this.queueOf(segment);
+    if (this.#state.get(tail) === segment) this.#state.set(tail, NONE);
   }
 
   /** Whether the stripe has a spare block, or can get one. */
@@ -138,16 +157,17 @@ export class SegmentLog {
   release(segment: number): void {
     const memory = this.#memory;
     const state = this.#state;
+    const queue = this.queueOf(segment);
     const older = memory.field(segment, Block.OLDER);
     const newer = memory.field(segment, Block.NEWER);
     this.seal(segment);
     if (older === NONE) {
-      state.set(Field.OLDEST, newer);
-      state.set(Field.HAND, 0);
+      state.set(Field.OLDEST + queue, newer);
+      state.set(Field.HAND + queue, 0);
     } else memory.setField(older, Block.NEWER, newer);
-    if (newer === NONE) state.set(Field.NEWEST, older);
+    if (newer === NONE) state.set(Field.NEWEST + queue, older);
     else memory.setField(newer, Block.OLDER, older);
-    for (const cursor of CURSORS) if (state.get(cursor) === segment) state.set(cursor, newer);
+    for (const cursor of CURSORS) if (state.get(cursor) === segment) state.set(cursor, this.#after(segment));
     state.add(Field.SEGMENTS, -1);
     state.count(Counter.RECORD_BYTES, -memory.field(segment, Block.USED_BYTES));
     state.count(Counter.DEAD_BYTES, -memory.field(segment, Block.DEAD_BYTES));
@@ -156,17 +176,32 @@ export class SegmentLog {
     else this.#pool.release(state, segment);
   }
 
-  #open(mayUseSpare: boolean): number {
+  #open(queue: Queue, mayUseSpare: boolean): number {
     const segment = this.#pool.claim(this.#state) || (mayUseSpare ? this.#takeSpare() : NONE);
     if (segment === NONE) return NONE;
     this.#memory.setField(segment, Block.USED_BYTES, 0);
     this.#memory.setField(segment, Block.DEAD_BYTES, 0);
+    this.#memory.setField(segment, Block.QUEUE, queue);
     this.#memory.view(segment).setFloat64(offsetOf(segment) + Block.SERIAL, this.#pool.nextSerial(), true);
     // Last, so that a repair never reads the records of the block's former life.
     this.#memory.setField(segment, Block.IS_SEGMENT, 1);
     this.#link(segment);
     this.hasGrown ||= !mayUseSpare;
     return segment;
+  }
+
+  /** Cursors go through the main queue and then through the probation queue. */
+  #after(segment: number): number {
+    const newer = this.#memory.field(segment, Block.NEWER);
+    if (newer !== NONE || this.queueOf(segment) === Queue.PROBATION) return newer;
+    return this.#state.get(Field.OLDEST + Queue.PROBATION);
+  }
+
+  #countProbation(segment: number, record: number, size: number, sign: 1 | -1): void {
+    if (this.#memory.field(segment, Block.QUEUE) !== Queue.PROBATION) return;
+    const extents = extentCountOf(this.#memory.view(record), offsetOf(record));
+    this.#state.add(Field.PROBATION_ENTRIES, sign);
+    this.#state.count(Counter.PROBATION_BYTES, sign * (size + extents * PAYLOAD_BYTES));
   }
 
   #takeSpare(): number {
@@ -177,14 +212,15 @@ export class SegmentLog {
 
   #link(segment: number): void {
     const state = this.#state;
-    const newest = state.get(Field.NEWEST);
+    const queue = this.queueOf(segment);
+    const newest = state.get(Field.NEWEST + queue);
     this.#memory.setField(segment, Block.OLDER, newest);
     this.#memory.setField(segment, Block.NEWER, NONE);
     this.setEarliestExpiry(segment, NEVER);
-    if (newest === NONE) state.set(Field.OLDEST, segment);
+    if (newest === NONE) state.set(Field.OLDEST + queue, segment);
     else this.#memory.setField(newest, Block.NEWER, segment);
-    state.set(Field.NEWEST, segment);
-    state.set(Field.TAIL, segment);
+    state.set(Field.NEWEST + queue, segment);
+    state.set(Field.TAIL + queue, segment);
     state.add(Field.SEGMENTS, 1);
   }
 }

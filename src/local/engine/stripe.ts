@@ -13,6 +13,7 @@
 
 import type { BlockPool } from "./block-pool.ts";
 import { type Control, Counter, Field, type StripeState } from "./control.ts";
+import type { Ghosts } from "./ghosts.ts";
 import type { Journal } from "./journal.ts";
 import { copyKey, Key } from "./key.ts";
 import type { KeyHash } from "./key-hash.ts";
@@ -23,6 +24,7 @@ import {
   offsetOf,
   PAYLOAD_BYTES,
   padded,
+  Queue,
   usesOffsetOf,
 } from "./layout.ts";
 import type { Memory } from "./memory.ts";
@@ -50,6 +52,8 @@ export interface StripeContext {
   readonly hasher: KeyHash;
   /** Highest count of uses; 0 without eviction. */
   readonly usesMax: number;
+  /** null unless the policy is `lfu`. */
+  readonly ghosts: Ghosts | null;
   entriesMax: number;
   nowMs: () => number;
   journal: Journal | null;
@@ -118,8 +122,7 @@ export class Stripe {
   findForWrite(key: Key): number {
     const record = this.index.find(key);
     if (record === NONE || !this.isExpired(record)) return record;
-    this.remove(key, record);
-    this.state.count(Counter.EXPIRATIONS, 1);
+    this.drop(key, record, "expired");
     return NONE;
   }
 
@@ -170,10 +173,16 @@ export class Stripe {
     return DONE;
   }
 
-  /** Moves a record to the tail, with `uses` as its count. Returns false if not even the spare block is left. */
-  relocate(record: number, uses: number): boolean {
+  /** Removes a key that no call has asked to delete. */
+  drop(key: Key, record: number, reason: "evicted" | "expired"): void {
+    this.remove(key, record);
+    this.state.count(reason === "evicted" ? Counter.EVICTIONS : Counter.EXPIRATIONS, 1);
+  }
+
+  /** Moves a record to the tail of a queue, with `uses` as its count. Returns false if not even the spare block is left. */
+  relocate(record: number, queue: Queue, uses: number): boolean {
     const size = records.sizeOf(this.memory.view(record), offsetOf(record));
-    const copy = this.log.reserve(size, true);
+    const copy = this.log.reserve(queue, size, true);
     if (copy === NONE) return false;
     copyWithin(this.memory, record, copy, size);
     this.#supersede(this.keyOf(record), record, copy, size);
@@ -249,7 +258,7 @@ export class Stripe {
       write.type !== ValueType.BYTES || records.sizeFor(key.byteLength, EXPIRES, length, 0) > PAYLOAD_BYTES;
     const flags =
       (isExtended ? EXTENDED : 0) | (write.isAscii ? ASCII : 0) | (expiresAtMs === NEVER ? 0 : EXPIRES);
-    const record = this.#allocate(key, flags, length, NO_EXTENTS);
+    const record = this.#allocate(key, this.#queueFor(key, old), flags, length, NO_EXTENTS);
     if (record === NONE) return false;
     const view = this.memory.view(record);
     this.#fill(record, key.byteLength, flags, write);
@@ -265,6 +274,13 @@ export class Stripe {
       this.setUses(record, Math.min(this.usesOf(old) + 1, this.#usesMax));
     }
     return true;
+  }
+
+  #queueFor(key: Key, old: number): Queue {
+    const { ghosts } = this.context;
+    if (ghosts === null) return Queue.MAIN;
+    if (old !== NONE) return this.log.queueOf(old);
+    return ghosts.has(key.hash) ? Queue.MAIN : Queue.PROBATION;
   }
 
   /** Whether the limit on entries and the index allow one more key. */
@@ -286,10 +302,14 @@ export class Stripe {
   }
 
   /** Lays out an uncommitted record at the tail, with its key and extents. `inherited` become its first extents. */
-  #allocate(key: Key, flags: number, capacity: number, inherited: readonly number[]): number {
+  #allocate(key: Key, queue: Queue, flags: number, capacity: number, inherited: readonly number[]): number {
     const extentCount = (flags & EXTENDED) === 0 ? 0 : records.extentCountFor(key.byteLength, capacity);
     this.context.blocksNeeded = extentCount - inherited.length + 1;
-    const record = this.log.reserve(records.sizeFor(key.byteLength, flags, capacity, extentCount), false);
+    const record = this.log.reserve(
+      queue,
+      records.sizeFor(key.byteLength, flags, capacity, extentCount),
+      false,
+    );
     if (record === NONE) return NONE;
     const view = this.memory.view(record);
     const at = offsetOf(record);
@@ -350,7 +370,7 @@ export class Stripe {
     const oldView = memory.view(old);
     const oldAt = offsetOf(old);
     const inherited = records.extentsOf(oldView, oldAt);
-    const record = this.#allocate(key, flags, capacity, inherited);
+    const record = this.#allocate(key, this.log.queueOf(old), flags, capacity, inherited);
     if (record === NONE) return NONE;
     const view = memory.view(record);
     const at = offsetOf(record);

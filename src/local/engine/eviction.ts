@@ -1,0 +1,63 @@
+/**
+ * Evicts from the queues of one stripe. All functions need the stripe's lock.
+ *
+ * A hand takes the oldest record of a queue. An unused one is evicted; a used one moves to the end of the main queue with a quarter of
+ * its uses. `lru` has only the main queue, which makes this CLOCK. With `lfu`, new keys begin in a small probation queue, so keys that
+ * are never used again leave early.
+ * @see Yang et al., "FIFO queues are all you need for cache eviction" (S3-FIFO), SOSP 2023
+ */
+import { Field } from "./control.ts";
+import { advance, BLOCK_HEADER_BYTES, Block, NONE, offsetOf, Queue } from "./layout.ts";
+import { DEAD, flagsOf, sizeOf } from "./record.ts";
+import type { Stripe } from "./stripe.ts";
+
+/** The highest count of uses. More than one bit, so that the hottest keys stand out even when every key has been used. */
+export const USES_MAX = 15;
+/** The share of the keys or of the memory above which the probation queue gives the victims. */
+export const PROBATION_SHARE = 0.1;
+/** Records that the eviction of one key passes before it also takes used ones, which bounds the pause. */
+const SECOND_CHANCES_MAX = 16_384;
+/** From then on, a record needs one more use to stay after each so many steps. */
+const STEPS_PER_USE = 256;
+
+/** Evicts one key, unless the stripe has none. */
+export function evictEntry(stripe: Stripe): void {
+  const { state } = stripe;
+  const entries = state.get(Field.ENTRIES);
+  for (let steps = 0; entries > 0 && state.get(Field.ENTRIES) === entries; steps++) {
+    const queue =
+      state.get(Field.PROBATION_ENTRIES) > PROBATION_SHARE * entries ? Queue.PROBATION : Queue.MAIN;
+    advanceHand(stripe, queue, 1 + Math.max(0, steps - SECOND_CHANCES_MAX) / STEPS_PER_USE);
+  }
+}
+
+/** Moves the hand over the oldest segment of a queue, or until an eviction has freed extents. Records with `usesMin` uses stay. */
+export function evictSegment(stripe: Stripe, queue: Queue, usesMin: number): void {
+  const { state } = stripe;
+  const segment = state.get(Field.OLDEST + queue);
+  if (segment === NONE) return;
+  const blocks = state.get(Field.BLOCKS);
+  stripe.log.seal(segment);
+  while (state.get(Field.OLDEST + queue) === segment && state.get(Field.BLOCKS) >= blocks)
+    advanceHand(stripe, queue, usesMin);
+}
+
+function advanceHand(stripe: Stripe, queue: Queue, usesMin: number): void {
+  const { state, memory, context } = stripe;
+  const segment = state.get(Field.OLDEST + queue);
+  const hand = state.get(Field.HAND + queue);
+  if (hand === memory.field(segment, Block.USED_BYTES)) {
+    stripe.log.release(segment);
+    return;
+  }
+  const record = advance(segment, BLOCK_HEADER_BYTES + hand);
+  const view = memory.view(record);
+  state.add(Field.HAND + queue, sizeOf(view, offsetOf(record)));
+  if ((flagsOf(view, offsetOf(record)) & DEAD) !== 0) return;
+  const isExpired = stripe.isExpired(record);
+  const uses = stripe.usesOf(record);
+  if (!isExpired && uses >= usesMin && stripe.relocate(record, Queue.MAIN, uses >> 2)) return;
+  const key = stripe.keyOf(record);
+  if (queue === Queue.PROBATION) context.ghosts?.add(key.hash, context.control.total(Field.ENTRIES));
+  stripe.drop(key, record, isExpired ? "expired" : "evicted");
+}

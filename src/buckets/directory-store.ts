@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { link, mkdir, open, readdir, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { isIncidentalFile } from "../base/incidental-files.ts";
 import type { ObjectInfo, ObjectStore } from "../ports/object-store.ts";
 
 export function directoryStore(root: string): ObjectStore {
@@ -39,7 +40,7 @@ export function directoryStore(root: string): ObjectStore {
   async function list(folder: string): Promise<readonly string[]> {
     const names = await readdir(join(root, folder)).catch(unless("ENOENT", null));
     if (names === null) await requireRoot();
-    return names ?? [];
+    return (names ?? []).filter((name) => !isIncidentalFile(name));
   }
   return {
     put: (name, bytes) => write(name, bytes, rename),

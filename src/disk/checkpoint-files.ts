@@ -5,6 +5,7 @@
 import { open, readdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { GroupId } from "../base/ids.ts";
+import { isIncidentalFile } from "../base/incidental-files.ts";
 import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
 import type { CheckpointFile } from "../wire/log-store/store-record.ts";
 import { CheckpointEncoder, checkpointDamage, readCheckpoint } from "./checkpoint-file.ts";
@@ -49,7 +50,7 @@ export class CheckpointFiles {
     for (const file of await readdir(this.#folder)) {
       const number = Number(/-(\d+)\.ckpt/.exec(file)?.[1] ?? 0);
       if (number >= this.#next) this.#next = number + 1;
-      if (!named.has(file)) await rm(join(this.#folder, file), { force: true });
+      if (!named.has(file) && !isIncidentalFile(file)) await rm(join(this.#folder, file), { force: true });
     }
   }
 

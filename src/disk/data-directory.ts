@@ -20,6 +20,7 @@ import { join, resolve } from "node:path";
 import { Level } from "level";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN, firstRelease } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
+import { isIncidentalFile } from "../base/incidental-files.ts";
 import { errorCode } from "../base/system-error.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
@@ -36,8 +37,8 @@ const PRODUCTS: Readonly<Record<DirectoryRole, string>> = {
 /** What a member keeps. In a replica's directory it is left over from a promotion that was not committed. */
 const MEMBER_DATA: readonly string[] = ["log", "checkpoints", "eventual", "archive"];
 const DESCRIPTION = "crema.json";
-/** What may lie in a folder that is not described yet: a file system's own, and what a crash of the first start left. */
-const MAY_BE_THERE: readonly string[] = ["lost+found", "lock", `${DESCRIPTION}.tmp`];
+/** What may lie in a folder that is not described yet: what a crash of the first start left. */
+const MAY_BE_THERE: readonly string[] = ["lock", `${DESCRIPTION}.tmp`];
 const ARCHIVES_KEPT = 3;
 
 export class DataDirectory implements StoreFormat {
@@ -137,7 +138,8 @@ export class DataDirectory implements StoreFormat {
         await rename(join(this.path, folder), join(target, folder)).catch(ignoreMissing);
       await syncFolder(target);
       await syncFolder(this.path);
-      for (const old of (await readdir(archives)).sort().slice(0, -ARCHIVES_KEPT))
+      const names = (await readdir(archives)).filter((name) => !isIncidentalFile(name));
+      for (const old of names.sort().slice(0, -ARCHIVES_KEPT))
         await rm(join(archives, old), { recursive: true, force: true });
       // What is left is empty, and may come to belong to an older cluster.
       if (this.#version > CLUSTER_VERSION_MIN) await this.#describe(CLUSTER_VERSION_MIN);
@@ -157,7 +159,9 @@ export class DataDirectory implements StoreFormat {
 async function formatOf(path: string, role: DirectoryRole): Promise<number | null> {
   const text = await readFile(join(path, DESCRIPTION), "utf8").catch(ignoreMissing);
   if (text === undefined) {
-    const found = (await readdir(path)).filter((name) => !MAY_BE_THERE.includes(name));
+    const found = (await readdir(path)).filter(
+      (name) => !MAY_BE_THERE.includes(name) && !isIncidentalFile(name),
+    );
     if (found.length === 0) return null;
     throw new CremaError(
       "CREMA_STORE_FORMAT",

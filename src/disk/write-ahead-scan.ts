@@ -11,6 +11,7 @@
  */
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isIncidentalFile } from "../base/incidental-files.ts";
 import { crc32c } from "../wire/crc32c.ts";
 
 const BLOCK_BYTES = 32 * 1024;
@@ -22,7 +23,9 @@ const MASK_DELTA = 0xa282_ead8;
 
 /** What is damaged, with file and byte, for people; null when nothing is, or nothing but what a crash may tear. */
 export async function writeAheadDamage(directory: string): Promise<string | null> {
-  const files = (await readdir(directory)).filter((file) => file.endsWith(".log")).sort();
+  const files = (await readdir(directory))
+    .filter((file) => file.endsWith(".log") && !isIncidentalFile(file))
+    .sort();
   for (const file of files) {
     const damage = damageIn(await readFile(join(directory, file)));
     if (damage !== null)

@@ -79,8 +79,9 @@ describe("a data directory", () => {
     mkdirSync(join(root, "lost+found"));
     mkdirSync(join(root, "lock"));
     writeFileSync(join(root, "crema.json.tmp"), '{"prod');
+    writeFileSync(join(root, ".gitkeep"), "");
     await (await DataDirectory.open(root)).close();
-    expect(readdirSync(root).sort()).toEqual(["crema.json", "lock", "lost+found"]);
+    expect(readdirSync(root).sort()).toEqual([".gitkeep", "crema.json", "lock", "lost+found"]);
   });
 
   it("is not somebody else's folder", async () => {

@@ -1,0 +1,12 @@
+/** Files that file systems, desktops and version control put into any directory. They are never Crema's, and never make a directory foreign. */
+
+const NAMES: ReadonlySet<string> = new Set([
+  ...["lost+found", ".snapshot", ".snapshots", ".zfs", "$recycle.bin", "system volume information"],
+  ...[".ds_store", ".fseventsd", ".spotlight-v100", ".trashes", ".directory", "thumbs.db", "desktop.ini"],
+  ...[".gitkeep", ".keep", ".gitignore", "cachedir.tag"],
+]);
+
+/** Whether `name` is such a file. macOS keeps the attributes of `x` in `._x` on other systems' volumes. */
+export function isIncidentalFile(name: string): boolean {
+  return NAMES.has(name.toLowerCase()) || name.startsWith("._");
+}

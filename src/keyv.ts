@@ -7,6 +7,7 @@
  * does not import Keyv.
  */
 import { EventEmitter } from "node:events";
+import { errorCode } from "./base/system-error.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {
@@ -31,6 +32,8 @@ export interface KeyvEntries {
 
 /** A longer time-to-live, such as `Infinity`, means none. */
 const TTL_MS_MAX = 1_000 * 365 * 86_400_000;
+/** Errors of a write after which a delete still works. */
+const REFUSALS: readonly unknown[] = ["CREMA_CAPACITY", "CREMA_VALUE_TOO_LARGE"];
 
 /** Use as `new Keyv({ store: new KeyvCrema(client) })`. The store does not close the node or client. */
 export class KeyvCrema extends EventEmitter {
@@ -69,11 +72,11 @@ export class KeyvCrema extends EventEmitter {
     return values.map((value) => (value ?? undefined) as Value | undefined);
   }
 
-  /** Stores a value. `ttl` is in milliseconds; if it is missing or 0, the default of the node or client applies. */
+  /** Stores a value. `ttl` is in milliseconds; if it is missing or 0, the default of the node or client applies. A refused value deletes the key. */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
     const place = this.#placeOf(key);
     if (ttl !== undefined && ttl < 0) await this.#entries.delete(place);
-    else await this.#entries.put(place, value, ttl ? { ttlMs: ttl > TTL_MS_MAX ? 0 : ttl } : {});
+    else await this.#replace(place, value, ttl ? { ttlMs: ttl > TTL_MS_MAX ? 0 : ttl } : {});
     return true;
   }
 
@@ -124,6 +127,18 @@ export class KeyvCrema extends EventEmitter {
       const value = ((await this.#entries.get(beginning + rest)) ?? undefined) as Value | undefined;
       if (value === undefined) continue;
       yield [addsNamespace && rest.startsWith(":") ? rest.slice(1) : beginning + rest, value];
+    }
+  }
+
+  /** Keyv reports a refused `set` only as an event, so the old value must not stay to be served. */
+  async #replace(place: string, value: unknown, options: { readonly ttlMs?: number }): Promise<void> {
+    try {
+      await this.#entries.put(place, value, options);
+    } catch (error) {
+      const isRefused =
+        error instanceof TypeError || error instanceof RangeError || REFUSALS.includes(errorCode(error));
+      if (isRefused) await this.#entries.delete(place);
+      throw error;
     }
   }
 

@@ -1,4 +1,6 @@
 /** Checks of arguments that several methods share. */
+import { Buffer } from "node:buffer";
+import { types } from "node:util";
 
 /** Throws `RangeError` unless `value` is an integer from `min` to `max`. */
 export function checkedInteger(name: string, value: number, min: number, max: number): number {
@@ -15,4 +17,18 @@ export function checkStep(by: number | bigint): void {
 
 export function checkArray(name: string, value: unknown): void {
   if (!Array.isArray(value)) throw new TypeError(`${name} must be an array`);
+}
+
+/** Collects the entries of a batch. An iterator may reuse its buffers for the next entry, so those are copied. */
+export function collected<Name, Value>(
+  entries: Iterable<readonly [Name, Value]>,
+): Iterable<readonly [Name, Value]> {
+  if (Array.isArray(entries) || entries instanceof Map) return entries;
+  const copies: [Name, Value][] = [];
+  for (const [name, value] of entries) copies.push([copyOf(name), copyOf(value)]);
+  return copies;
+}
+
+function copyOf<Input>(input: Input): Input {
+  return typeof input !== "string" && types.isUint8Array(input) ? (Buffer.from(input) as Input) : input;
 }

@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
-import { checkArray, checkedInteger, checkStep } from "./arguments.ts";
+import { checkArray, checkedInteger, checkStep, collected } from "./arguments.ts";
 import type { CodecOptions } from "./codecs.ts";
 import { StoreHash } from "./collections/store-hash.ts";
 import { StoreList } from "./collections/store-list.ts";
@@ -166,7 +166,7 @@ export abstract class EmbeddedStore {
     const expiresAtMs = expiryOption(options, NEVER);
     const keys: StoreKey[] = [];
     const sources: StoreValue[] = [];
-    for (const [key, value] of entries) {
+    for (const [key, value] of collected(entries)) {
       core.checkOwner(core.key(key));
       keys.push(core.views.stable(key));
       sources.push(this.#checkedSource(value));
@@ -248,12 +248,12 @@ export abstract class EmbeddedStore {
 
   /** Deletes all keys. A shared store does so stripe by stripe, and may keep keys that are written meanwhile. */
   clear(): void {
-    const engine = this.core.beginWrites();
+    const { engine, views, persistence, decoded } = this.core;
+    views.end();
+    persistence?.clear();
     for (const stripe of engine.stripes) engine.exclusive(stripe, clear);
-    engine.context.journal?.clear();
     engine.context.pool.trim();
-    this.core.decoded.clear();
-    this.core.endWrites();
+    decoded.clear();
   }
 
   /** Encodes and hashes a key once, for a key that is used often. */

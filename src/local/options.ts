@@ -4,6 +4,7 @@ import { checkOptions } from "../contracts/call-options.ts";
 import { checkedInteger } from "./arguments.ts";
 import { BLOCKS_PER_STRIPE_MIN, type EngineSettings } from "./engine/engine.ts";
 import { blocksIn, MEMORY_BYTES_MAX } from "./engine/layout.ts";
+import { isAddressSpaceScarce } from "./kernel/kernel-memory.ts";
 
 /** Options of both kinds of store. */
 export interface StoreOptions {
@@ -13,13 +14,14 @@ export interface StoreOptions {
   readonly maxEntries?: number;
   /** What happens at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
   readonly eviction?: "lru" | "lfu" | "none";
-  /** Heap memory that each thread may use to keep collections decoded. Default: 32 MiB. */
+  /** Heap memory that each thread may use to keep collections decoded. Default: 32 MiB for small ones, and up to half of the heap for large ones. */
   readonly decodedBytesMax?: number;
   /** Makes a view from `getView` unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
   readonly debug?: boolean;
   /**
    * Speeds up short values with a WebAssembly kernel, which reserves about 10 GiB of address space. It is left out where it
-   * is not available, and if `maxBytes` is 4 GiB or more. Default: true if `maxBytes` is 16 MiB or more.
+   * is not available, and if `maxBytes` is 4 GiB or more. Default: true if `maxBytes` is 16 MiB or more, unless the address
+   * space of the process is limited to less than 1 TiB.
    */
   readonly webAssembly?: boolean;
 }
@@ -43,7 +45,10 @@ export interface PersistentStoreOptions extends Omit<LocalStoreOptions, "webAsse
   readonly directory: string;
   /** When the log is synced, as for the `fsync` option of a node. Default: `always`. */
   readonly fsync?: "always" | "never" | `interval:${number}`;
-  /** A snapshot begins when the log has grown by this many bytes plus the size of the last snapshot. Default: 16 MiB. */
+  /**
+   * A snapshot begins when the log has grown by this many bytes plus the size of the last snapshot. Default: 16 MiB, but at the latest
+   * when the log has a third of `maxBytes`.
+   */
   readonly snapshotLogBytes?: number;
 }
 
@@ -75,7 +80,7 @@ export interface SetOptions extends TtlOptions {
 
 /** What a thread's store needs besides its engine. */
 export interface StoreSettings {
-  readonly decodedBytesMax: number;
+  readonly decodedBytesMax: number | null;
   readonly debug: boolean;
   readonly part: Part | null;
 }
@@ -83,7 +88,7 @@ export interface StoreSettings {
 export interface DiskSettings {
   readonly directory: string;
   readonly fsync: FsyncPolicy;
-  readonly snapshotLogBytes: number;
+  readonly snapshotLogBytes: number | undefined;
 }
 
 export interface Settings {
@@ -121,12 +126,13 @@ export function resolveLocalOptions(options: LocalStoreOptions): Settings {
 
 export function resolvePersistentOptions(options: PersistentStoreOptions): [LocalStoreOptions, DiskSettings] {
   checkOptions(options, PERSISTENT);
-  const { directory, fsync = "always", snapshotLogBytes = 16 * MIB, ...others } = options;
+  const { directory, fsync = "always", snapshotLogBytes, ...others } = options;
   if (typeof directory !== "string" || directory === "") throw new TypeError("directory must be a path");
   const policy = parseFsync(fsync);
   if (policy === null)
     throw new RangeError(`fsync must be 'always', 'never' or 'interval:<1 to 60000 ms>', got '${fsync}'`);
-  checkedInteger("snapshotLogBytes", snapshotLogBytes, 1, Number.MAX_SAFE_INTEGER);
+  if (snapshotLogBytes !== undefined)
+    checkedInteger("snapshotLogBytes", snapshotLogBytes, 1, Number.MAX_SAFE_INTEGER);
   // The memory of a kernel cannot exceed the limit, as loading may need to.
   return [
     { ...others, webAssembly: false },
@@ -152,14 +158,7 @@ export function resolveSharedOptions(options: SharedStoreOptions): Settings {
 }
 
 function resolve(options: StoreOptions, part: Part | null, stripes: number, lockTimeoutMs: number): Settings {
-  const {
-    maxBytes,
-    maxEntries,
-    eviction = "lru",
-    decodedBytesMax = 32 * MIB,
-    debug = false,
-    webAssembly,
-  } = options;
+  const { maxBytes, maxEntries, eviction = "lru", decodedBytesMax, debug = false, webAssembly } = options;
   if (eviction !== "lru" && eviction !== "lfu" && eviction !== "none")
     throw new RangeError(`eviction must be 'lru', 'lfu' or 'none', got '${eviction}'`);
   if (typeof debug !== "boolean") throw new TypeError(`debug must be a boolean, got ${debug}`);
@@ -180,10 +179,13 @@ function resolve(options: StoreOptions, part: Part | null, stripes: number, lock
       stripes,
       lockTimeoutMs,
       seed: [low, high],
-      wantsKernel: webAssembly ?? bytes >= KERNEL_BYTES_MIN,
+      wantsKernel: webAssembly ?? (bytes >= KERNEL_BYTES_MIN && !isAddressSpaceScarce()),
     },
     store: {
-      decodedBytesMax: checkedInteger("decodedBytesMax", decodedBytesMax, 0, Number.MAX_SAFE_INTEGER),
+      decodedBytesMax:
+        decodedBytesMax === undefined
+          ? null
+          : checkedInteger("decodedBytesMax", decodedBytesMax, 0, Number.MAX_SAFE_INTEGER),
       debug,
       part,
     },

@@ -11,6 +11,7 @@ import { DONE, NO_ROOM } from "./engine/write.ts";
 import type { Part, StoreSettings } from "./options.ts";
 import { partOf } from "./parts.ts";
 import type { StoredType, StoreKey } from "./store-types.ts";
+import { reportClosedStore } from "./threads/memory-pressure.ts";
 import { Views } from "./views.ts";
 
 /** Indexed by the type of a record. */
@@ -39,7 +40,7 @@ export class StoreCore {
     this.#engine = engine;
     this.#stage = new KeyStage(engine.context.hasher);
     this.views = new Views(debug);
-    this.decoded = new DecodedCache(decodedBytesMax);
+    this.decoded = new DecodedCache(decodedBytesMax, () => this.engine.memoryBytes);
     this.part = part;
   }
 
@@ -93,6 +94,8 @@ export class StoreCore {
 
   close(): void {
     const { persistence } = this;
+    if (this.#engine?.context.memory.isShared)
+      reportClosedStore(this.#engine.parts.settings.seed[0], this.#engine.memoryBytes);
     this.#engine = null;
     this.persistence = null;
     this.decoded.clear();

@@ -55,15 +55,16 @@ export class TypedStore<Value> {
 
   /** As {@link EmbeddedStore.setMany}. */
   setMany(entries: Iterable<readonly [StoreKey, Value]>, options?: TtlOptions): void {
-    this.#store.setMany(
-      Array.from(entries, ([key, value]) => [key, this.#codec.encode(value)] as const),
-      options,
-    );
+    this.#store.setMany(this.#encoded(entries), options);
   }
 
   /** As {@link EmbeddedStore.cas}. */
   cas(key: StoreKey, expectedVersion: number, value: Value, options?: TtlOptions): number | null {
     return this.#store.cas(key, expectedVersion, this.#codec.encode(value), options);
+  }
+
+  *#encoded(entries: Iterable<readonly [StoreKey, Value]>): Generator<[StoreKey, StoreValue]> {
+    for (const [key, value] of entries) yield [key, this.#codec.encode(value)];
   }
 
   #decode(key: StoreKey, bytes: Uint8Array | null): Value | null {

@@ -114,3 +114,17 @@ test.each([
   const output = execFileSync("sh", ["-c", `${shell} exec "$0" "$@"`, process.execPath, "-e", program]);
   expect(output.toString()).toBe("true value\n".repeat(2));
 });
+
+test("a store leaves the last WebAssembly memory of a limited address space to Node.js", () => {
+  const program = `const store = new (require("./lib/cjs/local.js").LocalStore)({ maxBytes: 1 << 25 });
+    new WebAssembly.Memory({ initial: 1 });
+    console.log(store.stats().usesWebAssembly);`;
+  const output = execFileSync("sh", [
+    "-c",
+    'ulimit -v 16000000; exec "$0" "$@"',
+    process.execPath,
+    "-e",
+    program,
+  ]);
+  expect(output.toString()).toBe("false\n");
+});

@@ -317,3 +317,66 @@ test("a snapshot that fails costs a warning and no write", async () => {
   store.close();
   expect(keysOf(await open())).toBe("ab");
 });
+
+test("a cache keeps its directory within three times its limit", async () => {
+  const store = await open({ maxBytes: 4 * MIB });
+  const size = () =>
+    readdirSync(directory).reduce((sum, name) => sum + statSync(join(directory, name)).size, 0);
+  let peak = 0;
+  for (let at = 0; at < 1_500; at++) {
+    store.set(`page:${at}`, Buffer.alloc(16_800));
+    peak = Math.max(peak, size());
+  }
+  expect(peak).toBeLessThanOrEqual(12 * MIB);
+  const keys = keysOf(store);
+  store.close();
+  expect(keysOf(await open())).toBe(keys);
+});
+
+test.each([
+  ["close", "abcd"],
+  ["clear", ""],
+])("%s works on a disk where no file can grow", async (method, kept) => {
+  await withSnapshots();
+  const store = await open();
+  const { writeSync, fstatSync } = fs;
+  const write = spy("writeSync").mockImplementation((descriptor, bytes, offset, length, position) =>
+    position + length > fstatSync(descriptor).size
+      ? failWith("ENOSPC")()
+      : writeSync(descriptor, bytes, offset, length, position),
+  );
+  expect(() => store.set("e", "value")).toThrow(code("DISK_FULL"));
+  store[method]();
+  store.close();
+  write.mockImplementation(writeSync);
+  expect(keysOf(await open())).toBe(kept);
+});
+
+test.each([
+  ["renameSync", 0, "abcd"],
+  ["rmSync", 0, ""],
+  ["rmSync", 2, ""],
+  ["writeSync", 0, ""],
+  ["renameSync", 1, ""],
+])("a clear that ends at %s after %i calls leaves all keys or none", async (name, calls, kept) => {
+  await withSnapshots();
+  const store = await open();
+  const original = fs[name];
+  let left = calls;
+  spy(name).mockImplementation((...args) => (left-- === 0 ? failWith("EIO")() : original(...args)));
+  expect(() => store.clear()).toThrow(code("STORE_UNWRITABLE", { ambiguous: true }));
+  expect(() => store.close()).toThrow(code("STORE_UNWRITABLE"));
+  (await open()).set("z", "value");
+  opened.at(-1).close();
+  expect(keysOf(await open())).toBe(`${kept}z`);
+});
+
+test.each([{}, { part: { index: 0, count: 1 } }])(
+  "files of desktops and version control are left alone, with %j",
+  async (options) => {
+    const names = [".gitkeep", ".DS_Store", "Thumbs.db", "._crema.json"];
+    for (const name of names) writeFileSync(join(directory, name), "");
+    (await open(options)).clear();
+    expect(readdirSync(directory)).toEqual(expect.arrayContaining(names));
+  },
+);

@@ -3,6 +3,7 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import Keyv from "keyv";
 import { afterEach, describe, expect, test, vi } from "vitest";
+import { HASH_FORMAT } from "../../src/local/collections/member-log.ts";
 import { KeyHash } from "../../src/local/engine/key-hash.ts";
 import { KeyvLocal, LocalStore, PackedValues, partOf, SharedStore } from "../../src/local/index.ts";
 import { KeyHasher } from "../../src/store/engine/key-hasher.ts";
@@ -107,6 +108,7 @@ describe.each([
       store.getView(`page:${at}`);
       // The counters are spread over the log, and each is used every 50 requests.
       if (at >= (at % 50) * 100) store.increment(`counter:${at % 50}`);
+      store.get(`counter:${at % 50}`);
     }
     expect(range(50).map((at) => Number(store.get(`counter:${at}`)))).toEqual(
       range(50).map((at) => 400 - 2 * at),
@@ -473,4 +475,44 @@ test("keys are hashed as in the cluster, with a different seed in each store", (
     ),
   );
   expect(new Set(range(3).map(() => new LocalStore().prepare("key").hash)).size).toBeGreaterThan(1);
+});
+
+test("a batch from a generator that reuses its buffers stores each value under its key", () => {
+  function* entries(toKey) {
+    const [key, value] = [Buffer.alloc(1), Buffer.alloc(1)];
+    for (const letter of "ab") yield [toKey(key.fill(letter)), value.fill(letter.toUpperCase())];
+  }
+  const [plain, typed] = [new LocalStore(), new LocalStore()];
+  plain.setMany(entries((key) => key));
+  typed
+    .typed({ codec: { encode: (bytes) => bytes, decode: (bytes) => bytes } })
+    .setMany(entries((key) => key));
+  plain.session("session").setMany(entries(String));
+  for (const store of [plain, typed]) expect(store.getMany(["a", "b"])).toEqual(["A", "B"]);
+  expect(Buffer.from(plain.session("session").getPacked().bytes).toString()).toBe("AB");
+});
+
+test("a value that Keyv cannot store removes the stale one", async () => {
+  const keyv = new Keyv({ store: new KeyvLocal(new LocalStore({ maxBytes: MIB })) });
+  const onError = vi.fn();
+  keyv.on("error", onError);
+  await keyv.set("page", "old");
+  await keyv.set("page", "x".repeat(MIB));
+  expect(onError).toHaveBeenCalledWith(code("VALUE_TOO_LARGE"));
+  expect(await keyv.get("page")).toBeUndefined();
+});
+
+test.each([
+  [{}, [20, 20, 0]],
+  [{ decodedBytesMax: MIB }, [2, 0]],
+])("with %j, hashes of %j MiB that are read in turn stay decoded", (options, sizes) => {
+  const store = new LocalStore(options);
+  const hashes = sizes.map((_, at) => store.hash(`hash:${at}`));
+  for (const [at, hash] of hashes.entries())
+    hash.setMany(range(1 + 16 * sizes[at]).map((field) => [`${field}`, "x".repeat(field && 65_536)]));
+  for (const hash of hashes) hash.get("0");
+  const read = vi.spyOn(HASH_FORMAT, "read");
+  for (const hash of hashes) expect(hash.get("0")).toBe("");
+  expect(read.mock.calls.length).toBe(0);
+  read.mockRestore();
 });

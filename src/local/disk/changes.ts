@@ -17,6 +17,7 @@ import { readValue, type Source } from "../engine/value-bytes.ts";
 import { NO_ROOM, type Outcome, REFUSED, Write } from "../engine/write.ts";
 import { FRAME_HEADER_BYTES } from "./frames.ts";
 
+/** `CLEAR` occurs only in logs of release 0.3.0. */
 export const Change = Object.freeze({ PUT: 1, APPEND: 2, EXPIRE: 3, REMOVE: 4, CLEAR: 5 });
 
 const CHANGE_HEADER_BYTES = 20;
@@ -42,7 +43,7 @@ export class ChangeBuffer {
     if (this.#bytes.length > KEPT_BYTES_MAX) this.#bytes = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   }
 
-  add(change: number, key: Key | null, type = 0, value: Source = "", from = 0, expiresAtMs = NEVER): void {
+  add(change: number, key: Key, type = 0, value: Source = "", from = 0, expiresAtMs = NEVER): void {
     const at = this.#begin(change, key, type, value.length, from, expiresAtMs);
     if (typeof value === "string") this.#bytes.write(value, at, "latin1");
     else this.#bytes.set(value, at);
@@ -58,16 +59,9 @@ export class ChangeBuffer {
   }
 
   /** Writes all but the value, and returns where that belongs. */
-  #begin(
-    change: number,
-    key: Key | null,
-    type: number,
-    length: number,
-    from: number,
-    expiresAtMs: number,
-  ): number {
+  #begin(change: number, key: Key, type: number, length: number, from: number, expiresAtMs: number): number {
     const start = this.#end;
-    const keyLength = key?.byteLength ?? 0;
+    const keyLength = key.byteLength;
     const end = start + CHANGE_HEADER_BYTES + keyLength + length;
     if (end > this.#bytes.length) {
       const grown = Buffer.allocUnsafeSlow(end + this.#bytes.length);
@@ -81,9 +75,8 @@ export class ChangeBuffer {
     bytes.writeUInt32LE(length, start + 4);
     bytes.writeUInt32LE(from, start + 8);
     bytes.writeDoubleLE(expiresAtMs, start + 12);
-    if (key !== null)
-      for (let at = 0; at < keyLength; at++)
-        bytes[start + CHANGE_HEADER_BYTES + at] = key.view.getUint8(key.offset + at);
+    for (let at = 0; at < keyLength; at++)
+      bytes[start + CHANGE_HEADER_BYTES + at] = key.view.getUint8(key.offset + at);
     this.#end = end;
     return end - length;
   }

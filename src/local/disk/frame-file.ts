@@ -61,6 +61,23 @@ export class FrameFile {
     return file;
   }
 
+  /** Turns the file at `oldPath` into an empty log without a predecessor, and makes its new name durable. */
+  static recycle(oldPath: string, path: string, generation: number): FrameFile {
+    const salt = newSalt();
+    const file = new FrameFile(path, openSync(oldPath, "r+"), generation, salt, FILE_HEADER_BYTES);
+    try {
+      ftruncateSync(file.#descriptor, FILE_HEADER_BYTES);
+      file.#writeAt(encodeFileHeader({ generation, previousLogBytes: 0, salt }), 0);
+      file.sync();
+      renameSync(oldPath, path);
+      syncDirectoryOf(path);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    return file;
+  }
+
   /** Appends a frame whose header is still to be filled in. If it fails, it can be tried again. */
   append(frame: Buffer): void {
     if (this.#hasTornEnd) ftruncateSync(this.#descriptor, this.length);

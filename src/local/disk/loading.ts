@@ -13,10 +13,7 @@ import { clear } from "../engine/repair.ts";
 import { replayChanges } from "./changes.ts";
 import { FrameFile, syncDirectoryOf } from "./frame-file.ts";
 import { damaged, FrameReader } from "./frames.ts";
-import type { StoreDirectory } from "./store-directory.ts";
-
-/** Needs no snapshot, because the store was empty before it. */
-export const FIRST_GENERATION = 1;
+import { FIRST_GENERATION, type StoreDirectory } from "./store-directory.ts";
 
 export interface Loaded {
   /** The newest log, ready for more changes. */

@@ -3,11 +3,12 @@
  * before the call returns. Snapshots are written a step at a time by the writes that make them necessary.
  *
  * After a failed sync nobody knows what the disk holds, so writes are refused until the store is opened again. A full disk
- * only refuses writes until there is space.
+ * only refuses writes until there is space; `clear` and `close` need none.
  */
+import type { Buffer } from "node:buffer";
 import { clearTimeout, setTimeout } from "node:timers";
 import { CremaError } from "../../base/errors.ts";
-import { isError } from "../../base/system-error.ts";
+import { errorCode, isError } from "../../base/system-error.ts";
 import { isNoSpace } from "../../disk/store-error.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Journal } from "../engine/journal.ts";
@@ -22,6 +23,10 @@ import { StoreDirectory } from "./store-directory.ts";
 
 /** Bytes of a running snapshot that are written for each byte by which the log exceeds its limit. */
 const SNAPSHOT_PACE = 4;
+const SNAPSHOT_LOG_BYTES = 16 * 1024 * 1024;
+/** The bound on the directory and the limit of a log, as multiples of `maxBytes`. The bound holds two snapshots and their logs. */
+const DIRECTORY_SHARE = 3;
+const LOG_SHARE = 1 / 3;
 const BATCH_FRAME_BYTES = 64 * 1024 * 1024;
 
 export class Persistence implements Journal {
@@ -86,8 +91,21 @@ export class Persistence implements Journal {
     this.#pending.add(Change.REMOVE, key);
   }
 
+  /** Empties the directory. The caller then empties the engine. */
   clear(): void {
-    this.#pending.add(Change.CLEAR, null);
+    if (this.#failure !== null) throw this.#failure;
+    try {
+      this.#dropSnapshot();
+      const previous = this.#log;
+      this.#log = this.#directory.clear(previous);
+      previous.close();
+    } catch (error) {
+      throw this.#fail(error, true);
+    }
+    this.#pending.reset();
+    this.#base = this.#log.generation;
+    this.#snapshotBytes = 0;
+    this.#logBytes = 0;
   }
 
   interrupt(): void {
@@ -110,7 +128,7 @@ export class Persistence implements Journal {
     if (this.#pending.payloadBytes === 0) return;
     this.#flush(true);
     // A store that is killed before each snapshot ends starts with a greater excess every time, so one does end.
-    const excessBytes = this.#logBytes - this.#settings.snapshotLogBytes - this.#snapshotBytes;
+    const excessBytes = this.#logBytes - this.#logBytesMax;
     if (excessBytes <= 0) return;
     this.#inBackground(() => {
       if (this.#snapshot === null) this.#beginSnapshot();
@@ -142,7 +160,7 @@ export class Persistence implements Journal {
   /** Releases everything, and then throws if acknowledged writes may not be durable. */
   close(): void {
     try {
-      this.beginWrites();
+      this.#flushIfSpace();
       // Otherwise a short-lived program would begin a snapshot in every run.
       this.continueSnapshot(() => true);
       this.#syncAndMark();
@@ -157,14 +175,44 @@ export class Persistence implements Journal {
     }
   }
 
-  #flush(isAmbiguous: boolean): void {
-    const { frame } = this.#pending;
+  get #logBytesMax(): number {
+    const { snapshotLogBytes } = this.#settings;
+    if (snapshotLogBytes !== undefined) return snapshotLogBytes + this.#snapshotBytes;
+    return Math.min(SNAPSHOT_LOG_BYTES + this.#snapshotBytes, LOG_SHARE * this.#maxBytes);
+  }
+
+  /** A store without eviction may have loaded more than its limit. */
+  get #maxBytes(): number {
+    return Math.max(this.#engine.parts.settings.maxBytes, this.#snapshotBytes);
+  }
+
+  /** Changes that a full disk has left pending were never acknowledged, so they may be lost. */
+  #flushIfSpace(): void {
+    try {
+      this.beginWrites();
+    } catch (error) {
+      if (errorCode(error) !== "CREMA_DISK_FULL") throw error;
+    }
+  }
+
+  /** On a full disk, gives up the unfinished snapshot and the fallback for a damaged one, and tries again. */
+  #append(frame: Buffer): void {
     try {
       this.#log.append(frame);
     } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      this.#dropSnapshot();
+      this.#directory.removeBefore(this.#base);
+      this.#log.append(frame);
+    }
+  }
+
+  #flush(isAmbiguous: boolean): void {
+    const { frame } = this.#pending;
+    try {
+      this.#append(frame);
+    } catch (error) {
       if (!isNoSpace(error)) this.#fail(error);
-      // The unfinished snapshot may hold the space that the log needs.
-      else this.#dropSnapshot();
       throw diskError(this.#directory.path, error, isAmbiguous);
     }
     this.#pending.reset();
@@ -212,6 +260,13 @@ export class Persistence implements Journal {
 
   #beginSnapshot(): void {
     this.#sync();
+    // The store and the log both grow while the snapshot is written.
+    const neededBytes = this.#engine.memoryBytes * (1 + 2 / SNAPSHOT_PACE);
+    if (
+      neededBytes >
+      Math.min(DIRECTORY_SHARE * this.#maxBytes - this.#directory.measure(), this.#directory.freeBytes())
+    )
+      this.#directory.removeBefore(this.#base);
     const generation = this.#log.generation + 1;
     const log = FrameFile.create(this.#directory.pathOf("log", generation), generation, this.#log.length);
     try {

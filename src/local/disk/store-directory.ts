@@ -5,9 +5,11 @@
  *   lock-<random>   the socket of the store that has it open
  *   log-<n>         changes, in the order of the generations n
  *   snapshot-<n>    the keys as they were while log n was written; valid together with the logs from n on
+ *   cleared         only during `clear`: all logs and snapshots are void
  */
 import {
   closeSync,
+  existsSync,
   fsyncSync,
   mkdirSync,
   openSync,
@@ -15,19 +17,26 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statfsSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { CremaError } from "../../base/errors.ts";
+import { isIncidentalFile } from "../../base/incidental-files.ts";
 import type { Part } from "../options.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
-import { syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
+import { FrameFile, syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
 
 const PRODUCT = "crema-node/local";
 const FORMAT = 1;
 const DESCRIPTION = "crema.json";
+const CLEARED = "cleared";
 const OWNER_ONLY = 0o700;
 const PART_NAME = /^part-\d+-of-(\d+)$/;
+
+/** Needs no snapshot, because the store was empty before it. */
+export const FIRST_GENERATION = 1;
 
 export type FileKind = "log" | "snapshot";
 
@@ -52,6 +61,7 @@ export class StoreDirectory {
     try {
       for (const name of readdirSync(path)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, name));
       if (!isDescribed(path)) describe(path);
+      if (existsSync(join(path, CLEARED))) directory.#finishClearing().close();
     } catch (error) {
       directory.release();
       throw error;
@@ -75,6 +85,33 @@ export class StoreDirectory {
     for (const kind of ["snapshot", "log"] as const)
       for (const old of this.generations(kind)) if (old < generation) rmSync(this.pathOf(kind, old));
   }
+
+  /** The size of all logs and complete snapshots. */
+  measure(): number {
+    const paths = (["snapshot", "log"] as const).flatMap((kind) =>
+      this.generations(kind).map((generation) => this.pathOf(kind, generation)),
+    );
+    return paths.reduce((sum, path) => sum + statSync(path).size, 0);
+  }
+
+  freeBytes(): number {
+    const { bavail, bsize } = statfsSync(this.path);
+    return bavail * bsize;
+  }
+
+  /** Voids all files in one step, and returns an empty log. It reuses the file of `log`, so it needs no free space. */
+  clear(log: FrameFile): FrameFile {
+    renameSync(log.path, join(this.path, CLEARED));
+    syncDirectoryOf(log.path);
+    return this.#finishClearing();
+  }
+
+  #finishClearing(): FrameFile {
+    const path = this.pathOf("log", FIRST_GENERATION);
+    this.removeBefore(Number.POSITIVE_INFINITY);
+    syncDirectoryOf(path);
+    return FrameFile.recycle(join(this.path, CLEARED), path, FIRST_GENERATION);
+  }
 }
 
 function makeDirectory(path: string): void {
@@ -89,7 +126,7 @@ function refusal(path: string, problem: string): CremaError {
 /** With another number of parts, keys would be looked for in the wrong one. */
 function checkParts(root: string, count: number): void {
   const other = readdirSync(root).find(
-    (name) => name !== "lost+found" && PART_NAME.exec(name)?.[1] !== String(count),
+    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== String(count),
   );
   if (other !== undefined)
     throw refusal(root, `contains ${other}, so it is not the directory of a store with ${count} parts`);
@@ -100,7 +137,7 @@ function isDescribed(path: string): boolean {
   const names = readdirSync(path);
   if (!names.includes(DESCRIPTION)) {
     const isHarmless = (name: string): boolean =>
-      name === "lost+found" || name === DESCRIPTION + TEMPORARY_SUFFIX || LOCK_NAME.test(name);
+      isIncidentalFile(name) || name === DESCRIPTION + TEMPORARY_SUFFIX || LOCK_NAME.test(name);
     const other = names.find((name) => !isHarmless(name));
     if (other === undefined) return false;
     throw refusal(path, `is not empty and not the directory of an embedded store (it contains ${other})`);

@@ -11,12 +11,12 @@ import { Kernel } from "../kernel/kernel.ts";
 import { StripeLocks } from "../threads/stripe-locks.ts";
 import { BlockPool } from "./block-pool.ts";
 import { cleanAfterWrite } from "./cleaning.ts";
-import { Control, Counter } from "./control.ts";
+import { Control, Counter, Field } from "./control.ts";
 import { USES_MAX } from "./eviction.ts";
 import { Ghosts } from "./ghosts.ts";
 import type { Key } from "./key.ts";
 import { KeyHash } from "./key-hash.ts";
-import { blocksIn, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
+import { blocksIn, bytesOfBlocks, NONE, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
 import { Memory } from "./memory.ts";
 import { Reclaimer } from "./reclaimer.ts";
 import { rebuild, repair } from "./repair.ts";
@@ -117,6 +117,11 @@ export class Engine {
   /** The fast path for plain values, if this store and thread have one. */
   get kernel(): Kernel | null {
     return this.#needsRepair ? null : this.#kernel;
+  }
+
+  /** The memory in use. It may miss other threads' writes in progress. */
+  get memoryBytes(): number {
+    return bytesOfBlocks(this.context.control.total(Field.BLOCKS));
   }
 
   stripeOf(hash: number): Stripe {

@@ -8,7 +8,6 @@ export interface Journal {
   append(key: Key, from: number, value: Source, expiresAtMs: number): void;
   expire(key: Key, expiresAtMs: number): void;
   remove(key: Key): void;
-  clear(): void;
   /** An exception has interrupted a write, so memory may hold a change that the journal lacks. */
   interrupt(): void;
 }

@@ -2,6 +2,7 @@
  * A store's memory as one WebAssembly memory: the chunks, the control buffer, a table of threads, and a scratch space for
  * each of them. It never grows, so its views stay valid. Pages become resident when they are first written.
  */
+import { readFileSync } from "node:fs";
 import { currentThread, hasEnded } from "../threads/thread-identity.ts";
 import { SCRATCH_BYTES } from "./scratch.ts";
 
@@ -24,6 +25,18 @@ const PAGE_BYTES = 65_536;
 const PAGES_MAX = 65_535;
 const THREADS_MAX = 256;
 const TABLE_BYTES = 4 * THREADS_MAX;
+const AMPLE_ADDRESS_BYTES = 2 ** 40;
+
+/** Whether a limit such as `ulimit -v` leaves few WebAssembly memories. Node.js needs one itself, for `fetch`. */
+export function isAddressSpaceScarce(): boolean {
+  try {
+    const limit = /^Max address space +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"));
+    return limit !== null && Number(limit[1]) < AMPLE_ADDRESS_BYTES;
+  } catch {
+    // Another system than Linux, or no permission to read files: no limit is known.
+    return false;
+  }
+}
 
 /** Returns null if `storeBytes` exceed 4 GiB, or if the process has no WebAssembly or too little address space. */
 export function allocateKernelMemory(storeBytes: number, isShared: boolean): KernelMemory | null {

@@ -67,7 +67,7 @@ export class Engine {
   readonly #kernel: Kernel | null;
   readonly #locks: StripeLocks | null;
   readonly #stripeShift: number;
-  /** Whether an exception, such as a stack overflow, has interrupted a write to a private store. */
+  /** Whether an exception, such as a stack overflow, has interrupted a write to a private store. Set without a call, which could overflow too. */
   #needsRepair = false;
 
   constructor(parts: EngineParts) {
@@ -159,6 +159,7 @@ export class Engine {
         outcome = writer(stripe, key, argument);
         if (outcome !== NO_ROOM) cleanAfterWrite(stripe);
       } catch (error) {
+        this.#needsRepair = this.#locks === null;
         this.#abandon(stripe);
         throw error;
       }
@@ -175,6 +176,7 @@ export class Engine {
     try {
       result = work(stripe);
     } catch (error) {
+      this.#needsRepair = this.#locks === null;
       this.#abandon(stripe);
       throw error;
     }
@@ -264,12 +266,12 @@ export class Engine {
   }
 
   #abandon(stripe: Stripe): void {
-    if (this.#locks !== null) this.#locks.abandon(stripe);
-    else this.#needsRepair = true;
+    this.#locks?.abandon(stripe);
     this.context.journal?.interrupt();
   }
 
   #repair(stripe: Stripe): void {
+    this.context.journal?.interrupt();
     repair(stripe);
     this.#needsRepair = false;
   }

@@ -18,7 +18,7 @@ import type { NoValue } from "./engine/operations.ts";
 import * as operations from "./engine/operations.ts";
 import { NEVER } from "./engine/record.ts";
 import { clear } from "./engine/repair.ts";
-import type { Stripe } from "./engine/stripe.ts";
+import { defaultExpiry, type Stripe } from "./engine/stripe.ts";
 import { ANY_VERSION, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
 import { binaryKeys, statsOf } from "./inspection.ts";
 import { GROUP_KEYS } from "./kernel/scratch.ts";
@@ -128,6 +128,40 @@ export abstract class EmbeddedStore {
     return into;
   }
 
+  /**
+   * Returns the value as text, or calls `load` and stores its result. Concurrent calls on this object share one load. The result is
+   * returned but not stored if the key was set meanwhile, or deleted through this object.
+   */
+  async getOrSet(
+    key: StoreKey,
+    load: () => string | PromiseLike<string>,
+    options?: TtlOptions,
+  ): Promise<string> {
+    const found = await this.getOrSetBytes(key, load, options);
+    return Buffer.from(found.buffer, found.byteOffset, found.length).toString();
+  }
+
+  /** As `getOrSet`, but returns a copy of the bytes. */
+  async getOrSetBytes(
+    key: StoreKey,
+    load: () => StoreValue | PromiseLike<StoreValue>,
+    options?: TtlOptions,
+  ): Promise<Uint8Array> {
+    if (typeof load !== "function") throw new TypeError("load must be a function");
+    // Only checks the options: the time to live begins when the value is stored.
+    expiryOption(options, NEVER);
+    const found = this.getBytes(key);
+    if (found !== null) return found;
+    const retained = retainedKey(this.core.key(key));
+    this.core.checkOwner(retained);
+    const value = sourceOf(
+      await this.core.loads.join(retained, load, (loaded) =>
+        this.set(retained, loaded, { ...options, ifAbsent: true }),
+      ),
+    );
+    return new Uint8Array(typeof value === "string" ? Buffer.from(value) : value);
+  }
+
   /** Returns whether the key exists. This does not count as a use for eviction. */
   has(key: StoreKey): boolean {
     const { core } = this;
@@ -148,12 +182,16 @@ export abstract class EmbeddedStore {
 
   /** Stores a value in place of whatever the key holds. Returns false if a condition was not met. */
   set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean {
-    if (options === undefined) return this.#put(key, value, NEVER, ANY_VERSION);
+    if (options === undefined) return this.#put(key, value, this.#defaultExpiry, ANY_VERSION);
     checkOptions(options, SET_OPTIONS);
     const { ttlMs, keepTtl, ifAbsent, ifPresent } = options;
     if (ifAbsent && ifPresent) throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
     if (keepTtl && ttlMs !== undefined) throw new TypeError("keepTtl and ttlMs are mutually exclusive");
-    const expiresAtMs = keepTtl ? KEEP_EXPIRY : expiryAfter(ttlMs === undefined ? 0 : ttlMs);
+    const expiresAtMs = keepTtl
+      ? KEEP_EXPIRY
+      : ttlMs === undefined
+        ? this.#defaultExpiry
+        : expiryAfter(ttlMs);
     return this.#put(key, value, expiresAtMs, ifAbsent ? 0 : ifPresent ? PRESENT : ANY_VERSION);
   }
 
@@ -163,7 +201,7 @@ export abstract class EmbeddedStore {
    */
   setMany(entries: Iterable<readonly [StoreKey, StoreValue]>, options?: TtlOptions): void {
     const { core } = this;
-    const expiresAtMs = expiryOption(options, NEVER);
+    const expiresAtMs = expiryOption(options, this.#defaultExpiry);
     const keys: StoreKey[] = [];
     const sources: StoreValue[] = [];
     for (const [key, value] of collected(entries)) {
@@ -196,8 +234,10 @@ export abstract class EmbeddedStore {
    */
   cas(key: StoreKey, expectedVersion: number, value: StoreValue, options?: TtlOptions): number | null {
     checkedInteger("expectedVersion", expectedVersion, 0, Number.MAX_SAFE_INTEGER);
-    return this.#put(key, value, expiryOption(options, KEEP_EXPIRY), expectedVersion)
-      ? this.#write.version
+    // Not the shared object, which a write from `onEviction` would fill again.
+    const write = new Write();
+    return this.#put(key, value, expiryOption(options, KEEP_EXPIRY), expectedVersion, write)
+      ? write.version
       : null;
   }
 
@@ -209,7 +249,7 @@ export abstract class EmbeddedStore {
     checkStep(by);
     const write = new operations.Increment();
     write.by = by;
-    write.firstExpiryMs = expiryOption(options, NEVER);
+    write.firstExpiryMs = expiryOption(options, this.#defaultExpiry);
     const staged = this.core.key(key);
     this.core.checkOwner(staged);
     this.core.write(staged, operations.increment, write);
@@ -222,7 +262,9 @@ export abstract class EmbeddedStore {
 
   /** Deletes a key of any type. Returns whether it existed. */
   delete(key: StoreKey): boolean {
-    return this.core.write(this.core.key(key), operations.remove, undefined);
+    const staged = this.core.key(key);
+    this.core.loads.abandon(staged);
+    return this.core.write(staged, operations.remove, undefined);
   }
 
   /** Sets the time to live of a key of any type; 0 removes it. Returns whether the key exists. */
@@ -248,12 +290,13 @@ export abstract class EmbeddedStore {
 
   /** Deletes all keys. A shared store does so stripe by stripe, and may keep keys that are written meanwhile. */
   clear(): void {
-    const { engine, views, persistence, decoded } = this.core;
+    const { engine, views, persistence, decoded, loads } = this.core;
     views.end();
     persistence?.clear();
     for (const stripe of engine.stripes) engine.exclusive(stripe, clear);
     engine.context.pool.trim();
     decoded.clear();
+    loads.abandonAll();
   }
 
   /** Encodes and hashes a key once, for a key that is used often. */
@@ -332,7 +375,17 @@ export abstract class EmbeddedStore {
     this.close();
   }
 
-  #put(key: StoreKey, value: StoreValue, expiresAtMs: number, ifVersion: number): boolean {
+  get #defaultExpiry(): number {
+    return defaultExpiry(this.core.engine.context);
+  }
+
+  #put(
+    key: StoreKey,
+    value: StoreValue,
+    expiresAtMs: number,
+    ifVersion: number,
+    write = this.#write,
+  ): boolean {
     const { core } = this;
     const source = this.#checkedSource(value);
     const { kernel } = core.engine;
@@ -345,7 +398,7 @@ export abstract class EmbeddedStore {
       core.views.end();
       return true;
     }
-    const write = this.#writeOf(source, expiresAtMs, ifVersion);
+    this.#writeOf(source, expiresAtMs, ifVersion, write);
     const staged = core.key(key);
     core.checkOwner(staged);
     const isDone = core.write(staged, operations.put, write);
@@ -359,8 +412,7 @@ export abstract class EmbeddedStore {
     return this.core.views.stable(source);
   }
 
-  #writeOf(source: StoreValue, expiresAtMs: number, ifVersion: number): Write {
-    const write = this.#write;
+  #writeOf(source: StoreValue, expiresAtMs: number, ifVersion: number, write = this.#write): Write {
     write.value = source;
     write.isAscii = typeof source === "string";
     write.expiresAtMs = expiresAtMs;

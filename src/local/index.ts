@@ -29,6 +29,7 @@ export { type Packed, PackedValues, type PackedValuesOptions } from "./packed-va
 export { partOf } from "./parts.ts";
 export { SharedStore, type SharedStoreHandle } from "./shared-store.ts";
 export type {
+  EvictedEntry,
   MaintainOptions,
   PreparedKey,
   StoredType,

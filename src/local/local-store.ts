@@ -7,6 +7,7 @@ import {
   resolveLocalOptions,
   resolvePersistentOptions,
 } from "./options.ts";
+import { Removals } from "./removals.ts";
 
 /** A store that belongs to one thread. It takes no locks, and keeps its data outside V8's heap. */
 export class LocalStore extends EmbeddedStore {
@@ -14,6 +15,9 @@ export class LocalStore extends EmbeddedStore {
   constructor(options: LocalStoreOptions = {}) {
     const { engine, store } = resolveLocalOptions(options);
     super(Engine.create(engine, false), store);
+    if (options.onEviction === undefined) return;
+    this.core.removals = new Removals(options.onEviction);
+    this.core.engine.context.onDrop = this.core.removals.note;
   }
 
   /**

@@ -5,6 +5,7 @@ import { checkedInteger } from "./arguments.ts";
 import { BLOCKS_PER_STRIPE_MIN, type EngineSettings } from "./engine/engine.ts";
 import { blocksIn, MEMORY_BYTES_MAX } from "./engine/layout.ts";
 import { isAddressSpaceScarce } from "./kernel/kernel-memory.ts";
+import type { EvictedEntry } from "./store-types.ts";
 
 /** Options of both kinds of store. */
 export interface StoreOptions {
@@ -14,6 +15,8 @@ export interface StoreOptions {
   readonly maxEntries?: number;
   /** What happens at a limit. With `none`, writes fail with `CREMA_CAPACITY`. Default: `lru`. */
   readonly eviction?: "lru" | "lfu" | "none";
+  /** The time to live of keys that are set or created without `ttlMs`, in milliseconds. Default: 0, which means none. */
+  readonly defaultTtlMs?: number;
   /** Heap memory that each thread may use to keep collections decoded. Default: 32 MiB for small ones, and up to half of the heap for large ones. */
   readonly decodedBytesMax?: number;
   /** Makes a view from `getView` unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
@@ -37,6 +40,11 @@ export interface Part {
 export interface LocalStoreOptions extends StoreOptions {
   /** Makes this store one part of a larger one. It gets its share of the limits, and refuses to store keys of other parts. */
   readonly part?: Part;
+  /**
+   * Called for each evicted or expired key, at the end of the write or `maintain` that removed it. It may use the store. If it throws,
+   * so does that call, which has taken effect.
+   */
+  readonly onEviction?: (entry: EvictedEntry) => void;
 }
 
 /** Options of {@link LocalStore.open}. */
@@ -68,7 +76,7 @@ export interface TtlOptions {
   readonly ttlMs?: number;
 }
 
-/** Options of {@link EmbeddedStore.set}. Without `ttlMs` or `keepTtl`, the key no longer expires. */
+/** Options of {@link EmbeddedStore.set}. Without `ttlMs` or `keepTtl`, the store's `defaultTtlMs` applies. */
 export interface SetOptions extends TtlOptions {
   /** Keeps the key's current expiry. */
   readonly keepTtl?: boolean;
@@ -107,9 +115,23 @@ export const PARTS_MAX = 65_536;
 /** Half of what an integer can hold exactly, so that adding the time keeps it exact. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
 
-const COMMON = { maxBytes: true, maxEntries: true, eviction: true, decodedBytesMax: true, debug: true };
-const LOCAL = { ...COMMON, webAssembly: true, part: true };
-const PERSISTENT = { ...COMMON, part: true, directory: true, fsync: true, snapshotLogBytes: true };
+const COMMON = {
+  maxBytes: true,
+  maxEntries: true,
+  eviction: true,
+  decodedBytesMax: true,
+  debug: true,
+  defaultTtlMs: true,
+};
+const LOCAL = { ...COMMON, webAssembly: true, part: true, onEviction: true };
+const PERSISTENT = {
+  ...COMMON,
+  part: true,
+  onEviction: true,
+  directory: true,
+  fsync: true,
+  snapshotLogBytes: true,
+};
 const SHARED = { ...COMMON, webAssembly: true, stripes: true, lockTimeoutMs: true };
 export const TTL_OPTIONS = Object.freeze({ ttlMs: true });
 export const SET_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
@@ -118,7 +140,9 @@ export function resolveLocalOptions(options: LocalStoreOptions): Settings {
   if (typeof options === "object" && options !== null && Reflect.get(options, "directory") !== undefined)
     throw new TypeError("a store with a directory is opened with `await LocalStore.open(options)`");
   checkOptions(options, LOCAL);
-  const { part } = options;
+  const { part, onEviction } = options;
+  if (onEviction !== undefined && typeof onEviction !== "function")
+    throw new TypeError("onEviction must be a function");
   if (part === undefined) return resolve(options, null, 1, 0);
   const count = checkedInteger("part.count", part.count, 1, PARTS_MAX);
   return resolve(options, { index: checkedInteger("part.index", part.index, 0, count - 1), count }, 1, 0);
@@ -158,7 +182,15 @@ export function resolveSharedOptions(options: SharedStoreOptions): Settings {
 }
 
 function resolve(options: StoreOptions, part: Part | null, stripes: number, lockTimeoutMs: number): Settings {
-  const { maxBytes, maxEntries, eviction = "lru", decodedBytesMax, debug = false, webAssembly } = options;
+  const {
+    maxBytes,
+    maxEntries,
+    eviction = "lru",
+    decodedBytesMax,
+    defaultTtlMs = 0,
+    debug = false,
+    webAssembly,
+  } = options;
   if (eviction !== "lru" && eviction !== "lfu" && eviction !== "none")
     throw new RangeError(`eviction must be 'lru', 'lfu' or 'none', got '${eviction}'`);
   if (typeof debug !== "boolean") throw new TypeError(`debug must be a boolean, got ${debug}`);
@@ -176,6 +208,7 @@ function resolve(options: StoreOptions, part: Part | null, stripes: number, lock
       maxEntries:
         maxEntries === undefined ? Number.POSITIVE_INFINITY : shareOf("maxEntries", maxEntries, 1, 2 ** 31),
       eviction,
+      defaultTtlMs: checkedInteger("defaultTtlMs", defaultTtlMs, 0, Math.floor(TTL_MS_MAX)),
       stripes,
       lockTimeoutMs,
       seed: [low, high],

@@ -8,8 +8,10 @@ import type { Persistence } from "./disk/persistence.ts";
 import type { Engine, Writer } from "./engine/engine.ts";
 import { type Key, KeyStage } from "./engine/key.ts";
 import { DONE, NO_ROOM } from "./engine/write.ts";
+import { Loads } from "./loads.ts";
 import type { Part, StoreSettings } from "./options.ts";
 import { partOf } from "./parts.ts";
+import type { Removals } from "./removals.ts";
 import type { StoredType, StoreKey } from "./store-types.ts";
 import { reportClosedStore } from "./threads/memory-pressure.ts";
 import { Views } from "./views.ts";
@@ -32,7 +34,9 @@ export class StoreCore {
   readonly views: Views;
   readonly decoded: DecodedCache;
   readonly part: Part | null;
+  readonly loads = new Loads();
   persistence: Persistence | null = null;
+  removals: Removals | null = null;
   #engine: Engine | null;
   readonly #stage: KeyStage;
 
@@ -87,9 +91,10 @@ export class StoreCore {
     return engine;
   }
 
-  /** Logs the changes since {@link StoreCore.beginWrites}. */
+  /** Logs the changes since {@link StoreCore.beginWrites}, and calls `onEviction`, which may write again. */
   endWrites(): void {
     this.persistence?.endWrites();
+    this.removals?.deliver();
   }
 
   close(): void {
@@ -99,6 +104,7 @@ export class StoreCore {
     this.#engine = null;
     this.persistence = null;
     this.decoded.clear();
+    this.loads.abandonAll();
     persistence?.close();
     this.views.end();
   }

@@ -26,6 +26,16 @@ export interface VersionedValue<Value> {
   readonly ttlMs: number | null;
 }
 
+/** A key that the store has removed by itself. */
+export interface EvictedEntry {
+  readonly key: string;
+  /** For keys that may not be UTF-8. */
+  readonly keyBytes: Uint8Array;
+  /** A copy of the value; null for a collection or session. */
+  readonly value: Uint8Array | null;
+  readonly reason: "evicted" | "expired";
+}
+
 /** The state of a store, and its counters since it was created or opened. */
 export interface StoreStats {
   /** Keys, including expired ones that are not yet removed. */

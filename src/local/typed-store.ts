@@ -4,12 +4,14 @@ import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
 import type { SetOptions, TtlOptions } from "./options.ts";
 import type { StoreKey, StoreValue, VersionedValue } from "./store-types.ts";
+import { sourceOf } from "./text.ts";
 
 /** The methods of a store that a typed view uses. */
 interface PlainValues {
   getBytes(key: StoreKey): Uint8Array | null;
   getManyBytes(keys: readonly StoreKey[]): (Uint8Array | null)[];
   getVersionedBytes(key: StoreKey): VersionedValue<Uint8Array> | null;
+  getOrSetBytes(key: StoreKey, load: () => Promise<StoreValue>, options?: TtlOptions): Promise<Uint8Array>;
   set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean;
   setMany(entries: Iterable<readonly [StoreKey, StoreValue]>, options?: TtlOptions): void;
   cas(key: StoreKey, expectedVersion: number, value: StoreValue, options?: TtlOptions): number | null;
@@ -46,6 +48,22 @@ export class TypedStore<Value> {
   getVersioned(key: StoreKey): VersionedValue<Value> | null {
     const found = this.#store.getVersionedBytes(key);
     return found === null ? null : { ...found, value: this.#codec.decode(nameOf(key), found.value) };
+  }
+
+  /** As {@link EmbeddedStore.getOrSet}. Each caller gets a copy of the value. */
+  async getOrSet(
+    key: StoreKey,
+    load: () => Value | PromiseLike<Value>,
+    options?: TtlOptions,
+  ): Promise<Value> {
+    if (typeof load !== "function") throw new TypeError("load must be a function");
+    // The copy is made at once, because a codec may reuse its buffer.
+    const bytes = await this.#store.getOrSetBytes(
+      key,
+      async () => Buffer.from(sourceOf(this.#codec.encode(await load()))),
+      options,
+    );
+    return this.#codec.decode(nameOf(key), bytes);
   }
 
   /** As {@link EmbeddedStore.set}. */

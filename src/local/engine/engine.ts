@@ -28,6 +28,8 @@ export interface EngineSettings {
   readonly maxBytes: number;
   readonly maxEntries: number;
   readonly eviction: "lru" | "lfu" | "none";
+  /** 0: none. */
+  readonly defaultTtlMs: number;
   /** A power of two. */
   readonly stripes: number;
   readonly lockTimeoutMs: number;
@@ -90,7 +92,9 @@ export class Engine {
       ghosts: parts.ghosts && new Ghosts(parts.ghosts),
       entriesMax: settings.maxEntries,
       nowMs: () => Date.now(),
+      defaultTtlMs: settings.defaultTtlMs,
       journal: null,
+      onDrop: null,
       blocksNeeded: 0,
     };
     this.stripes = control.states.map((state) => new Stripe(this.context, state));

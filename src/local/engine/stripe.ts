@@ -56,9 +56,17 @@ export interface StripeContext {
   readonly ghosts: Ghosts | null;
   entriesMax: number;
   nowMs: () => number;
+  readonly defaultTtlMs: number;
   journal: Journal | null;
+  /** Sees a record before {@link Stripe.drop} removes it. */
+  onDrop: ((stripe: Stripe, key: Key, record: number, reason: "evicted" | "expired") => void) | null;
   /** Blocks that the last write with {@link NO_ROOM} needs; 0 if it met the limit on entries. */
   blocksNeeded: number;
+}
+
+/** The expiry of a key that is set now without a time to live. */
+export function defaultExpiry({ defaultTtlMs, nowMs }: StripeContext): number {
+  return defaultTtlMs === 0 ? NEVER : nowMs() + defaultTtlMs;
 }
 
 const NO_EXTENTS: readonly number[] = [];
@@ -131,7 +139,8 @@ export class Stripe {
     if (write.ifVersion !== ANY_VERSION && !this.#meets(old, write.ifVersion)) return REFUSED;
     let { expiresAtMs } = write;
     if (expiresAtMs === KEEP_EXPIRY)
-      expiresAtMs = old === NONE ? NEVER : records.expiryOf(this.memory.view(old), offsetOf(old));
+      expiresAtMs =
+        old === NONE ? defaultExpiry(this.context) : records.expiryOf(this.memory.view(old), offsetOf(old));
     const isInPlace = old !== NONE && this.#overwrite(old, write, expiresAtMs);
     if (!isInPlace && !this.#putAtTail(key, old, write, expiresAtMs)) return NO_ROOM;
     this.context.journal?.put(key, write.type, write.value, expiresAtMs);
@@ -175,6 +184,7 @@ export class Stripe {
 
   /** Removes a key that no call has asked to delete. */
   drop(key: Key, record: number, reason: "evicted" | "expired"): void {
+    this.context.onDrop?.(this, key, record, reason);
     this.remove(key, record);
     this.state.count(reason === "evicted" ? Counter.EVICTIONS : Counter.EXPIRATIONS, 1);
   }

@@ -6,7 +6,7 @@ import type { Source } from "./value-bytes.ts";
 export const ANY_VERSION = -1;
 export const PRESENT = -2;
 
-/** In place of an expiry time: that of the existing key, or none. */
+/** In place of an expiry time: that of the existing key, or the store's default. */
 export const KEEP_EXPIRY = -1;
 
 export const DONE = 0;

@@ -12,6 +12,7 @@ import { refusalOfAccess } from "./access-check.ts";
 import type { ServerCommand } from "./command-table.ts";
 import { refusalOnReplica } from "./replica-refusal.ts";
 import type { Request } from "./request.ts";
+import { setsImportCheckpoint } from "./transactions/import-checkpoint.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
 const IN_DATABASE =
@@ -85,7 +86,7 @@ function isShortOfMemory({ client, entry, args }: Request): boolean {
 
 function needsMemory({ flags, subcommands }: ServerCommand, args: readonly string[]): boolean {
   return (
-    flags.includes("denyoom") ||
+    (flags.includes("denyoom") && !setsImportCheckpoint(args)) ||
     (subcommands !== undefined && findSubcommand(subcommands(), args[1] ?? "")?.needsMemory === true)
   );
 }

@@ -11,6 +11,7 @@
 
 import { guardedKeyOf, LOADING } from "../../base/computed-keys.ts";
 import type { VolatilePolicy } from "../../base/eviction-policy.ts";
+import { isCheckpointKey } from "../../base/import-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { cooled, type HeatMeter, usesOf } from "../../store/heat.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -175,6 +176,7 @@ const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
  */
 export function retentionOf(key: string, entry: Entry): Retention {
   if (!entry.isString) return isTagRecord(key, entry) ? "pinned" : "evictable";
+  if (isCheckpointKey(key)) return "pinned";
   if (!entry.hasExpiry || entry.valueBytes > SPECIAL_VALUE_BYTES_MAX) return "evictable";
   if (isKeyLease(key, entry)) return "pinned";
   const value = entry.value as string;

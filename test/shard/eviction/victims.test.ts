@@ -42,6 +42,12 @@ function filled(count: number, policy?: keyof typeof USES_MAX): Leader {
 }
 
 describe("the choice of victims", () => {
+  it("never takes the checkpoint of an import", () => {
+    const leader = new Leader();
+    for (const key of ["crema:import:0", "crema:import:notes"]) leader.set(key);
+    expect(leader.evict(2)).toEqual(["crema:import:notes"]);
+  });
+
   it("passes over keys that were read since the hand came by, and takes the others in order of age", () => {
     const leader = filled(6);
     leader.get("key:0", "key:2");

@@ -87,7 +87,7 @@ function parseUrl(text: string, defaultPort: number, what: string) {
       `${what} must be a URL such as redis://host:${defaultPort} or rediss://host:${defaultPort}`,
     );
   if (url.pathname.length > 1 || url.search !== "" || url.hash !== "")
-    throw new UsageError(`the URL of ${what} takes no database or options: all databases are imported`);
+    throw new UsageError(`the URL of ${what} takes no database or options: choose databases with --db`);
   const decoded = (part: string): string | null =>
     part === ""
       ? null

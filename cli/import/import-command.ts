@@ -11,7 +11,7 @@ const flag = (name: string, meaning: string, placeholder: string | null = null):
 export const importCommand: OperatorCommand = {
   name: "import",
   usage: "[source]",
-  meaning: "import an RDB file, or a running Redis or Valkey",
+  meaning: "import an RDB or append-only file, or a running Redis or Valkey",
   flags: [
     flag("dry-run", "report the size and anything unsupported, and write nothing"),
     flag("follow", "after the copy, apply the source's writes until --finish or Ctrl-C"),
@@ -21,6 +21,10 @@ export const importCommand: OperatorCommand = {
     flag("merge", "import into a cluster that already holds keys"),
     flag("existing", "with --merge: skip or overwrite existing keys [default: skip]", "what"),
     flag("skip-unsupported", "leave out keys and writes that Crema does not support"),
+    flag("partial", "accept a copy that is known to be incomplete"),
+    flag("scan", "copy by SCAN and DUMP, which is no snapshot [default: if the source refuses PSYNC]"),
+    flag("db", "only these comma-separated databases", "numbers"),
+    flag("prefix", "only keys that begin with this text", "text"),
     flag("source-ca", "trust the CAs in this PEM file for a rediss:// source", "file"),
     flag("source-name", "expect this name in the source's certificate", "name"),
     flag("source-cert", "client certificate for the source", "file"),
@@ -36,6 +40,7 @@ export const importCommand: OperatorCommand = {
   ],
   examples: [
     ["$0 import dump.rdb", "import an RDB file; - reads standard input"],
+    ["$0 import appendonlydir", "import an append-only directory"],
     [
       "$0 import redis://old:6379 --follow",
       "copy and follow a Redis; set its password in CREMA_SOURCE_PASSWORD",

@@ -1,4 +1,8 @@
 /** What a command line of `crema import` asks for, and which flags go together. */
+
+import { DATABASES } from "../../src/base/databases.ts";
+import type { KeyFilter } from "../../src/import/selection.ts";
+import { binaryFromText } from "../../src/wire/binary-text.ts";
 import type { CommandArguments } from "../operator/command.ts";
 import { UsageError } from "../usage-error.ts";
 
@@ -12,7 +16,9 @@ const MODES_OF_FLAG: Readonly<Record<string, readonly ImportMode[]>> = {
   verify: ["verify", "finish"],
   merge: ["once", "dry-run"],
   existing: ["once", "dry-run"],
-  resync: ["follow", "finish"],
+  resync: ["once", "follow", "finish"],
+  partial: ["once", "dry-run", "finish"],
+  scan: ["once", "dry-run"],
   "skip-unsupported": ["once", "dry-run", "follow", "finish"],
 };
 
@@ -25,12 +31,14 @@ export function modeOf({ flags, positional: { source } }: CommandArguments): Imp
   const mode = (["dry-run", "follow", "finish", "verify"] as const).find((name) => name in flags) ?? "once";
   for (const [name, modes] of Object.entries(MODES_OF_FLAG))
     if (name in flags && !modes.includes(mode))
-      throw new UsageError(
-        mode === "once" ? `--${name} needs --follow` : `--${name} cannot be combined with --${mode}`,
-      );
+      throw new UsageError(`--${name} cannot be combined with --${mode}`);
   if (source === undefined && mode !== "finish")
     throw new UsageError("import needs an RDB file or a redis:// URL");
-  const needsUrl = Object.keys(flags).find((name) => /^(follow|verify|resync|source-.*)$/.test(name));
+  const needsUrl = Object.keys(flags).find(
+    (name) =>
+      /^(follow|verify|scan|source-.*)$/.test(name) ||
+      (mode === "finish" && /^(resync|db|prefix)$/.test(name)),
+  );
   if (
     source === undefined
       ? needsUrl !== undefined
@@ -38,8 +46,22 @@ export function modeOf({ flags, positional: { source } }: CommandArguments): Imp
   )
     throw new UsageError(`--${needsUrl ?? mode} needs a redis:// URL as the source`);
   const { existing, merge } = flags;
+  if (merge !== undefined && "resync" in flags)
+    throw new UsageError("--resync cannot be combined with --merge");
   if (existing !== undefined && merge === undefined) throw new UsageError("--existing needs --merge");
   if (existing !== undefined && existing !== "skip" && existing !== "overwrite")
     throw new UsageError(`--existing: '${existing}' is neither skip nor overwrite`);
   return mode;
+}
+
+/** null without `--db` and `--prefix`. Throws `UsageError`. */
+export function filterOf({ db, prefix }: CommandArguments["flags"]): KeyFilter | null {
+  if (db === undefined && prefix === undefined) return null;
+  const numbers = db?.split(",").map((text) => (/^\d+$/.test(text.trim()) ? Number(text) : DATABASES));
+  if (numbers?.some((database) => database >= DATABASES))
+    throw new UsageError(`--db: '${db}' is not a list of numbers from 0 to ${DATABASES - 1}`);
+  return {
+    databases: numbers === undefined ? null : [...new Set(numbers)].sort((left, right) => left - right),
+    prefix: binaryFromText(prefix ?? ""),
+  };
 }

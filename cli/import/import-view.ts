@@ -20,12 +20,15 @@ export function followerText({
   census,
   snapshotBytes,
   lag,
+  isSourceCutOff,
   writes,
   skippedWrites,
 }: Follower): string {
   if (state === "connecting") return `${address}: connecting`;
   if (state === "copying") return readingText(`${address}: copying`, census, snapshotBytes);
-  const behind = lag.bytes === 0 ? "0" : `${bytesText(lag.bytes)}, ${spanText(lag.ms)}`;
+  const unknown = isSourceCutOff ? "unknown (the link to its primary is down)" : "unknown";
+  const behind =
+    lag === null ? unknown : lag.bytes === 0 ? "0" : `${bytesText(lag.bytes)}, ${spanText(lag.ms)}`;
   const skipped = skippedWrites === 0 ? "" : `, ${countText(skippedWrites)} skipped`;
   return `${address}: following, lag ${behind}, ${counted(writes, "write")} applied${skipped}`;
 }
@@ -43,6 +46,10 @@ export function censusLines(census: Census): readonly string[] {
     `  libraries   ${countText(libraries)}`,
     `  expired     ${countText(expired)}`,
     `  memory      about ${bytesText(memoryBytes)} for each replica`,
+    ...(census.writes === null
+      ? []
+      : [`  writes      ${countText(census.writes)} follow these keys, and are not counted above`]),
+    ...census.notes,
     ...unsupportedLines(census),
   ];
 }
@@ -68,6 +75,8 @@ export function censusDocument({
   databases,
   unsupported,
   modules,
+  writes,
+  notes,
 }: Census): object {
   const reasons = [...unsupported].map(([reason, found]) => ({ reason, ...found }));
   return {
@@ -81,6 +90,8 @@ export function censusDocument({
     databases,
     unsupported: reasons,
     modules: [...modules],
+    writes,
+    notes: [...notes],
   };
 }
 

@@ -1,23 +1,19 @@
 /** Runs one mode of `crema import`, shows its progress, and ends it at Ctrl-C. */
 import { setMaxListeners } from "node:events";
-import { createReadStream } from "node:fs";
-import { stat } from "node:fs/promises";
-import { addAbortSignal, type Readable } from "node:stream";
 import { Census } from "../../src/import/census.ts";
-import { Superseded } from "../../src/import/checkpoint.ts";
-import { ImportFailed, Unavailable } from "../../src/import/failures.ts";
+import { readCheckpoint, Superseded } from "../../src/import/checkpoint.ts";
+import { finishImport, recordDifferences, unfinishedImport } from "../../src/import/cut-over.ts";
+import { ImportFailed, Unavailable, UnreadableInput } from "../../src/import/failures.ts";
 import type { Follower } from "../../src/import/follower.ts";
-import { claimFollowers, finishImport, unfinishedImport, untilQuiet } from "../../src/import/live-import.ts";
+import { openFiles } from "../../src/import/input/file-input.ts";
+import type { Input } from "../../src/import/input/input.ts";
+import { serverInput } from "../../src/import/input/server-input.ts";
+import { claimFollowers, untilQuiet } from "../../src/import/live-import.ts";
 import type { Client, Session } from "../../src/import/resp/client.ts";
-import {
-  checkTarget,
-  importSnapshots,
-  inspect,
-  type Snapshots,
-  snapshotsOf,
-} from "../../src/import/snapshot-import.ts";
+import { ALL_KEYS, type KeyFilter, Selection } from "../../src/import/selection.ts";
+import { checkTarget, type ImportOptions, importInput, inspect } from "../../src/import/snapshot-import.ts";
 import { Source } from "../../src/import/source.ts";
-import { openTarget } from "../../src/import/target.ts";
+import { openTarget, selectionFor } from "../../src/import/target.ts";
 import { Verification } from "../../src/import/verify/verification.ts";
 import { UnreadableRdb } from "../../src/shard/rdb/rdb-records.ts";
 import { paceText } from "../backup/transfer-view.ts";
@@ -27,7 +23,7 @@ import { counted, countText, spanText } from "../sim/figures.ts";
 import { EXIT_INTERRUPTED, onInterrupt } from "../sim/interrupt.ts";
 import { ProgressScreen } from "../terminal/progress-screen.ts";
 import { sourceEndpoint, targetEndpoints } from "./endpoints.ts";
-import { type ImportMode, isUrl } from "./import-mode.ts";
+import { filterOf, type ImportMode, isUrl } from "./import-mode.ts";
 import {
   censusDocument,
   censusLines,
@@ -37,7 +33,6 @@ import {
   verificationLines,
 } from "./import-view.ts";
 
-const CHUNK_BYTES = 1024 * 1024;
 const HELD_NOTE = "Imported keys do not expire until crema import --finish.";
 
 /** Returns the exit code. */
@@ -49,8 +44,8 @@ export async function runImport(
   const controller = new AbortController();
   // Each connection listens.
   setMaxListeners(0, controller.signal);
-  const stopListening = onInterrupt(() => controller.abort());
   const run = new ImportRun(given, context, controller.signal);
+  const stopListening = onInterrupt(() => controller.abort());
   try {
     return await run[mode]();
   } catch (error) {
@@ -58,10 +53,9 @@ export async function runImport(
       process.stderr.write(`crema: interrupted${run.aftermath === "" ? "" : `. ${run.aftermath}`}\n`);
       return EXIT_INTERRUPTED;
     }
-    if (!(error instanceof ImportFailed || error instanceof Unavailable || error instanceof UnreadableRdb))
-      throw error;
-    const reason =
-      error instanceof UnreadableRdb ? `cannot read ${run.inputName}: ${error.message}` : error.message;
+    const isUnreadable = error instanceof UnreadableRdb || error instanceof UnreadableInput;
+    if (!(error instanceof ImportFailed || error instanceof Unavailable || isUnreadable)) throw error;
+    const reason = isUnreadable ? `cannot read ${run.inputName}: ${error.message}` : error.message;
     throw new CommandFailed(`${reason}\n${run.aftermath}`.trim(), { cause: error });
   } finally {
     stopListening();
@@ -74,6 +68,7 @@ class ImportRun {
   aftermath = "";
   readonly #source: string | undefined;
   readonly #flags: CommandArguments["flags"];
+  readonly #filter: KeyFilter | null;
   readonly #context: CommandContext;
   readonly #screen: ProgressScreen;
   readonly #session: Session;
@@ -81,6 +76,7 @@ class ImportRun {
   constructor({ positional, flags }: CommandArguments, context: CommandContext, signal: AbortSignal) {
     this.#source = positional.source;
     this.#flags = flags;
+    this.#filter = filterOf(flags);
     this.#context = context;
     this.#screen = new ProgressScreen(context.stdout, "json" in flags);
     const notify = (text: string): void =>
@@ -94,42 +90,50 @@ class ImportRun {
   }
 
   async "dry-run"(): Promise<number> {
-    const census = await this.#inspect(await this.#fileBytes());
+    const selection = new Selection(this.#filter ?? ALL_KEYS, true);
+    const census = await this.#inspect(await this.#openInput(selection), selection);
     this.#report(censusLines(census), censusDocument(census));
     return census.unsupported.size === 0 || "skip-unsupported" in this.#flags ? 0 : 1;
   }
 
   async once(): Promise<number> {
     const flags = this.#flags;
-    const skipsUnsupported = "skip-unsupported" in flags;
-    const fileBytes = await this.#fileBytes();
-    const snapshots = await this.#snapshots();
+    this.aftermath = "Nothing was written.";
+    const input = await this.#openInput(new Selection(this.#filter ?? ALL_KEYS, true));
     const target = await this.#openTarget();
-    await checkTarget(target, "merge" in flags);
-    if (fileBytes !== null) {
-      this.aftermath = "Nothing was written.";
-      const found = await this.#inspect(fileBytes);
-      if (found.unsupported.size > 0 && !skipsUnsupported)
-        throw new ImportFailed(
-          [...unsupportedLines(found), "Add --skip-unsupported to leave these keys out."].join("\n"),
-        );
-    }
-    this.aftermath = "The keys written so far remain; run again with --merge to import the rest.";
-    const existing = "merge" in flags && flags.existing !== "overwrite" ? "skip" : "overwrite";
+    const options: ImportOptions = {
+      selection: await selectionFor(target, this.#filter ?? ALL_KEYS),
+      existing: "merge" in flags && flags.existing !== "overwrite" ? "skip" : "overwrite",
+      merges: "merge" in flags,
+      mayResync: "resync" in flags,
+      skipsUnsupported: "skip-unsupported" in flags,
+      acceptsPartial: "partial" in flags,
+    };
+    await checkTarget(target, options);
+    const found = input.bytes === null ? null : await this.#inspect(input, options.selection);
+    if (found !== null && found.unsupported.size > 0 && !options.skipsUnsupported)
+      throw new ImportFailed(
+        [...unsupportedLines(found), "Add --skip-unsupported to leave these keys out."].join("\n"),
+      );
     const census = new Census(Date.now());
+    if (found !== null && found.writes !== null) census.writes = 0;
     const startedAtMs = performance.now();
-    const kept = await this.#during(
-      () => [readingText("importing", census, fileBytes)],
-      importSnapshots(snapshots, target, { existing, skipsUnsupported }, census),
+    const { written, kept } = await this.#during(
+      () => [readingText("importing", census, input.bytes)],
+      importInput(input, target, options, census, () => {
+        this.aftermath =
+          census.writes === null
+            ? `The keys written so far remain; run again with --merge to import the rest${options.merges ? "" : ", or with --resync to start over"}.`
+            : "The keys written so far remain, and do not expire; run again with --resync to start over.";
+      }),
     );
     const elapsedMs = Math.round(performance.now() - startedAtMs);
-    const written = census.keys - kept;
     const notes = [
       ...(kept > 0 ? [`${countText(kept)} already existed`] : []),
       ...(census.expired > 0 ? [`${countText(census.expired)} had expired`] : []),
     ];
-    const summary = `imported ${counted(written, "key")}${notes.length === 0 ? "" : ` (${notes.join(", ")})`} ${paceText(census.keys, elapsedMs)}`;
-    this.#report([...unsupportedLines(census), summary], {
+    const summary = `imported ${counted(written, "key")}${notes.length === 0 ? "" : ` (${notes.join(", ")})`} ${paceText(written + kept, elapsedMs)}`;
+    this.#report([...census.notes, ...unsupportedLines(census), summary], {
       ...censusDocument(census),
       written,
       kept,
@@ -154,22 +158,25 @@ class ImportRun {
   }
 
   async verify(): Promise<number> {
-    const { lines, document, isEqual } = await this.#compare(
+    const { lines, document, differences } = await this.#compare(
       await this.#openSource(),
       await this.#openTarget(),
     );
     this.#report(lines, document);
-    return isEqual ? 0 : 1;
+    return differences === 0 ? 0 : 1;
   }
 
   async finish(): Promise<number> {
     const target = await this.#openTarget();
-    const { phase } = await unfinishedImport(target);
+    const acceptsPartial = "partial" in this.#flags;
+    const phase =
+      acceptsPartial && this.#source === undefined ? null : (await unfinishedImport(target)).phase;
     if (phase === "finishing" && "verify" in this.#flags)
       throw new ImportFailed("the cut-over has begun; complete it without --verify");
     const comparison =
       this.#source === undefined || phase === "finishing" ? null : await this.#applyLastWrites(target);
-    if (comparison?.isEqual === false) {
+    if (comparison !== null && comparison.differences > 0) {
+      await recordDifferences(target, comparison.differences);
       this.#report(
         [...comparison.lines, "the import is not finished, and no longer follows the source"],
         comparison.document,
@@ -177,24 +184,40 @@ class ImportRun {
       return 1;
     }
     if (comparison !== null) this.#screen.print(comparison.lines);
-    this.aftermath = "Some keys do not expire yet; run crema import --finish again.";
     const startedAtMs = performance.now();
     let keys = 0;
-    const count = (more: number): void => {
-      keys += more;
-    };
-    await this.#during(() => [`starting expiry: ${counted(keys, "key")}`], finishImport(target, count));
+    const { gap, skipped } = await this.#during(
+      () => [`starting expiry: ${counted(keys, "key")}`],
+      finishImport(
+        target,
+        { acceptsPartial, isCaughtUp: this.#source !== undefined, isVerified: comparison !== null },
+        (more) => {
+          this.aftermath = "Some keys do not expire yet; run crema import --finish again.";
+          keys += more;
+        },
+      ),
+    );
     const elapsedMs = Math.round(performance.now() - startedAtMs);
-    this.#report([`finished in ${spanText(elapsedMs)}: keys expire again, and clients can switch to Crema`], {
-      ...comparison?.document,
-      finished: true,
-    });
+    const verdict =
+      gap !== null
+        ? `but the copy is incomplete: ${gap}`
+        : this.#source === undefined
+          ? "and clients can switch to Crema if the source has had no further writes; it was not asked"
+          : "and clients can switch to Crema";
+    this.#report(
+      [
+        ...(skipped === 0 ? [] : [`unsupported keys and writes that were left out: ${countText(skipped)}`]),
+        `finished in ${spanText(elapsedMs)}: keys expire again, ${verdict}`,
+      ],
+      { ...comparison?.document, finished: true, incomplete: gap, skipped },
+    );
     return 0;
   }
 
   /** Follows the source until its writes have stopped, and during the comparison if one is wanted. */
   async #applyLastWrites(target: Client): Promise<Comparison | null> {
     const source = await this.#openSource();
+    await source.checkLinks();
     const stop = new AbortController();
     const signal = AbortSignal.any([this.#session.signal, stop.signal]);
     setMaxListeners(0, signal);
@@ -220,6 +243,7 @@ class ImportRun {
 
   async #claim(source: Source, target: Client): Promise<readonly Follower[]> {
     const options = {
+      selection: await this.#liveSelection(target),
       skipsUnsupported: "skip-unsupported" in this.#flags,
       mayResync: "resync" in this.#flags,
     };
@@ -229,7 +253,7 @@ class ImportRun {
   }
 
   async #compare(source: Source, target: Client): Promise<Comparison> {
-    const verification = new Verification(source, target);
+    const verification = new Verification(source, target, await this.#liveSelection(target));
     const startedAtMs = performance.now();
     await this.#during(
       () => [
@@ -240,42 +264,38 @@ class ImportRun {
     const elapsedMs = Math.round(performance.now() - startedAtMs);
     const { keys, differences, changing, examples } = verification;
     const document = { keys, differences, changing, examples, elapsedMs };
-    return { lines: verificationLines(verification, elapsedMs), document, isEqual: differences === 0 };
+    return { lines: verificationLines(verification, elapsedMs), document, differences };
   }
 
-  async #inspect(fileBytes: number | null): Promise<Census> {
+  async #inspect(input: Input, selection: Selection): Promise<Census> {
     const census = new Census(Date.now());
-    const snapshots = await this.#snapshots();
-    await this.#during(() => [readingText("checking", census, fileBytes)], inspect(snapshots, census));
+    await this.#during(
+      () => [readingText("checking", census, input.bytes)],
+      inspect(input, selection, census),
+    );
     return census;
   }
 
-  /** Nothing is read before the result is iterated. */
-  async #snapshots(): Promise<Snapshots> {
-    const path = this.#source as string;
-    return isUrl(path)
-      ? snapshotsOf(await this.#openSource(), this.#session.signal)
-      : [this.#fileChunks(path)];
-  }
-
-  async *#fileChunks(path: string): AsyncGenerator<string, void> {
-    const file: Readable =
-      path === "-" ? this.#context.stdin : createReadStream(path, { highWaterMark: CHUNK_BYTES });
-    try {
-      yield* addAbortSignal(this.#session.signal, file.setEncoding("latin1"));
-    } catch (error) {
-      throw new ImportFailed(`cannot read ${this.inputName}: ${(error as Error).message}`, { cause: error });
-    }
-  }
-
-  /** null: the input can be read only once. */
-  async #fileBytes(): Promise<number | null> {
-    const path = this.#source as string;
-    if (path === "-" || isUrl(path)) return null;
-    const found = await stat(path).catch((error: Error) => {
-      throw new ImportFailed(`cannot read ${path}: ${error.message}`, { cause: error });
+  async #openInput(selection: Selection): Promise<Input> {
+    const [path, flags, session] = [this.#source as string, this.#flags, this.#session];
+    if (!isUrl(path))
+      return await openFiles(path, {
+        stdin: this.#context.stdin,
+        signal: session.signal,
+        acceptsPartial: "partial" in flags,
+      });
+    return serverInput(await this.#openSource(), session, "scan" in flags, {
+      selection,
+      skipsUnsupported: "skip-unsupported" in flags,
     });
-    return found.isFile() || found.isDirectory() ? found.size : null;
+  }
+
+  /** Without flags of its own, a run uses the filter of the unfinished import. */
+  async #liveSelection(target: Client): Promise<Selection> {
+    const filter = this.#filter ?? (await readCheckpoint(target, 0))?.filter ?? ALL_KEYS;
+    if (this.#filter === null && (filter.databases !== null || filter.prefix !== ""))
+      this.#session.notify("using the --db and --prefix with which the import began");
+    return await selectionFor(target, filter);
   }
 
   #openSource(): Promise<Source> {
@@ -304,5 +324,5 @@ class ImportRun {
 interface Comparison {
   readonly lines: readonly string[];
   readonly document: object;
-  readonly isEqual: boolean;
+  readonly differences: number;
 }

@@ -14,7 +14,7 @@ const REASONS_MAX = 100;
 export class Census {
   /** Such as "Redis 7.2.4". */
   writtenBy: string | null = null;
-  /** Of the RDB input that was read. */
+  /** Of the input that was read. */
   bytes = 0;
   /** Keys that can be imported. */
   keys = 0;
@@ -29,9 +29,13 @@ export class Census {
   readonly unsupported = new Map<string, { count: number; readonly example: string }>();
   /** Modules with data outside keys, which is not imported. */
   readonly modules = new Set<string>();
+  /** The writes of an append-only file, whose effects the other counts do not include; null for other inputs. */
+  writes: number | null = null;
+  /** What the operator should know about the input. */
+  readonly notes = new Set<string>();
   readonly #expiredByMs: number;
 
-  /** Keys that expire at `expiredByMs` or earlier are left out. */
+  /** Keys that expire at `expiredByMs` or earlier are left out, except in an append-only file, whose writes may extend their lives. */
   constructor(expiredByMs: number) {
     this.#expiredByMs = expiredByMs;
   }
@@ -41,7 +45,7 @@ export class Census {
   }
 
   isExpired({ key }: KeyRecord): boolean {
-    return key.expiresAtMs !== null && key.expiresAtMs <= this.#expiredByMs;
+    return this.writes === null && key.expiresAtMs !== null && key.expiresAtMs <= this.#expiredByMs;
   }
 
   async *counting(chunks: AsyncIterable<string>): AsyncGenerator<string, void> {
@@ -60,6 +64,14 @@ export class Census {
       this.writtenBy = `${record.name === "redis-ver" ? "Redis" : "Valkey"} ${record.value.slice(0, 20)}`;
   }
 
+  /** Counts a key, or a write of an append-only file. */
+  addUnsupported(reason: string, example: string): void {
+    const listed = this.unsupported.size < REASONS_MAX || this.unsupported.has(reason) ? reason : "other";
+    const entry = this.unsupported.get(listed) ?? { count: 0, example };
+    entry.count++;
+    this.unsupported.set(listed, entry);
+  }
+
   #addKey(record: KeyRecord): void {
     const { key, part, isLast } = record;
     if (this.isExpired(record)) {
@@ -67,11 +79,7 @@ export class Census {
       return;
     }
     if (part.type === "unsupported") {
-      const reason =
-        this.unsupported.size < REASONS_MAX || this.unsupported.has(part.reason) ? part.reason : "other";
-      const entry = this.unsupported.get(reason) ?? { count: 0, example: keyLabel(key.database, key.name) };
-      entry.count++;
-      this.unsupported.set(reason, entry);
+      this.addUnsupported(part.reason, keyLabel(key.database, key.name));
       return;
     }
     if (part.type === "string") this.memoryBytes += part.value.length;

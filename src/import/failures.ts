@@ -5,6 +5,20 @@ export class ImportFailed extends Error {
   override readonly name = "ImportFailed";
 }
 
+/** A server has replied with an error that a retry would not cure. */
+export class Refused extends ImportFailed {
+  /** The server's own text. */
+  readonly reply: string;
+
+  constructor(message: string, reply: string) {
+    super(message);
+    this.reply = reply;
+  }
+}
+
+/** The message says what is wrong with an append-only file, a manifest or a command, without naming the input. */
+export class UnreadableInput extends Error {}
+
 /** A connection broke or a server is not ready. Trying again may succeed, and a write may have been applied. */
 export class Unavailable extends Error {
   override readonly name = "Unavailable";

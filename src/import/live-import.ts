@@ -1,12 +1,13 @@
 /** An import with --follow, from its start to the cut-over. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Checkpoint, CheckpointWriter, readCheckpoint } from "./checkpoint.ts";
+import { isDeepStrictEqual } from "node:util";
+import { type Checkpoint, CheckpointWriter, readCheckpoints } from "./checkpoint.ts";
+import { lossOnTarget } from "./cut-over.ts";
 import { ImportFailed } from "./failures.ts";
-import { Follower, type FollowOptions } from "./follower.ts";
-import { releaseExpiries } from "./held-expiry.ts";
+import { Follower, type FollowOptions, RESYNC_ADVICE } from "./follower.ts";
 import type { Client } from "./resp/client.ts";
-import { resharded, type Source } from "./source.ts";
-import { countKeys } from "./target.ts";
+import { cutOff, type Source } from "./source.ts";
+import { beginImport, readTargetState } from "./target.ts";
 
 /** The cut-over waits until the source has had no writes of clients for this long. */
 const QUIET_MS = 1_000;
@@ -18,28 +19,44 @@ export async function claimFollowers(
   target: Client,
   options: FollowOptions,
 ): Promise<readonly Follower[]> {
-  const first = await readCheckpoint(target, 0);
-  if (first?.phase === "finishing")
-    throw new ImportFailed("the cut-over has begun; complete it with crema import --finish");
-  if (first === null || first.phase === "snapshot") {
-    const keys = await countKeys(target);
-    if (keys > 0)
-      throw new ImportFailed(
-        `--follow needs an empty cluster, but this one holds keys (${keys}). Nothing was written`,
-      );
-  } else if (first.layout !== source.layout) throw resharded();
+  const { earlier, keys, isResettable, isDisposable } = await readTargetState(target);
+  const { filter } = options.selection;
+  const initial = { phase: "copying", layout: source.layout, filter } as const;
+  if (keys > 0 && !isResettable)
+    throw new ImportFailed(
+      `--follow needs an empty cluster, but this one holds keys (${keys}). Nothing was written`,
+    );
+  const mayDelete = options.mayResync || isDisposable;
+  const mismatch = earlier === null ? null : mismatchOf(earlier, initial);
+  if (mismatch !== null && !mayDelete) throw new ImportFailed(`${mismatch}. ${RESYNC_ADVICE}`);
+  const checkpoints = await readCheckpoints(target);
+  const interrupted = checkpoints.find(
+    (checkpoint) =>
+      checkpoint !== null && checkpoint.phase !== "following" && checkpoint.replicationId !== "",
+  );
+  if (interrupted && !mayDelete)
+    throw new ImportFailed(
+      `${interrupted.phase === "diverged" ? "a write failed earlier" : "the copy was interrupted"}, so Crema differs from the source. ${RESYNC_ADVICE}`,
+    );
+  const resets = mismatch !== null || (mayDelete && (await lossOnTarget(target, checkpoints)) !== null);
   const followers: Follower[] = [];
   for (const index of source.primaries.keys()) {
-    const writer = await CheckpointWriter.claim(target, index, { phase: "copying", layout: source.layout });
-    const { phase, replicationId } = writer.checkpoint;
-    if (phase !== "following" && replicationId !== "" && !options.mayResync)
-      throw new ImportFailed(
-        `${phase === "diverged" ? "a write failed earlier" : "the copy was interrupted"}, so Crema differs from the source. ` +
-          "Add --resync to delete the imported keys and copy them again",
-      );
+    const writer =
+      index === 0 && (earlier === null || resets)
+        ? await beginImport(target, initial, resets)
+        : await CheckpointWriter.claim(target, index, initial);
     followers.push(new Follower(source, index, target, writer, options));
   }
   return followers;
+}
+
+/** Why the `wanted` import cannot continue the `earlier` one; null if it can. */
+function mismatchOf(earlier: Checkpoint, wanted: Pick<Checkpoint, "layout" | "filter">): string | null {
+  if (earlier.phase === "snapshot") return "an import without --follow was interrupted";
+  if (earlier.layout !== wanted.layout) return "slots of the source have moved since the import began";
+  return isDeepStrictEqual(earlier.filter, wanted.filter)
+    ? null
+    : "the import began with another --db or --prefix";
 }
 
 /** Resolves when Crema has all writes, and the source has stopped receiving any. */
@@ -47,31 +64,9 @@ export async function untilQuiet(followers: readonly Follower[], signal: AbortSi
   const startedAtMs = performance.now();
   const isQuiet = ({ state, currentAtMs, lastClientWriteAtMs }: Follower): boolean =>
     state === "following" && currentAtMs >= Math.max(startedAtMs, lastClientWriteAtMs) + QUIET_MS;
-  while (!followers.every(isQuiet)) await sleep(POLL_MS, undefined, { signal });
-}
-
-/** Throws `ImportFailed` if there is no import to finish. */
-export async function unfinishedImport(target: Client): Promise<Checkpoint> {
-  const first = await readCheckpoint(target, 0);
-  if (first === null || first.phase === "snapshot")
-    throw new ImportFailed("the cluster has no import with --follow to finish");
-  return first;
-}
-
-/** Stops any follower, starts the expiry of keys and removes the checkpoints. May be repeated after an interruption. */
-export async function finishImport(target: Client, onKeys: (count: number) => void): Promise<void> {
-  const { layout } = await unfinishedImport(target);
-  const writers: CheckpointWriter[] = [];
-  for (const index of layout.split(" ").keys()) {
-    const writer = await CheckpointWriter.claim(target, index, { phase: "finishing", layout });
-    const { phase } = writer.checkpoint;
-    if (phase === "copying" || phase === "diverged")
-      target.session.notify(`the copy is incomplete: it stopped in the phase "${phase}"`);
-    await writer.commit([], { phase: "finishing" });
-    writers.push(writer);
+  for (; ; await sleep(POLL_MS, undefined, { signal })) {
+    const stale = followers.find(({ isSourceCutOff }) => isSourceCutOff);
+    if (stale !== undefined) throw cutOff(stale.address);
+    if (followers.every(isQuiet)) return;
   }
-  const includesFields = writers.some(({ checkpoint }) => checkpoint.hasFieldExpiry);
-  await releaseExpiries(target, writers[0] as CheckpointWriter, includesFields, onKeys);
-  // The first checkpoint marks the import as unfinished, so it goes last.
-  for (const writer of writers.reverse()) await writer.remove();
 }

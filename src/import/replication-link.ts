@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import { requestText } from "../wire/resp/request-text.ts";
-import { ImportFailed, quoted, Unavailable } from "./failures.ts";
+import { ImportFailed, quoted, Refused, Unavailable } from "./failures.ts";
 import type { Command } from "./resp/connection.ts";
 import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";
 import { ReplyError, ReplyParser } from "./resp/reply-parser.ts";
@@ -20,6 +20,9 @@ export interface StreamedCommand {
   /** The offset after it. */
   readonly offset: number;
 }
+
+/** The source does not accept this client as a replica. */
+export class ReplicationRefused extends ImportFailed {}
 
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 const LINE_BYTES_MAX = 64 * 1024;
@@ -72,7 +75,7 @@ export class ReplicationLink {
       return link;
     } catch (error) {
       link.close();
-      throw error;
+      throw error instanceof Refused ? new ReplicationRefused(error.message, { cause: error }) : error;
     }
   }
 

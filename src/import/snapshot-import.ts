@@ -1,66 +1,134 @@
-/** An import without --follow: of a file, or of one snapshot of each primary. */
-import { readRdb } from "../shard/rdb/rdb-records.ts";
+/**
+ * An import without --follow: of files, or of one copy of a running server. The commands of an append-only file are applied like
+ * a replication stream, with expiry held until the last one.
+ */
 import type { Census } from "./census.ts";
-import { CheckpointWriter, readCheckpoint } from "./checkpoint.ts";
-import { ImportFailed } from "./failures.ts";
-import { ReplicationLink } from "./replication-link.ts";
+import { type Checkpoint, INITIAL } from "./checkpoint.ts";
+import { releaseImport } from "./cut-over.ts";
+import { evictionSince } from "./evictions.ts";
+import { ImportFailed, UnreadableInput } from "./failures.ts";
+import type { Input, InputRecord } from "./input/input.ts";
 import type { Client } from "./resp/client.ts";
+import type { Selection } from "./selection.ts";
 import { type LoadOptions, SnapshotLoader } from "./snapshot-loader.ts";
-import type { Source } from "./source.ts";
-import { countKeys } from "./target.ts";
+import { StreamApplier } from "./stream-applier.ts";
+import type { CommitterDeps } from "./stream-committer.ts";
+import { beginImport, countKeys, readTargetState } from "./target.ts";
 
-/** RDB files, each as binary chunks. One is read to its end before the next is requested. */
-export type Snapshots = AsyncIterable<AsyncIterable<string>> | Iterable<AsyncIterable<string>>;
+/** The flags of such an import. */
+export interface ImportOptions extends Omit<LoadOptions, "holdsExpiry"> {
+  readonly merges: boolean;
+  /** Whether the keys of an unfinished import may be deleted. */
+  readonly mayResync: boolean;
+  /** Whether the cluster may evict keys meanwhile. */
+  readonly acceptsPartial: boolean;
+}
 
-export async function* snapshotsOf(
-  source: Source,
-  signal: AbortSignal,
-): AsyncGenerator<AsyncIterable<string>, void> {
-  for (const { endpoint } of source.primaries) {
-    const link = await ReplicationLink.open(endpoint, null, signal);
-    try {
-      yield link.snapshot();
-    } finally {
-      link.close();
+/** Reads everything and writes nothing. */
+export async function inspect(input: Input, selection: Selection, census: Census): Promise<void> {
+  const writer = {
+    checkpoint: INITIAL,
+    async commit(_: unknown, change?: Partial<Checkpoint>): Promise<void> {
+      this.checkpoint = { ...this.checkpoint, ...change };
+    },
+  };
+  const applier = logApplier({ writer, selection, skipsUnsupported: true, notify: () => undefined }, census);
+  for await (const record of input.read(census)) {
+    if (record.type === "append-only" || record.type === "commands") {
+      census.writes ??= 0;
+      if (record.type === "commands") await applier.apply(record.commands);
+    } else {
+      const selected = record.type === "key" ? selection.select(record) : record;
+      if (selected !== null) census.add(selected);
     }
   }
 }
 
-/** Reads everything and writes nothing. */
-export async function inspect(snapshots: Snapshots, census: Census): Promise<void> {
-  for await (const chunks of snapshots)
-    for await (const record of readRdb(census.counting(chunks))) census.add(record);
-}
-
-/** Throws `ImportFailed` unless the cluster is ready for {@link importSnapshots}. */
-export async function checkTarget(target: Client, merges: boolean): Promise<void> {
-  const checkpoint = await readCheckpoint(target, 0);
-  if (checkpoint !== null && checkpoint.phase !== "snapshot")
-    throw new ImportFailed(
-      "an import with --follow is not finished. Nothing was written; end it with crema import --finish",
-    );
-  const keys = (await countKeys(target)) - (checkpoint === null ? 0 : 1);
-  if (keys > 0 && !merges)
-    throw new ImportFailed(
-      `the cluster already holds keys (${keys})${checkpoint === null ? "" : " and an interrupted import"}. ` +
-        "Nothing was written; use --merge to import anyway, and --existing to skip or overwrite existing keys",
-    );
-}
-
-/** Returns the number of existing keys that were kept. */
-export async function importSnapshots(
-  snapshots: Snapshots,
+/** How {@link importInput} would begin. Throws `ImportFailed` if the cluster is not ready for it. */
+export async function checkTarget(
   target: Client,
-  options: Omit<LoadOptions, "holdsExpiry">,
+  { merges, mayResync }: ImportOptions,
+): Promise<"empty" | "merge" | "reset"> {
+  const { earlier, keys, isResettable, isDisposable } = await readTargetState(target);
+  if (mayResync && isResettable) return "reset";
+  if (earlier !== null && earlier.phase !== "snapshot") {
+    const mayBeRunning = earlier.phase === "following" && earlier.gap === null;
+    if (isDisposable && !mayBeRunning && (keys === 0 || !merges)) return "reset";
+    throw new ImportFailed(
+      "an import with --follow or of an append-only file is not finished. End it with crema import --finish, or use --resync to delete its keys",
+    );
+  }
+  if (keys === 0) return "empty";
+  if (merges) return "merge";
+  throw new ImportFailed(
+    `the cluster already holds keys (${keys})${earlier === null ? "" : " and an interrupted import"}. ` +
+      `Use ${isResettable ? "--resync to delete all keys first, or " : ""}--merge to import anyway, and --existing to skip or overwrite existing keys`,
+  );
+}
+
+/** Returns the numbers of keys that were written, and that existed and were kept. `onBegin` is called before the first key is written. */
+export async function importInput(
+  input: Input,
+  target: Client,
+  options: ImportOptions,
   census: Census,
-): Promise<number> {
-  const writer = await CheckpointWriter.claim(target, 0, { phase: "snapshot" });
-  // An interrupted import may have left half a collection, which must not count as an existing key.
-  const { partialKey } = writer.checkpoint;
-  if (partialKey !== null)
-    await writer.commit([{ database: partialKey[0], args: ["DEL", partialKey[1]] }], { partialKey: null });
-  const loader = new SnapshotLoader(writer, { ...options, holdsExpiry: false }, census);
-  for await (const chunks of snapshots) await loader.load(chunks);
-  await writer.remove();
-  return loader.skipped;
+  onBegin: () => void,
+): Promise<{ readonly written: number; readonly kept: number }> {
+  // An input that cannot be opened fails here, and leaves the cluster as it is.
+  const records = await afterHeader(input.read(census), census);
+  const isLog = census.writes !== null;
+  const start = await checkTarget(target, options);
+  if (isLog && start === "merge")
+    throw new ImportFailed(
+      "an append-only file needs an empty cluster, because its commands would change existing keys. Merge an RDB file or a running server instead",
+    );
+  const initial = isLog
+    ? ({ phase: "copying", replicationId: "file" } as const)
+    : { beganEmpty: !options.merges };
+  const writer = await beginImport(target, initial, start === "reset");
+  onBegin();
+  const loader = new SnapshotLoader(writer, { ...options, holdsExpiry: isLog }, census);
+  let applier: StreamApplier | undefined;
+  await loader.load(records, async (commands) => {
+    if (!isLog)
+      throw new UnreadableInput(
+        "commands follow RDB data that does not announce them; import it from a file",
+      );
+    if (applier === undefined) await writer.commit([], { leftOut: loader.leftOut });
+    applier ??= logApplier({ ...options, writer, notify: target.session.notify }, census);
+    await applier.apply(commands);
+  });
+  // The count reads every shard, after the evictions that its leader has committed.
+  await countKeys(target);
+  const loss = await evictionSince(target, writer.checkpoint.evictions, isLog);
+  if (loss !== null && !options.acceptsPartial)
+    throw new ImportFailed(`the import is incomplete: ${loss}. Add capacity, or accept that with --partial`);
+  if (loss !== null) census.notes.add(`the import is partial: ${loss}`);
+  await (isLog ? releaseImport(target, [writer], loss, () => undefined) : writer.remove());
+  return { written: isLog ? await countKeys(target) : census.keys - loader.skipped, kept: loader.skipped };
+}
+
+/** Reads until `census` shows whether the input is an append-only file, and returns the remaining records. */
+async function afterHeader(
+  records: AsyncGenerator<InputRecord, void>,
+  census: Census,
+): Promise<AsyncIterable<InputRecord>> {
+  let { value } = await records.next();
+  for (; value?.type === "property"; { value } = await records.next()) census.add(value);
+  if (value?.type === "append-only" || value?.type === "commands") census.writes ??= 0;
+  return (async function* () {
+    if (value !== undefined) yield value;
+    yield* records;
+  })();
+}
+
+function logApplier(deps: Omit<CommitterDeps, "onSkip">, census: Census): StreamApplier {
+  return new StreamApplier({
+    ...deps,
+    clearOwnKeys: null,
+    onWrite() {
+      census.writes = (census.writes ?? 0) + 1;
+    },
+    onSkip: (command, unsupported) => census.addUnsupported(unsupported, command),
+  });
 }

@@ -1,16 +1,21 @@
-/** Writes the keys and libraries of an RDB file to Crema. It parses the next batch while one is committed. */
-import { type KeyRecord, type RdbKey, readRdb } from "../shard/rdb/rdb-records.ts";
+/** Writes the keys and libraries of an input to Crema. It parses the next batch while one is committed. */
+import type { KeyRecord, RdbKey } from "../shard/rdb/rdb-records.ts";
+import { TOO_LARGE } from "../shard/rdb/value-parts.ts";
 import { Batch, type Write, withSelects } from "./batch.ts";
 import type { Census } from "./census.ts";
-import type { CheckpointWriter, Transaction } from "./checkpoint.ts";
-import { ImportFailed, keyLabel } from "./failures.ts";
+import { type CheckpointWriter, isAboutWrite, PartlyApplied, type Transaction } from "./checkpoint.ts";
+import { ImportFailed, keyLabel, quoted, Refused } from "./failures.ts";
 import { held } from "./held-expiry.ts";
+import type { InputRecord } from "./input/input.ts";
 import { keyCommands } from "./key-commands.ts";
+import type { StreamedCommand } from "./replication-link.ts";
 import type { Connection } from "./resp/connection.ts";
+import type { Key, Selection } from "./selection.ts";
 
 export interface LoadOptions {
   /** What happens to keys and libraries that Crema already has. */
   readonly existing: "skip" | "overwrite";
+  readonly selection: Selection;
   readonly skipsUnsupported: boolean;
   /** See `held-expiry.ts`. */
   readonly holdsExpiry: boolean;
@@ -29,6 +34,8 @@ export class SnapshotLoader {
   skipped = 0;
   /** The database that is selected where the replication stream continues. */
   streamDatabase = 0;
+  /** Unsupported keys that supported commands can change. */
+  readonly leftOut: Key[] = [];
   readonly #writer: CheckpointWriter;
   readonly #options: LoadOptions;
   readonly #census: Census;
@@ -43,34 +50,51 @@ export class SnapshotLoader {
     this.#census = census;
   }
 
-  /** Throws `UnreadableRdb`, `ImportFailed`, and what `chunks` throws. No commit is in flight afterwards. */
-  async load(chunks: AsyncIterable<string>): Promise<void> {
-    const storedTime = this.#options.holdsExpiry ? held : (atMs: number) => atMs;
+  /**
+   * `onCommands` is called when all keys are committed. Throws `ImportFailed`, and what `records` throws. No commit is in flight
+   * afterwards.
+   */
+  async load(
+    records: AsyncIterable<InputRecord>,
+    onCommands?: (commands: readonly StreamedCommand[]) => Promise<void>,
+  ): Promise<void> {
     try {
-      for await (const record of readRdb(this.#census.counting(chunks))) {
-        this.#census.add(record);
-        if (record.type === "property" && record.name === "repl-stream-db")
-          this.streamDatabase = Math.max(0, Number(record.value));
-        else if (record.type === "library") await this.#addLibrary(record.source);
-        else if (record.type === "key" && this.#isWanted(record)) {
-          const { key, isFirst, isLast } = record;
-          let isBegun = !isFirst;
-          for (const args of keyCommands(record, storedTime)) {
-            const write = { database: key.database, args, key };
-            if (!this.#batch.add(write)) {
-              await this.#send(isBegun ? key : null);
-              this.#batch.add(write);
-            }
-            isBegun = true;
-          }
-          if (this.#batch.isFull || this.#batch.writes.length >= WRITES_MAX)
-            await this.#send(isLast ? null : key);
+      for await (const record of records) {
+        if (record.type === "key") await this.#addKey(record);
+        else if (record.type === "commands") {
+          await this.#flush();
+          await onCommands?.(record.commands);
+        } else if (record.type !== "append-only") {
+          this.#census.add(record);
+          if (record.type === "library") await this.#addLibrary(record.source);
+          else if (record.type === "property" && record.name === "repl-stream-db")
+            this.streamDatabase = Math.max(0, Number(record.value));
         }
       }
-      await this.#send(null);
+      await this.#flush();
     } finally {
       await this.#committing;
     }
+  }
+
+  async #addKey(found: KeyRecord): Promise<void> {
+    const { selection, holdsExpiry } = this.#options;
+    const record = selection.select(found);
+    if (record === null) return;
+    this.#census.add(record);
+    if (!this.#isWanted(record)) return;
+    const { key, part, isFirst, isLast } = record;
+    if (part === TOO_LARGE) this.leftOut.push([key.database, key.name]);
+    let isBegun = !isFirst;
+    for (const args of keyCommands(record, holdsExpiry ? held : (atMs) => atMs)) {
+      const write = { database: key.database, args, key };
+      if (!this.#batch.add(write)) {
+        await this.#send(isBegun ? key : null);
+        this.#batch.add(write);
+      }
+      isBegun = true;
+    }
+    if (this.#batch.isFull || this.#batch.writes.length >= WRITES_MAX) await this.#send(isLast ? null : key);
   }
 
   #isWanted(record: KeyRecord): boolean {
@@ -84,9 +108,29 @@ export class SnapshotLoader {
   }
 
   async #addLibrary(source: string): Promise<void> {
+    await this.#flush();
+    try {
+      await this.#commit([{ database: 0, args: ["FUNCTION", "LOAD", "REPLACE", source], key: null }], null);
+    } catch (error) {
+      const [reply = ""] =
+        error instanceof PartlyApplied
+          ? error.errors.values()
+          : error instanceof Refused
+            ? [error.reply]
+            : [];
+      if (!isAboutWrite(reply)) throw error;
+      const label = `the library ${quoted(source.split("\n")[0] ?? "")}`;
+      if (!this.#options.skipsUnsupported)
+        throw new ImportFailed(
+          `${label} cannot be imported: ${reply}. Add --skip-unsupported to leave it out`,
+        );
+      this.#census.addUnsupported(reply, label);
+    }
+  }
+
+  async #flush(): Promise<void> {
     await this.#send(null);
-    this.#batch.add({ database: 0, args: ["FUNCTION", "LOAD", "REPLACE", source], key: null });
-    await this.#send(null);
+    await this.#committing;
   }
 
   /** Starts the commit of the batch. `incomplete`: its last key, if more of that follows. */
@@ -112,7 +156,14 @@ export class SnapshotLoader {
         incomplete !== null && isWritten(incomplete)
           ? ([incomplete.database, incomplete.name] as const)
           : null;
-      return { writes: writes.filter(({ key }) => isWritten(key)), change: { partialKey } };
+      const written = writes.filter(({ key }) => isWritten(key));
+      const begun = written.filter(
+        ({ key }, at) => key !== null && key !== (written[at - 1]?.key ?? continued),
+      );
+      return {
+        writes: written,
+        change: { partialKey, copiedKeys: this.#writer.checkpoint.copiedKeys + begun.length },
+      };
     });
     existing.delete(null);
     this.skipped += existing.size;

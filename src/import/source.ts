@@ -1,7 +1,7 @@
 /** The Redis that is imported: one server, or the primaries of a Redis Cluster. */
 import { slotOf } from "../base/slots.ts";
 import { ImportFailed } from "./failures.ts";
-import { infoField, type Session, withFirstAvailable } from "./resp/client.ts";
+import { infoField, type Session, unlessRefused, withFirstAvailable } from "./resp/client.ts";
 import type { Connection } from "./resp/connection.ts";
 import { addressOf, type Endpoint } from "./resp/endpoint.ts";
 
@@ -18,6 +18,15 @@ export interface Primary {
   readonly endpoint: Endpoint;
   /** null: the only server. */
   readonly slots: readonly SlotRange[] | null;
+}
+
+/** The replication state of a server. */
+export interface SourceProgress {
+  readonly offset: number;
+  /** It is a replica, and the link to its primary is down. */
+  readonly isCutOff: boolean;
+  /** Since a replica has last heard from its primary, in whole seconds; 0 for a primary. */
+  readonly silenceMs: number;
 }
 
 export function ownsKey({ slots }: Primary, key: string): boolean {
@@ -58,26 +67,38 @@ export class Source {
     this.layout = layout;
   }
 
-  /** The replication offset that a primary has reached. */
-  offsetOf(index: number): Promise<number> {
+  /** Throws `Refused` if the user may not run INFO. */
+  progressOf(index: number): Promise<SourceProgress> {
     return withFirstAvailable(
       [(this.primaries[index] as Primary).endpoint],
       this.#session,
       async (connection) => {
         const [info] = await connection.callAll([["INFO", "replication"]]);
-        return Number(infoField(info, "master_repl_offset"));
+        return {
+          offset: Number(infoField(info, "master_repl_offset")),
+          isCutOff: infoField(info, "master_link_status") === "down",
+          silenceMs: 1_000 * Math.max(0, Number(infoField(info, "master_last_io_seconds_ago") ?? 0)),
+        };
       },
     );
   }
 
+  /** Throws `ImportFailed` if the source reports that it is a replica without a link to its primary. */
+  async checkLinks(): Promise<void> {
+    for (const [index, { endpoint }] of this.primaries.entries())
+      if ((await unlessRefused(this.progressOf(index)))?.isCutOff) throw cutOff(addressOf(endpoint));
+  }
+
   async #discover(connection: Connection): Promise<readonly Primary[]> {
     const { endpoint } = connection;
-    const [info] = await connection.callAll([["INFO"]]);
+    const [info] = (await unlessRefused(connection.callAll([["INFO"]]))) ?? [];
     if (infoField(info, "crema_version") !== undefined)
       throw new ImportFailed(
         `${addressOf(endpoint)} is a Crema node; use crema backup and crema restore to copy a cluster`,
       );
-    if (infoField(info, "cluster_enabled") !== "1") return [{ endpoint, slots: null }];
+    const isCluster =
+      info === undefined ? await isClusterNode(connection) : infoField(info, "cluster_enabled") === "1";
+    if (!isCluster) return [{ endpoint, slots: null }];
     const [reply] = await connection.callAll([["CLUSTER", "SLOTS"]]);
     const primaries = new Map<string, { endpoint: Endpoint; slots: SlotRange[] }>();
     const known = new Map<string, Endpoint>();
@@ -100,9 +121,28 @@ export class Source {
   }
 }
 
+/** For a user who may not run INFO. No ACL rule denies HELLO. */
+async function isClusterNode(connection: Connection): Promise<boolean> {
+  const [hello = []] = (await connection.callAll([["HELLO", "2"]])) as (readonly unknown[])[];
+  if (hello.includes("cluster")) return true;
+  if (hello.includes("replica"))
+    throw new ImportFailed(
+      `${addressOf(connection.endpoint)} is a replica, and only INFO shows whether it is up to date. Allow INFO, or name its primary`,
+    );
+  return false;
+}
+
+/** The data of such a replica may be of any age. */
+export function cutOff(address: string): ImportFailed {
+  return new ImportFailed(
+    `${address} is a replica whose link to its primary is down, so it may lack writes. ` +
+      "Repair the link, name the primary, or promote the replica with REPLICAOF NO ONE",
+  );
+}
+
 /** The streams of two primaries have no common order, so the removal of a moved key could overtake its arrival. */
 export function resharded(): ImportFailed {
   return new ImportFailed(
-    "slots of the source have moved, which an import cannot follow. Let the resharding end, empty Crema with FLUSHALL and import again",
+    "slots of the source have moved, which an import cannot follow. Let the resharding end, and import again with --resync",
   );
 }

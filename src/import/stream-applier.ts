@@ -1,41 +1,41 @@
 /**
- * Applies the replication stream of one primary in batches. A batch ends only between *units*, which are single commands
+ * Applies the replication stream of one primary, or an append-only file, in batches. A batch ends only between *units*, which are single commands
  * and whole transactions of the source, unless one unit exceeds Crema's limits for a transaction.
  */
 import { DATABASES } from "../base/databases.ts";
 import { Batch, type Write } from "./batch.ts";
-import type { CheckpointWriter } from "./checkpoint.ts";
-import { ImportFailed, quoted } from "./failures.ts";
+import { isKnownWrite } from "./key-uses.ts";
 import type { StreamedCommand } from "./replication-link.ts";
-import type { Client } from "./resp/client.ts";
 import type { Command } from "./resp/connection.ts";
 import { resharded } from "./source.ts";
+import {
+  APPLIED_IN_PARTS,
+  type CommitterDeps,
+  StreamCommitter,
+  type StreamWrite,
+} from "./stream-committer.ts";
 import { translated, UnsupportedWrite } from "./translation.ts";
+import type { SourceWrite } from "./write-screen.ts";
 
-export interface ApplierDeps {
-  readonly target: Client;
-  readonly writer: CheckpointWriter;
-  readonly skipsUnsupported: boolean;
+export interface ApplierDeps extends CommitterDeps {
   /** Deletes the keys of this primary; null if it is the only one. */
   readonly clearOwnKeys: (() => Promise<void>) | null;
-  /** Counts a command of the source that was translated or left out. */
-  onWrite(name: string, isSkipped: boolean): void;
+  /** Reports each translated write, before it is committed. */
+  onWrite(write: Write): void;
 }
 
 const SLOT_MIGRATION = new Set(["RESTORE-ASKING", "TRIMSLOTS", "CLUSTER"]);
 /** Their work grows with the stored data, and a transaction has one limit for all its commands. */
 const EXPENSIVE = /STORE$|^(SORT|COPY|BITOP|GEORADIUS.*|PFMERGE|FUNCTION|SWAPDB|FLUSH.*)$/;
-const NAMES_MAX = 1_000;
 
 export class StreamApplier {
   readonly #deps: ApplierDeps;
-  /** By name: whether Crema has the command. */
-  readonly #isKnown = new Map<string, boolean>();
+  readonly #committer: StreamCommitter;
   /** Whole units, and the position after them. */
-  #batch = new Batch();
+  #batch = new Batch<StreamWrite>();
   #position: { readonly offset: number; readonly database: number };
   /** The writes of the current unit that are not committed. */
-  #unit = new Batch();
+  #unit = new Batch<StreamWrite>();
   /** How many writes the current unit has had, and how many of them an earlier run has applied. */
   #unitWrites = 0;
   #writesDone: number;
@@ -47,6 +47,7 @@ export class StreamApplier {
   constructor(deps: ApplierDeps) {
     const { offset, database, writesDone } = deps.writer.checkpoint;
     this.#deps = deps;
+    this.#committer = new StreamCommitter(deps);
     this.#position = { offset, database };
     this.#database = database;
     this.#writesDone = writesDone;
@@ -65,43 +66,30 @@ export class StreamApplier {
   }
 
   async #addCommand(command: Command): Promise<void> {
-    const { writer, clearOwnKeys, skipsUnsupported, onWrite } = this.#deps;
+    const { clearOwnKeys } = this.#deps;
     const name = command[0] as string;
-    if (SLOT_MIGRATION.has(name)) throw resharded();
+    if (clearOwnKeys !== null && SLOT_MIGRATION.has(name)) throw resharded();
     if (clearOwnKeys !== null && name.startsWith("FLUSH")) return await this.#flushOwnKeys(clearOwnKeys);
     // These cannot share a transaction with a cross-shard command.
     if (name === "SWAPDB" || name === "FUNCTION") await this.#commitBatch();
-    // The checkpoint must not move to another database. The end of the batch writes it again.
-    if (name === "SWAPDB") await this.#add({ database: 0, args: ["DEL", writer.key] });
+    const database = name === "FLUSHALL" || name === "FUNCTION" || name === "SWAPDB" ? 0 : this.#database;
     try {
-      let isWrite = false;
-      for (const args of translated(command, Date.now())) {
-        const database = name === "FLUSHALL" || name === "FUNCTION" || name === "SWAPDB" ? 0 : this.#database;
-        if (database >= DATABASES) throw new UnsupportedWrite(`a database above ${DATABASES - 1}`);
-        if (!(this.#isKnown.get(args[0] as string) ?? (await this.#lookUp(args[0] as string))))
-          throw new UnsupportedWrite("this command");
-        await this.#add({ database, args });
-        isWrite = true;
-      }
-      if (isWrite) onWrite(name, false);
-      this.#endsBatch ||= EXPENSIVE.test(name);
+      for (const args of translated(command, Date.now())) await this.#add({ database, args });
     } catch (error) {
       if (!(error instanceof UnsupportedWrite)) throw error;
-      if (skipsUnsupported) return onWrite(name, true);
-      await this.#commitBatch();
-      throw new ImportFailed(
-        `the source ran ${quoted(command.slice(0, 2).join(" "))}, but Crema does not support ${error.message}. ` +
-          "Add --skip-unsupported to continue without such writes",
-      );
+      await this.#add({ database, args: command, unsupported: error.message });
     }
+    this.#endsBatch ||= EXPENSIVE.test(name);
   }
 
-  async #add(write: Write): Promise<void> {
-    if (this.#unitWrites++ < this.#writesDone || this.#unit.add(write)) return;
-    await this.#commitPartOfUnit(this.#unitWrites - 1);
-    this.#deps.target.session.notify(
-      "a command or transaction of the source is too large to be atomic on Crema; applying it in parts",
-    );
+  async #add(source: SourceWrite): Promise<void> {
+    const write = { ...source, before: { ...this.#position, writesDone: this.#unitWrites } };
+    const { writesDone } = write.before;
+    this.#unitWrites += countedWrites(write);
+    this.#deps.onWrite(write);
+    if (writesDone < this.#writesDone || this.#unit.add(write)) return;
+    await this.#commitPartOfUnit(writesDone);
+    this.#deps.notify(APPLIED_IN_PARTS);
     this.#unit.add(write);
   }
 
@@ -110,12 +98,12 @@ export class StreamApplier {
     if (this.#unitWrites++ < this.#writesDone) return;
     await this.#commitPartOfUnit(this.#unitWrites - 1);
     await clearOwnKeys();
-    this.#deps.onWrite("FLUSHALL", false);
+    this.#deps.onWrite({ database: 0, args: ["FLUSHALL"] });
   }
 
   async #commitPartOfUnit(writesDone: number): Promise<void> {
     await this.#commitBatch();
-    await this.#deps.writer.commit(this.#unit.writes, { writesDone });
+    await this.#committer.commit(this.#unit.writes, { ...this.#position, writesDone });
     this.#unit = new Batch();
   }
 
@@ -134,14 +122,14 @@ export class StreamApplier {
   async #commitBatch(): Promise<void> {
     const { writer } = this.#deps;
     if (this.#position.offset === writer.checkpoint.offset) return;
-    await writer.commit(this.#batch.writes, { ...this.#position, writesDone: 0 });
+    await this.#committer.commit(this.#batch.writes, { ...this.#position, writesDone: 0 });
     this.#batch = new Batch();
     this.#endsBatch = false;
   }
+}
 
-  async #lookUp(name: string): Promise<boolean> {
-    const [entry] = (await this.#deps.target.call("COMMAND", "INFO", name)) as unknown[];
-    if (this.#isKnown.size < NAMES_MAX) this.#isKnown.set(name, entry !== null);
-    return entry !== null;
-  }
+/** How much a write adds to `Checkpoint.writesDone`. This is part of the stored format, which release 0.3.0 shares. */
+function countedWrites({ database, args: [name = ""], unsupported }: SourceWrite): number {
+  if (unsupported !== undefined || database >= DATABASES || !isKnownWrite(name)) return 0;
+  return name === "SWAPDB" ? 2 : 1;
 }

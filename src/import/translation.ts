@@ -3,7 +3,8 @@
  * that the source has already checked are dropped, and long commands are split. The number of results depends only on the
  * command, because a checkpoint may count them. Commands that are not listed here pass unchanged.
  */
-import { dumpRecords } from "../shard/rdb/rdb-records.ts";
+import { dumpRecords, EXPIRY_MS_MAX } from "../shard/rdb/rdb-records.ts";
+import { quoted, UnreadableInput } from "./failures.ts";
 import { held } from "./held-expiry.ts";
 import { keyCommands } from "./key-commands.ts";
 import type { Command } from "./resp/connection.ts";
@@ -57,6 +58,7 @@ const TRANSLATORS: ReadonlyMap<string, Translator> = new Map(
     HPEXPIREAT: (args, nowMs) => [args.with(2, heldTime("PXAT", args[2] ?? "", nowMs))],
     HSETEX: setFields,
     RESTORE: restore,
+    "RESTORE-ASKING": restore,
     XADD: (args) => [withoutProducer(args)],
     FUNCTION: (args) => [replacingLibraries(args)],
 
@@ -82,7 +84,7 @@ const TRANSLATORS: ReadonlyMap<string, Translator> = new Map(
 
 /**
  * `args[0]` is in capitals. `nowMs` is the origin of relative times, which only Redis 5 and 6 send.
- * Throws {@link UnsupportedWrite} and `UnreadableRdb`, possibly after some results.
+ * Throws {@link UnsupportedWrite}, `UnreadableInput` and `UnreadableRdb`, possibly after some results.
  */
 export function translated(args: Command, nowMs: number): Iterable<Command> {
   return TRANSLATORS.get(args[0] ?? "")?.(args, nowMs) ?? [args];
@@ -93,6 +95,8 @@ function verbatimScript(): never {
 }
 
 function heldTime(unit: string, time: string, nowMs: number): string {
+  if (!/^-?\d{1,20}$/.test(time))
+    throw new UnreadableInput(`it is damaged: ${quoted(time)} is not an expiry time`);
   const ms = BigInt(time) * (unit.startsWith("E") ? 1_000n : 1n) + (unit.endsWith("AT") ? 0n : BigInt(nowMs));
   return `${ms > Number.MAX_SAFE_INTEGER ? ms : held(Number(ms))}`;
 }
@@ -115,6 +119,8 @@ function expiryOptions(options: Command, nowMs: number): Command {
 
 function* setMany(args: Command, nowMs: number): Generator<Command, void> {
   const end = 2 + 2 * Number(args[1]);
+  if (!(end > 2 && end <= args.length && end % 2 === 0))
+    throw new UnreadableInput("it is damaged: MSETEX has a wrong number of keys");
   const expiry = expiryOptions(args.slice(end), nowMs);
   for (let at = 2; at < end; at += 2) yield ["SET", args[at] as string, args[at + 1] as string, ...expiry];
 }
@@ -124,7 +130,7 @@ function setFields(args: Command, nowMs: number): readonly Command[] {
   const start = args.findIndex((arg, at) => at > 1 && arg.toUpperCase() === "FIELDS");
   const end = start + 2 + 2 * Number(args[start + 1]);
   const expiry = expiryOptions([...args.slice(2, start), ...args.slice(end)], nowMs);
-  return [["HSETEX", args[1] as string, ...expiry, ...args.slice(start, end)]];
+  return [["HSETEX", args[1] ?? "", ...expiry, ...args.slice(start, end)]];
 }
 
 /** The payload is decoded here, since it may be too large for RESTORE or hold the expiries of fields. */
@@ -133,7 +139,8 @@ function* restore(
   nowMs: number,
 ): Generator<Command, void> {
   const isAbsolute = options.some((option) => option.toUpperCase() === "ABSTTL");
-  const expiresAtMs = Number(ttl) === 0 ? null : Math.min(Number(ttl) + (isAbsolute ? 0 : nowMs), 2 ** 52);
+  const expiresAtMs =
+    Number(ttl) === 0 ? null : Math.min(Number(ttl) + (isAbsolute ? 0 : nowMs), EXPIRY_MS_MAX);
   for (const record of dumpRecords({ database: 0, name, expiresAtMs }, dump)) {
     yield* keyCommands(record, held);
     if (record.part.type === "unsupported") throw new UnsupportedWrite(record.part.reason);
@@ -156,7 +163,7 @@ function replacingLibraries(args: Command): Command {
   const subcommand = args[1]?.toUpperCase();
   if (subcommand === "LOAD") return ["FUNCTION", "LOAD", "REPLACE", args.at(-1) as string];
   if (subcommand !== "RESTORE" || args[3]?.toUpperCase() === "FLUSH") return args;
-  return ["FUNCTION", "RESTORE", args[2] as string, "REPLACE"];
+  return ["FUNCTION", "RESTORE", args[2] ?? "", "REPLACE"];
 }
 
 /** Commands with the first `fixed` arguments of `args` and a share of its items, each of `width` arguments. */

@@ -78,7 +78,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
-    "net/server-trust.ts wire/resp/request-text.ts shard/rdb/collection-layouts.ts shard/rdb/dump-payload.ts shard/rdb/rdb-records.ts shard/rdb/stream-commands.ts store/collections/register-text.ts base",
+    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts shard/rdb/collection-layouts.ts shard/rdb/dump-payload.ts shard/rdb/rdb-records.ts shard/rdb/stream-commands.ts shard/rdb/value-parts.ts store/collections/register-text.ts base",
     "node:* xxhash-wasm",
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),

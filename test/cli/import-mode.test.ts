@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { sourceEndpoint } from "../../cli/import/endpoints.ts";
-import { modeOf } from "../../cli/import/import-mode.ts";
+import { filterOf, modeOf } from "../../cli/import/import-mode.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 
 const modeOfLine = async (line: string) =>
@@ -13,7 +13,10 @@ it.each([
   ["--finish --verify", "--verify needs a redis:// URL"],
   ["redis://a --follow --merge", "--merge cannot be combined with --follow"],
   ["redis://a --follow --verify", "--verify cannot be combined with --follow"],
-  ["redis://a --resync", "--resync needs --follow"],
+  ["redis://a --resync --merge", "--resync cannot be combined with --merge"],
+  ["redis://a --follow --scan", "--scan cannot be combined with --follow"],
+  ["dump.rdb --scan", "--scan needs a redis:// URL"],
+  ["--finish --db 1", "--db needs a redis:// URL"],
   ["dump.rdb --existing skip", "--existing needs --merge"],
   ["dump.rdb --merge --existing both", "neither skip nor overwrite"],
 ])("crema import %s is refused", async (line, reason) => {
@@ -45,4 +48,8 @@ it.each(["http://:secret@a", "redis://:secret@a/3", "redis://:secret@a:x"])(
 
 it("certificate flags are refused for a source without TLS", () => {
   expect(() => sourceEndpoint("redis://a", { "source-ca": "ca.pem" }, {})).toThrow("rediss://");
+});
+
+it.each(["16", "1,", "-1", "a"])("--db %s is refused", (db) => {
+  expect(() => filterOf({ db })).toThrow("numbers from 0 to 15");
 });

@@ -1,6 +1,6 @@
 /** A client that repeats work on a new connection, trying each address of a server in turn. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { ImportFailed, Unavailable } from "../failures.ts";
+import { ImportFailed, Refused, Unavailable } from "../failures.ts";
 import { type Command, Connection } from "./connection.ts";
 import type { Endpoint } from "./endpoint.ts";
 import type { Reply } from "./reply-parser.ts";
@@ -36,16 +36,25 @@ export class Backoff {
   }
 }
 
+type ConnectionCheck = (connection: Connection) => Promise<void>;
+
 export class Client {
   readonly endpoints: readonly Endpoint[];
   readonly session: Session;
   readonly database: number;
+  readonly #check: ConnectionCheck | null;
   #connection: Promise<Connection> | null = null;
   #attempts = 0;
   #isFailing = false;
 
-  /** Connects on first use. */
-  constructor(endpoints: readonly Endpoint[], session: Session, database = 0) {
+  /** Connects on first use. `check` may reject each new connection. */
+  constructor(
+    endpoints: readonly Endpoint[],
+    session: Session,
+    database = 0,
+    check: ConnectionCheck | null = null,
+  ) {
+    this.#check = check;
     this.endpoints = endpoints;
     this.session = session;
     this.database = database;
@@ -110,9 +119,14 @@ export class Client {
     this.#connection = null;
   }
 
-  #open(): Promise<Connection> {
+  async #open(): Promise<Connection> {
     const endpoint = this.endpoints[this.#attempts++ % this.endpoints.length] as Endpoint;
-    return Connection.open(endpoint, this.database, this.session.signal);
+    const connection = await Connection.open(endpoint, this.database, this.session.signal);
+    await this.#check?.(connection).catch((error) => {
+      connection.close();
+      throw error;
+    });
+    return connection;
   }
 }
 
@@ -136,6 +150,16 @@ export async function withFirstAvailable<Result>(
     }
   }
   throw new Unavailable(failures.join("; "));
+}
+
+/** The result of `request`, or null if the server refuses it. */
+export async function unlessRefused<Result>(request: Promise<Result>): Promise<Result | null> {
+  try {
+    return await request;
+  } catch (error) {
+    if (error instanceof Refused) return null;
+    throw error;
+  }
 }
 
 /** One field of a reply to INFO. */

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { type ServerTrust, verifying } from "../../net/server-trust.ts";
-import { ImportFailed, Unavailable } from "../failures.ts";
+import { ImportFailed, Refused, Unavailable } from "../failures.ts";
 import { type Reply, ReplyError } from "./reply-parser.ts";
 
 export interface Endpoint {
@@ -66,7 +66,7 @@ export function accepted(reply: Reply | undefined, command: string, endpoint: En
   const text = `${addressOf(endpoint)} refused ${command}: ${reply.message}`;
   if (isTemporary(reply)) throw new Unavailable(text);
   const isLogin = command === "AUTH" || reply.message.startsWith("NOAUTH");
-  throw new ImportFailed(isLogin ? `${text}\n${endpoint.credentialsHint}` : text);
+  throw isLogin ? new ImportFailed(`${text}\n${endpoint.credentialsHint}`) : new Refused(text, reply.message);
 }
 
 function isTemporary({ message }: ReplyError): boolean {

@@ -13,7 +13,7 @@ export type Reply = string | number | null | ReplyError | readonly Reply[];
 
 const LINE_BYTES_MAX = 64 * 1024;
 /** Below the longest string of V8. */
-const BULK_BYTES_MAX = 500 * 1024 * 1024;
+export const BULK_BYTES_MAX = 500 * 1024 * 1024;
 const DEPTH_MAX = 16;
 
 export class ReplyParser {
@@ -75,6 +75,10 @@ export class ReplyParser {
       return type === "+" ? line : type === "-" ? new ReplyError(line) : Number(line);
     }
     const length = Number(line);
+    if (type === "$" && length > BULK_BYTES_MAX)
+      throw new ImportFailed(
+        `${this.#peer} sent a value of ${length} bytes; at most ${BULK_BYTES_MAX} can be read`,
+      );
     const isValid = Number.isInteger(length) && length >= -1 && length <= BULK_BYTES_MAX;
     if (!isValid || (type !== "$" && type !== "*") || this.#open.length > DEPTH_MAX) throw this.#malformed();
     if (type === "$" && length >= 0) {

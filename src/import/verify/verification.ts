@@ -1,24 +1,19 @@
-/**
- * Compares every key of the source and of Crema, and the function libraries. Both may be in use: a key that differs is read
- * again after the follower has caught up, and counts as different only if it did not change on the source meanwhile.
- */
-import { setTimeout as sleep } from "node:timers/promises";
 import xxhash from "xxhash-wasm";
 import { DATABASES } from "../../base/databases.ts";
-import { unsupportedKey } from "../../shard/rdb/rdb-records.ts";
-import { isCheckpointKey, readCheckpoint } from "../checkpoint.ts";
+import { isCheckpointKey } from "../../base/import-keys.ts";
+import { readCheckpoint } from "../checkpoint.ts";
+import { untilApplied } from "../cut-over.ts";
 import { keyLabel, quoted } from "../failures.ts";
 import { Client } from "../resp/client.ts";
 import type { Reply } from "../resp/reply-parser.ts";
+import type { Selection } from "../selection.ts";
 import { ownsKey, type Source } from "../source.ts";
+import { filledDatabases, librariesOf } from "../source-contents.ts";
 import { type Fingerprint, fingerprintOf, type Side } from "./fingerprint.ts";
 
 const EXAMPLES_MAX = 20;
 const SUSPECTS_MAX = 2_000;
 const ROUNDS_MAX = 5;
-/** A follower that applies nothing for this long is taken to be stopped. */
-const STALL_MS = 5_000;
-const POLL_MS = 50;
 /** Redis 5 and 6 replicate relative times, which begin when the importer receives them. */
 const RELATIVE_TOLERANCE_MS = 60_000;
 
@@ -31,15 +26,18 @@ export class Verification {
   readonly examples: string[] = [];
   readonly #source: Source;
   readonly #target: Client;
+  readonly #selection: Selection;
   /** Set once a follower was found to be stopped. */
   #isStalled = false;
 
-  constructor(source: Source, target: Client) {
+  constructor(source: Source, target: Client, selection: Selection) {
+    this.#selection = selection;
     this.#source = source;
     this.#target = target;
   }
 
   async run(): Promise<void> {
+    await this.#source.checkLinks();
     const { h64 } = await xxhash();
     const primaries = this.#source.primaries.map(
       ({ endpoint }) => new Client([endpoint], this.#target.session),
@@ -62,10 +60,11 @@ export class Verification {
       hasFieldExpiry,
       hash: h64,
     });
-    const filled = await sourceDatabases(primaries);
+    const filled = await sourceDatabases(primaries, this.#selection);
     for (const [database, keys] of filled)
       if (database >= DATABASES) this.#report(`database ${database} is missing on Crema`, keys);
     for (let database = 0; database < DATABASES; database++) {
+      if (!this.#selection.includesDatabase(database)) continue;
       // An empty database may be one that the source does not have.
       const sources =
         database === 0 || filled.has(database)
@@ -89,10 +88,10 @@ export class Verification {
       suspects.clear();
     };
     for (const source of sources)
-      for await (const keys of source.client.scan()) {
+      for await (const keys of source.client.scan(["SCAN"], ...this.#selection.scanOptions)) {
         await Promise.all(
           keys.map(async (name) => {
-            if (unsupportedKey({ database, name }) !== null)
+            if (this.#selection.unsupportedName([database, name]) !== null)
               return this.#report(`${keyLabel(database, name)} is missing on Crema`);
             const [expected, actual] = await Promise.all([
               fingerprintOf(source, name),
@@ -105,10 +104,10 @@ export class Verification {
         if (suspects.size >= SUSPECTS_MAX) await settle();
       }
     await settle();
-    for await (const keys of target.client.scan()) {
+    for await (const keys of target.client.scan(["SCAN"], ...this.#selection.scanOptions)) {
       await Promise.all(
         keys.map(async (name) => {
-          if (!isCheckpointKey(database, name) && (await sourceOf(name)?.client.call("EXISTS", name)) !== 1)
+          if (!isCheckpointKey(name) && (await sourceOf(name)?.client.call("EXISTS", name)) !== 1)
             suspects.add(name);
         }),
       );
@@ -155,32 +154,26 @@ export class Verification {
   /** Waits until a running follower has applied what the source holds now. */
   async #catchUp(): Promise<void> {
     for (const index of this.#source.primaries.keys()) {
-      const wanted = await this.#source.offsetOf(index);
-      let progress = { offset: -1, atMs: 0 };
-      while (!this.#isStalled) {
-        const checkpoint = await readCheckpoint(this.#target, index);
-        if (checkpoint?.phase !== "following" || checkpoint.offset >= wanted) break;
-        if (checkpoint.offset !== progress.offset)
-          progress = { offset: checkpoint.offset, atMs: performance.now() };
-        this.#isStalled = performance.now() - progress.atMs > STALL_MS;
-        if (this.#isStalled)
-          this.#target.session.notify(
-            "the import is behind the source and does not advance; is --follow running?",
-          );
-        await sleep(POLL_MS, undefined, { signal: this.#target.session.signal });
-      }
+      if (this.#isStalled || (await readCheckpoint(this.#target, index))?.phase !== "following") continue;
+      this.#isStalled = !(await untilApplied(
+        this.#target,
+        index,
+        (
+          await this.#source.progressOf(index)
+        ).offset,
+      ));
+      if (this.#isStalled)
+        this.#target.session.notify(
+          "the import is behind the source and does not advance; is --follow running?",
+        );
     }
   }
 
   /** Libraries that only Crema has are no difference, since an import keeps them. */
   async #compareLibraries(source: Client): Promise<void> {
-    const codeOf = async (client: Client): Promise<string[]> => {
-      const libraries = (await client.call("FUNCTION", "LIST", "WITHCODE")) as Reply[][];
-      return libraries.map((library) => String(library[library.lastIndexOf("library_code") + 1]));
-    };
-    const expected = await codeOf(source);
+    const expected = await librariesOf(source);
     await this.#catchUp();
-    const actual = await codeOf(this.#target);
+    const actual = await librariesOf(this.#target);
     for (const code of expected)
       if (!actual.includes(code))
         this.#report(`the library ${quoted(code.split("\n")[0] ?? "")} is missing or different on Crema`);
@@ -193,13 +186,14 @@ export class Verification {
 }
 
 /** By database that is not empty: the number of its keys. */
-async function sourceDatabases(primaries: readonly Client[]): Promise<ReadonlyMap<number, number>> {
+async function sourceDatabases(
+  primaries: readonly Client[],
+  selection: Selection,
+): Promise<ReadonlyMap<number, number>> {
   const counts = new Map<number, number>();
   for (const client of primaries)
-    for (const [, database, keys] of String(await client.call("INFO", "keyspace")).matchAll(
-      /^db(\d+):keys=(\d+)/gm,
-    ))
-      counts.set(Number(database), Number(keys) + (counts.get(Number(database)) ?? 0));
+    for (const [database, keys] of await filledDatabases(client, selection))
+      counts.set(database, keys + (counts.get(database) ?? 0));
   return counts;
 }
 

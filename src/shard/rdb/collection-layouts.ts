@@ -5,7 +5,7 @@
 import { FIELD_MOMENT_MS_MAX } from "../../store/collections/hash.ts";
 import { parseDouble } from "../execution/arguments.ts";
 import { integerOf, wholeOf } from "./little-endian.ts";
-import { integerTexts, listpackTexts, ziplistTexts } from "./packed-lists.ts";
+import { integerTexts, listpackTexts, ziplistTexts, zipmapTexts } from "./packed-lists.ts";
 import { DamagedDump, type RdbDialect, type RdbReader } from "./rdb-reader.ts";
 
 export type CollectionType = "list" | "set" | "hash" | "zset";
@@ -85,6 +85,9 @@ const LAYOUTS: Readonly<Record<RdbDialect, Readonly<Record<number, CollectionLay
     22: counted("hash", (reader) => [field(reader.string(), reader.string(), readFieldExpiry(reader))]),
   },
 };
+
+/** A small hash before Redis 2.6. It occurs only in files, since DUMP is newer. */
+export const ZIPMAP = packed("hash", (reader) => fields(zipmapTexts(reader.string(), reader.budget)));
 
 export function collectionLayout(rdbType: number, dialect: RdbDialect): CollectionLayout | undefined {
   return LAYOUTS[dialect][rdbType];

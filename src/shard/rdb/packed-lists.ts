@@ -1,5 +1,5 @@
 /**
- * The three forms in which Redis packs short collections into one string: listpacks (since 7.0), ziplists (before), and whole numbers in order.
+ * The forms in which Redis packs short collections into one string: listpacks (since 7.0), ziplists and zipmaps (before), and whole numbers in order.
  * Each is a row of texts here; a listpack is also written, because entries of streams have no other form.
  */
 
@@ -36,6 +36,23 @@ export function ziplistTexts(list: string, budget: DumpBudget): string[] {
     // In front of each text stands how long the one before is.
     return ziplistText(list, at + (list.charCodeAt(at) === 0xfe ? 5 : 1));
   });
+}
+
+/** After an unreliable count, fields and values alternate, each behind its length. A value also has a number of unused bytes. */
+export function zipmapTexts(map: string, budget: DumpBudget): string[] {
+  const texts: string[] = [];
+  let at = 1;
+  while (at < map.length && map.charCodeAt(at) !== END) {
+    budget.addMember();
+    const isLong = map.charCodeAt(at) === 0xfe;
+    const length = isLong ? Number(wholeOf(map.slice(at + 1, at + 5))) : map.charCodeAt(at);
+    at += isLong ? 5 : 1;
+    const unusedBytes = texts.length % 2 === 1 ? map.charCodeAt(at++) : 0;
+    texts.push(detached(map.slice(at, at + length)));
+    at += length + unusedBytes;
+  }
+  if (at !== map.length - 1) throw new DamagedDump("invalid zipmap");
+  return texts;
 }
 
 /** Numbers of equal width, behind that width and how many there are. */

@@ -30,6 +30,10 @@ export class RdbInput {
     return this.#text.length - this.#at;
   }
 
+  get unread(): string {
+    return this.#text.slice(this.#at);
+  }
+
   /** The checksum of all that was read. */
   checksum(): string {
     this.#dropRead();
@@ -45,7 +49,7 @@ export class RdbInput {
   *read<Result>(parse: (reader: RdbReader) => Result): Parsing<Result> {
     for (;;) {
       const budget = new DumpBudget(undefined, UNIT_BYTES_MAX);
-      const reader = new RdbReader(this.#text.slice(this.#at), budget, this.dialect, UNIT_BYTES_MAX);
+      const reader = new RdbReader(this.unread, budget, this.dialect, UNIT_BYTES_MAX);
       try {
         const result = parse(reader);
         this.#at += reader.position;

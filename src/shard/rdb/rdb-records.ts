@@ -1,5 +1,3 @@
-/** Reads an RDB file of Redis 5 to 8 or Valkey as a sequence of records, while it arrives. The input is untrusted. */
-import { DATABASES, databaseOf, fitsKeyLimit, nameIn } from "../../base/databases.ts";
 import { OversizedDump } from "./dump-budget.ts";
 import { dialectOfDump, unsealed } from "./dump-footer.ts";
 import { integerOf } from "./little-endian.ts";
@@ -37,7 +35,25 @@ const HEADER_BYTES = 9;
 const FIRST_VERSION_WITH_CHECKSUM = 5;
 /** Written with `rdbchecksum no`. */
 const NO_CHECKSUM = "\0".repeat(8);
-const EXPIRY_MS_MAX = 2 ** 52;
+/** Later expiry times are reduced to this one. */
+export const EXPIRY_MS_MAX = 2 ** 52;
+/** Ends a diskless sync. `redis-cli --rdb -` cannot remove it from a pipe. */
+const REPLICATION_MARK = /^[0-9a-f]{40}$/;
+const REPLICATION_MARK_BYTES = 40;
+
+/** The newest formats whose types are all known: those of Redis 8.8 and Valkey 9.1. */
+const REDIS_VERSION_MAX = 14;
+const VALKEY_VERSION_MAX = 80;
+const UNSUPPORTED_ITEMS: Readonly<Record<"redis" | "valkey", Readonly<Record<number, string>>>> = {
+  redis: {
+    6: "a module value of a release candidate of Redis 4.0",
+    22: "a hash of a release candidate of Redis 7.4",
+    23: "a hash of a release candidate of Redis 7.4",
+    243: "metadata that a module has attached to a key",
+    246: "a function of a release candidate of Redis 7.0",
+  },
+  valkey: { 243: "a slot migration in progress" },
+};
 
 const SLOT_SIZES = 244;
 const LIBRARY = 245;
@@ -56,8 +72,23 @@ const readString = (reader: RdbReader): string => reader.string();
 
 /** `chunks` are binary strings. Throws {@link UnreadableRdb}; the checksum is verified after the last record. */
 export async function* readRdb(chunks: AsyncIterable<string>): AsyncGenerator<RdbRecord, void> {
-  const input = new RdbInput();
   const source = chunks[Symbol.asyncIterator]();
+  try {
+    const { rest, position } = yield* readLeadingRdb(source);
+    if (rest !== "") throw new UnreadableRdb(`more data follows its end at byte ${position}`);
+  } finally {
+    await source.return?.();
+  }
+}
+
+/**
+ * Like {@link readRdb}, but other data may follow, and `source` stays open. Returns the size of the RDB data and the bytes
+ * that were read beyond it, which are empty only if nothing follows.
+ */
+export async function* readLeadingRdb(
+  source: AsyncIterator<string>,
+): AsyncGenerator<RdbRecord, { readonly position: number; readonly rest: string }> {
+  const input = new RdbInput();
   try {
     for (const record of fileRecords(input)) {
       if (record !== null) {
@@ -70,9 +101,8 @@ export async function* readRdb(chunks: AsyncIterable<string>): AsyncGenerator<Rd
     }
   } catch (error) {
     throw explained(error, input);
-  } finally {
-    await source.return?.();
   }
+  return { position: input.position, rest: REPLICATION_MARK.test(input.unread) ? "" : input.unread };
 }
 
 /** The records of `key` with the value in a payload of DUMP. Throws {@link UnreadableRdb}. */
@@ -83,8 +113,13 @@ export function* dumpRecords(key: RdbKey, dump: string): Generator<KeyRecord, vo
   input.dialect = dialectOfDump(dump);
   input.push(body.slice(1));
   input.isEnded = true;
+  const parts = readParts(input, body.charCodeAt(0));
+  if (parts === null) {
+    const part = { type: "unsupported", reason: `the RDB type ${body.charCodeAt(0)}` } as const;
+    return yield { type: "key", key, part, isFirst: true, isLast: true };
+  }
   try {
-    for (const record of keyRecords(input, body.charCodeAt(0), key)) if (record !== null) yield record;
+    for (const record of keyRecords(parts, key)) if (record !== null) yield record;
   } catch (error) {
     throw explained(error, input);
   }
@@ -116,7 +151,9 @@ function* fileRecords(input: RdbInput): Parsing<void, RdbRecord> {
     else if (code === PROPERTY)
       yield { type: "property", name: yield* input.read(readString), value: yield* input.read(readString) };
     else {
-      yield* keyRecords(input, code, { database, name: yield* input.read(readString), expiresAtMs });
+      const parts = readParts(input, code);
+      if (parts === null) throw unknownItem(code, version, input);
+      yield* keyRecords(parts, { database, name: yield* input.read(readString), expiresAtMs });
       expiresAtMs = null;
     }
   }
@@ -126,11 +163,21 @@ function* fileRecords(input: RdbInput): Parsing<void, RdbRecord> {
     if (stored !== computed && stored !== NO_CHECKSUM)
       throw new UnreadableRdb("it is damaged: the checksum does not match");
   }
-  while (input.unreadBytes === 0 && !input.isEnded) yield null;
-  if (input.unreadBytes > 0)
-    throw new UnreadableRdb(
-      `more data follows its end at byte ${input.position}; it may be an append-only file`,
-    );
+  while (input.unreadBytes <= REPLICATION_MARK_BYTES && !input.isEnded) yield null;
+}
+
+/** The size of an unknown item is unknown too, so nothing after it can be read. */
+function unknownItem(code: number, version: number, { dialect, position }: RdbInput): Error {
+  const encoding =
+    UNSUPPORTED_ITEMS[dialect === "valkey" ? "valkey" : "redis"][code] ??
+    (version > (dialect === "valkey" ? VALKEY_VERSION_MAX : REDIS_VERSION_MAX)
+      ? `type ${code} of RDB version ${version}`
+      : null);
+  return encoding === null
+    ? new DamagedDump(`unknown type ${code}`)
+    : new UnreadableRdb(
+        `it has an unsupported encoding at byte ${position - 1}: ${encoding}. Import from a running server with --scan instead`,
+      );
 }
 
 /** Returns the version of the format. */
@@ -153,24 +200,11 @@ function* skipCounts(input: RdbInput, count: number): Parsing<void> {
   for (let left = count; left > 0; left--) yield* input.read(readCount);
 }
 
-function* keyRecords(input: RdbInput, rdbType: number, key: RdbKey): Parsing<void, KeyRecord> {
-  const reason = unsupportedKey(key);
-  const parts = readParts(input, rdbType);
+function* keyRecords(parts: Parsing<ValuePart, ValuePart>, key: RdbKey): Parsing<void, KeyRecord> {
   for (let isFirst = true, isLast = false; !isLast; ) {
     const { done, value: part } = parts.next();
     isLast = done === true;
-    if (part === null) yield null;
-    else if (reason === null) {
-      yield { type: "key", key, part, isFirst, isLast };
-      isFirst = false;
-    } else if (isLast) yield { type: "key", key, part: { type: "unsupported", reason }, isFirst, isLast };
+    yield part === null ? null : { type: "key", key, part, isFirst, isLast };
+    isFirst &&= part === null;
   }
-}
-
-/** Why Crema cannot store a key of this name; null if it can. */
-export function unsupportedKey({ database, name }: Pick<RdbKey, "database" | "name">): string | null {
-  if (database >= DATABASES) return `a database above ${DATABASES - 1}`;
-  if (name === "" || databaseOf(name) !== 0 || !fitsKeyLimit(nameIn(database, name)))
-    return "a key name that is empty, too long or reserved";
-  return null;
 }

@@ -6,6 +6,7 @@ import {
   type CollectionType,
   collectionLayout,
   type Member,
+  ZIPMAP,
 } from "./collection-layouts.ts";
 import type { Parsing, RdbInput } from "./rdb-input.ts";
 import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
@@ -22,23 +23,30 @@ export type ValuePart =
   | { readonly type: "unsupported"; readonly reason: string };
 
 const MODULE_TYPE = 7;
+const ZIPMAP_TYPE = 9;
 const ARRAY_TYPE = 28;
 const PART_MEMBERS_MAX = 1_000;
 const PART_BYTES_MAX = 512 * 1024;
-const TOO_LARGE: ValuePart = { type: "unsupported", reason: "a string or member of more than 16 MiB" };
+/** Stands for a value of a supported type that exceeds a limit. */
+export const TOO_LARGE = { type: "unsupported", reason: "a string or member of more than 16 MiB" } as const;
 const MODULE_NAME_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-/** Yields all parts but the last, and returns that one. The last part of a collection is empty only if the collection is. */
-export function* readParts(input: RdbInput, rdbType: number): Parsing<ValuePart, ValuePart> {
-  if (rdbType === STRING_TYPE) return yield* readString(input);
-  const layout = collectionLayout(rdbType, input.dialect);
-  if (layout !== undefined) return yield* readCollection(input, layout);
+/**
+ * The parser yields all parts but the last, and returns that one. It reads nothing before it is iterated. The last part of a
+ * collection is empty only if the collection is. null: the type is unknown.
+ */
+export function readParts(input: RdbInput, rdbType: number): Parsing<ValuePart, ValuePart> | null {
+  if (rdbType === STRING_TYPE) return readString(input);
+  const layout = rdbType === ZIPMAP_TYPE ? ZIPMAP : collectionLayout(rdbType, input.dialect);
+  if (layout !== undefined) return readCollection(input, layout);
   const form = streamForm(rdbType, input.dialect);
-  if (form !== undefined) return yield* readStream(input, form);
-  if (rdbType === MODULE_TYPE)
-    return { type: "unsupported", reason: `module type ${yield* skipModuleData(input)}` };
-  if (rdbType === ARRAY_TYPE && input.dialect === "redis") return yield* skipArray(input);
-  throw new DamagedDump(`unknown type ${rdbType}, which may be of an unsupported release`);
+  if (form !== undefined) return readStream(input, form);
+  if (rdbType === MODULE_TYPE) return skipModuleValue(input);
+  return rdbType === ARRAY_TYPE && input.dialect === "redis" ? skipArray(input) : null;
+}
+
+function* skipModuleValue(input: RdbInput): Parsing<ValuePart> {
+  return { type: "unsupported", reason: `module type ${yield* skipModuleData(input)}` };
 }
 
 function* readString(input: RdbInput): Parsing<ValuePart> {

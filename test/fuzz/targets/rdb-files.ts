@@ -11,7 +11,11 @@ import type { Target } from "../target.ts";
 const FOLDER = "test/shard/rdb/files";
 const FILES = readdirSync(FOLDER)
   .sort()
-  .map((name) => readFileSync(`${FOLDER}/${name}`, "latin1"));
+  .map((name) => readFileSync(`${FOLDER}/${name}`, "latin1"))
+  // A zipmap, and the mark that ends a diskless sync.
+  .concat(
+    `REDIS0003\x09\x01h\x11\x02\x01a\x01\x011?\x01b\xfe\x01\x00\x00\x00\x002\xff\xff${"5e".repeat(20)}`,
+  );
 /** Types, opcodes and lengths. */
 const WORDS = [
   ..."\x00\x07\x0f\x12\x16\x18\x19\x1b\x1c\x80\x81\xc3\xf4\xf5\xf7\xfa\xfc\xfd\xfe\xff",

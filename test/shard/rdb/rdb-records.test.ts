@@ -84,7 +84,7 @@ describe.each(["redis-6.2", "redis-7.2", "redis-8.8", "valkey-9.1"])("a file of 
         file.slice(0, at) + String.fromCharCode(file.charCodeAt(at) ^ 0x10) + file.slice(at + 1);
       await expect(recordsOf(changed)).rejects.toThrow(UnreadableRdb);
     }
-    await expect(recordsOf(`${file}*1\r\n`)).rejects.toThrow("append-only file");
+    await expect(recordsOf(`${file}*1\r\n`)).rejects.toThrow("more data follows");
   });
 });
 
@@ -112,10 +112,27 @@ it("what Crema cannot store is skipped with its reason, and the next key is read
   expect(await keysOf(file)).toEqual({
     json: "module type ReJSON-RL",
     huge: "a string or member of more than 16 MiB",
-    "": "a key name that is empty, too long or reserved",
+    "": "v",
     "seconds@1000": "v",
-    "16:k": "a database above 15",
+    "16:k": "v",
   });
+});
+
+it("a zipmap is read, with long values and unused bytes", async () => {
+  const map = `\x02\x01a\x01\x021??\x01b\xfe\x2c\x01\x00\x00\x00${"x".repeat(300)}\xff`;
+  const file = (text: string): string => `REDIS0003\x09\x01h${stringText(text)}\xff`;
+  expect(await keysOf(file(map))).toEqual({ h: ["hash", "a 1", `b ${"x".repeat(300)}`] });
+  for (let at = 0; at < 20; at++)
+    await expect(keysOf(file(map.slice(0, at)))).rejects.toThrow("invalid zipmap");
+});
+
+it.each([
+  ["REDIS0008\x06", "unsupported encoding"],
+  ["REDIS0010\xf6", "unsupported encoding"],
+  ["REDIS0099\x40", "unsupported encoding"],
+  ["REDIS0011\x40", "damaged"],
+])("the unreadable item of %j is reported as: %s", async (file, reason) => {
+  await expect(recordsOf(file)).rejects.toThrow(reason);
 });
 
 it("a large collection is returned in parts before the rest of it is read", async () => {

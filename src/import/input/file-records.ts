@@ -1,0 +1,80 @@
+/** Reads one file, whose content decides its format: RDB, append-only, or RDB followed by commands; each may be compressed with gzip. */
+import { pipeline, Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import { readLeadingRdb } from "../../shard/rdb/rdb-records.ts";
+import { UnreadableInput } from "../failures.ts";
+import { CommandLog } from "./command-log.ts";
+import type { InputRecord } from "./input.ts";
+
+/** The file ends inside a command or transaction, as after a crash of Redis. All earlier commands were returned. */
+export class TruncatedLog extends UnreadableInput {}
+
+type Chunks = AsyncGenerator<string, void>;
+
+const GZIP_MAGIC = "\x1f\x8b";
+const HEAD_BYTES = 6;
+const CHUNK_BYTES = 256 * 1024;
+const LOG_START = /^[*#]/;
+
+/** `chunks` are binary strings. Throws `UnreadableInput` and `UnreadableRdb`. */
+export async function* fileRecords(chunks: Chunks, mayBeEmpty: boolean): AsyncGenerator<InputRecord, void> {
+  let content = chunks;
+  try {
+    let head = await headOf(content);
+    if (head.startsWith(GZIP_MAGIC)) {
+      content = decompressed(prefixed(head, chunks));
+      head = await headOf(content);
+    }
+    if (/^(REDIS|VALKEY)/.test(head)) {
+      const { rest, position } = yield* readLeadingRdb(prefixed(head, content));
+      if (LOG_START.test(rest)) yield* logRecords(prefixed(rest, content), position);
+      else if (rest !== "") throw new UnreadableInput(`more data follows its end at byte ${position}`);
+    } else if (LOG_START.test(head)) yield* logRecords(prefixed(head, content), 0);
+    else if (head !== "") throw new UnreadableInput("it is not an RDB file or an append-only file");
+    else if (!mayBeEmpty) throw new UnreadableInput("it is empty");
+  } finally {
+    await content.return();
+  }
+}
+
+async function* logRecords(chunks: Chunks, position: number): AsyncGenerator<InputRecord, void> {
+  const log = new CommandLog(position);
+  // Redis begins each file in database 0.
+  yield { type: "commands", commands: [{ args: ["SELECT", "0"], offset: position }] };
+  for await (const chunk of chunks) yield { type: "commands", commands: log.push(chunk) };
+  if (log.truncatedAt !== null)
+    throw new TruncatedLog(
+      `it is truncated: the command or transaction at byte ${log.truncatedAt} is incomplete`,
+    );
+}
+
+/** Enough bytes to tell the format, unless the file is shorter. */
+async function headOf(chunks: Chunks): Promise<string> {
+  let head = "";
+  while (head.length < HEAD_BYTES) {
+    const { done, value } = await chunks.next();
+    if (done === true) break;
+    head += value;
+  }
+  return head;
+}
+
+async function* prefixed(head: string, rest: Chunks): Chunks {
+  yield head;
+  yield* rest;
+}
+
+async function* decompressed(chunks: Chunks): Chunks {
+  const output = createGunzip({ chunkSize: CHUNK_BYTES }).setDefaultEncoding("latin1").setEncoding("latin1");
+  // Errors of both streams reach the reader of `output`.
+  pipeline(Readable.from(chunks, { highWaterMark: 1 }), output, () => undefined);
+  try {
+    yield* output;
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!String(code).startsWith("Z_")) throw error;
+    throw new UnreadableInput(
+      `its gzip data is ${code === "Z_BUF_ERROR" ? "truncated" : "damaged"}: ${message}`,
+    );
+  }
+}

@@ -5,6 +5,8 @@ import { onTestFinished } from "vitest";
 
 export class CuttingRelay {
   url = "";
+  /** Where new connections go. */
+  serverPort = 0;
   /** Connections that were cut at an EXEC. */
   execCuts = 0;
   /** Every so many EXECs reach the server, but their replies are lost. 0: none. */
@@ -17,7 +19,8 @@ export class CuttingRelay {
 
   static async open(port: number): Promise<CuttingRelay> {
     const relay = new CuttingRelay();
-    const listener = createServer((client) => relay.#relay(client, connect(port, "127.0.0.1")));
+    relay.serverPort = port;
+    const listener = createServer((client) => relay.#relay(client, connect(relay.serverPort, "127.0.0.1")));
     await once(listener.listen(0, "127.0.0.1"), "listening");
     relay.url = `redis://127.0.0.1:${(listener.address() as AddressInfo).port}`;
     onTestFinished(() => {

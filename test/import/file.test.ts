@@ -2,20 +2,17 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
 import { lengthText, stringText } from "../../src/shard/rdb/rdb-encoding.ts";
+import { requestText } from "../../src/wire/resp/request-text.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
-import { TestCluster } from "../integration/harness.ts";
-import type { NodeProcess } from "../integration/node-process.ts";
-import { Importer, runImport } from "./importer.ts";
+import { failure, Importer, runImport, success } from "./importer.ts";
 import { clientAt } from "./redis-process.ts";
+import { sharedNode, startNode } from "./target-node.ts";
 
 const FILE = fileURLToPath(new URL("../shard/rdb/files/redis-8.8.rdb", import.meta.url));
-const failure = (text: string) => ({ code: 1, output: expect.stringContaining(text) });
-
-async function startNode(flags: Record<string, string> = {}): Promise<NodeProcess> {
-  return (await new TestCluster().start(1, { shards: "4", ...flags }))[0] as NodeProcess;
-}
+const node = sharedNode();
 
 async function fileWith(content: string): Promise<string> {
   const path = join(await testFolder(), "dump.rdb");
@@ -30,7 +27,6 @@ function listFile(count: number): string {
 }
 
 it("checks a file before it writes, and keeps existing keys unless told otherwise", async () => {
-  const node = await startNode();
   const crema = clientAt(node.respPort);
   const [dryRun, unsupported, truncated] = await Promise.all([
     runImport(null, FILE, "--dry-run"),
@@ -61,8 +57,8 @@ it("checks a file before it writes, and keeps existing keys unless told otherwis
 });
 
 it("stops at the memory limit, and a second run replaces the half-written collection", async () => {
-  const node = await startNode({ "max-memory": "8mb", eviction: "none" });
   const crema = clientAt(node.respPort);
+  await crema.config("SET", "maxmemory", "8mb");
   const path = await fileWith(listFile(20_000));
   expect(await runImport(node, path)).toEqual(failure("OOM"));
   expect(await crema.llen("list")).toBeGreaterThan(0);
@@ -74,10 +70,9 @@ it("stops at the memory limit, and a second run replaces the half-written collec
   expect(await crema.llen("list")).toBe(1);
 });
 
-it("reads standard input with a heap far smaller than the file", async () => {
-  const node = await startNode();
+it("reads compressed standard input with a heap far smaller than the file", async () => {
   const importer = new Importer(node, ["-"], { NODE_OPTIONS: "--max-old-space-size=48" });
-  importer.child.stdin?.end(listFile(150_000), "latin1");
+  importer.child.stdin?.end(gzipSync(Buffer.from(listFile(150_000), "latin1"), { level: 1 }));
   expect(await importer.ended).toEqual({ code: 0, output: expect.stringContaining("imported 1 key") });
   expect(await clientAt(node.respPort).llen("list")).toBe(150_000);
 });
@@ -96,4 +91,44 @@ it("names the right that its user lacks", async () => {
   expect(await new Importer(null, argv, { CREMA_PASSWORD: "secret" }).ended).toEqual(
     failure('refused RPUSH "list": NOPERM'),
   );
+});
+
+const logOf = (...lines: string[]): string => lines.map((line) => requestText(line.split(" "))).join("");
+
+it("fails if the cluster evicts imported keys, and can start over", async () => {
+  const crema = clientAt(node.respPort);
+  await crema.config("SET", "max-entries", "100", "maxmemory-policy", "allkeys-lru");
+  const keys = Array.from({ length: 200 }, (_, at) => `\x00${stringText(`k${at}`)}${stringText("v")}`);
+  const path = await fileWith(`REDIS0004${keys.join("")}\xff`);
+  expect(await runImport(node, path)).toEqual(failure("incomplete: the cluster has evicted keys"));
+  expect(await runImport(node, path, "--resync", "--partial")).toEqual(success("the import is partial"));
+  expect(await runImport(node, path, "--resync")).toEqual(failure("already holds keys"));
+});
+
+it("holds expiry while it replays an append-only file, and takes a truncated one only with --partial", async () => {
+  const crema = clientAt(node.respPort);
+  const log = logOf("SET kept 1 PXAT 5", "INCR kept", "PERSIST kept", "SET gone 1 PXAT 5", "INCR gone");
+  const path = await fileWith(`${listFile(1)}#TS:1\r\n${log}${logOf("MULTI", "INCR kept")}`);
+  expect(await runImport(node, path)).toEqual(failure("it is truncated"));
+  expect(await crema.dbsize()).toBe(0);
+  expect(await runImport(node, path, "--partial")).toEqual(success("imported 2 keys"));
+  expect(await crema.mget("kept", "gone")).toEqual(["2", null]);
+  expect(await runImport(node, path, "--partial", "--merge")).toEqual(failure("needs an empty cluster"));
+});
+
+it("runs only data commands of an append-only file, and a failed one does not block the next import", async () => {
+  expect(await runImport(null, await fileWith(logOf("CONFIG SET maxclients 1")), "--dry-run")).toEqual(
+    failure('such as CONFIG "SET"'),
+  );
+  const path = await fileWith(logOf("SET a 1", "LPUSH a 1", "COPY a b", "SET c 1"));
+  expect(await runImport(node, path)).toEqual(failure("WRONGTYPE"));
+  expect(await runImport(node, "--finish")).toEqual(failure("the copy is incomplete"));
+  expect(await runImport(node, path, "--resync", "--skip-unsupported")).toEqual(success("WRONGTYPE"));
+  expect(await clientAt(node.respPort).keys("*")).toEqual(["c"]);
+});
+
+it("leaves out a library that Crema cannot load only when told to", async () => {
+  const path = await fileWith(listFile(1).replace("REDIS0009", `$&\xf5${stringText("#!js name=lib\n")}`));
+  expect(await runImport(node, path)).toEqual(failure('the library "#!js name=lib" cannot be imported'));
+  expect(await runImport(node, path, "--skip-unsupported")).toEqual(success("imported 1 key"));
 });

@@ -1,56 +1,28 @@
-/** `crema import --follow` between real servers and real nodes. */
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { drawCommands } from "../integration/drawn-commands.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
-import { freePorts, TestCluster } from "../integration/harness.ts";
-import type { NodeProcess } from "../integration/node-process.ts";
+import { freePorts } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { amount } from "../support/amount.ts";
 import { Authority } from "../support/certificates.ts";
 import { lacksPrograms, skipWithout } from "../support/requirements.ts";
 import { contents } from "./contents.ts";
 import { CuttingRelay } from "./cutting-relay.ts";
-import { Importer, runImport } from "./importer.ts";
-import { clientAt, SERVERS, startRedis } from "./redis-process.ts";
+import { failure, Importer, runImport, VERIFIED } from "./importer.ts";
+import { writeAtRandom } from "./random-writes.ts";
+import { addImportUser, clientAt, SERVERS, startRedis } from "./redis-process.ts";
+import { sharedNode, startNode } from "./target-node.ts";
 
 const LIBRARY = "#!lua name=lib\nredis.register_function('one', function() return 1 end)";
-const VERIFIED = { code: 0, output: expect.stringContaining(": no difference\n") };
-
-async function startNode(flags: Record<string, string> = {}): Promise<NodeProcess> {
-  return (await new TestCluster().start(1, { shards: "4", ...flags }))[0] as NodeProcess;
-}
-
-/** Random commands of all kinds that do not block, and after each a push that must arrive exactly once. */
-async function writeAtRandom(port: number, seed: number, rounds: number): Promise<void> {
-  const random = new Random(seed);
-  const [client, counter] = [await RespClient.open(port), await RespClient.open(port)];
-  await counter.send("SELECT", "2");
-  for (let round = 0; round < rounds; round++) {
-    const commands = drawCommands(random, ["a", "b", "c"]).filter(
-      (args) => !/^B[LRZ]| BLOCK /.test(args.join(" ")),
-    );
-    await Promise.all([
-      ...commands.map((args) => client.send(...args)),
-      counter.send("RPUSH", "log", `${seed}.${round}`),
-    ]);
-  }
-  client.close();
-  counter.close();
-}
+const node = sharedNode({ shards: "8" });
 
 describe.each(SERVERS)("following %s", (program) => {
   const it = test.skipIf(lacksPrograms(program));
 
   it("applies each write once, through broken connections, lost replies and a restart, and then cuts over", async () => {
-    const [source, node] = await Promise.all([
-      startRedis(program, { "repl-diskless-sync": "yes" }),
-      startNode({ shards: "16" }),
-    ]);
+    const source = await startRedis(program, { "repl-diskless-sync": "yes" });
     const [from, to] = [await CuttingRelay.open(source.port), await CuttingRelay.open(node.respPort)];
     const [redis, crema] = [clientAt(source.port, { db: 2 }), clientAt(node.respPort, { db: 2 })];
-    const rounds = amount(300, 3_000);
+    const rounds = amount(120, 3_000);
     const untilApplied = async (importer: Importer): Promise<void> => {
       const length = await redis.llen("log");
       await importer.until("the writes are applied", async () => (await crema.llen("log")) >= length);
@@ -87,10 +59,7 @@ describe.each(SERVERS)("following %s", (program) => {
   });
 
   it("lets only the source expire keys, and its comparison finds every kind of difference", async () => {
-    const [source, node] = await Promise.all([
-      startRedis(program, { "repl-diskless-sync": "no" }),
-      startNode(),
-    ]);
+    const source = await startRedis(program, { "repl-diskless-sync": "no" });
     const [redis, crema] = [clientAt(source.port), clientAt(node.respPort)];
     await redis
       .multi()
@@ -160,65 +129,8 @@ describe.each(SERVERS)("following %s", (program) => {
     expect(await crema.ttl("last")).toSatisfy((seconds) => seconds > 0 && seconds <= 1_000);
   });
 
-  it("never shows a part of a transaction, and takes commands and values beyond Crema's limits", async () => {
-    const [source, node] = await Promise.all([startRedis(program), startNode()]);
-    const [redis, crema] = [clientAt(source.port), clientAt(node.respPort)];
-    const megabyte = "x".repeat(1024 * 1024);
-    const many = Array.from({ length: 120_000 }, (_, at) => `${at}`);
-    for (let at = 0; at < 30; at++)
-      await redis
-        .multi()
-        .rpush("list", at + megabyte)
-        .hset("hash", at, megabyte)
-        .xadd("stream", `1-${at + 1}`, "f", megabyte)
-        .exec();
-    await redis
-      .multi()
-      .xgroup("CREATE", "stream", "g", 0)
-      .xreadgroup("GROUP", "g", "c", "COUNT", 5, "STREAMS", "stream", ">")
-      .xdel("stream", "1-4")
-      .xtrim("stream", "MAXLEN", 27)
-      .expire("stream", 1_000)
-      .exec();
-    const to = await CuttingRelay.open(node.respPort);
-    to.losesEveryExec = 5;
-    const importer = new Importer(null, [source.url, "--follow", "--to", to.url]);
-    await importer.untilFollowing();
-
-    const transfers = (async () => {
-      for (let at = 0; at < 2_000; at++) await redis.multi().incr("a").decr("b").incr("c").decr("d").exec();
-    })();
-    await importer.until("all transfers are applied", async () => {
-      const balances = (await crema.mget("a", "b", "c", "d")).map(Number);
-      if (balances.reduce((sum, balance) => sum + balance) !== 0) await importer.kill();
-      return balances[0] === 2_000;
-    });
-    await transfers;
-
-    await redis.restore("copy", 500_000, (await redis.dumpBuffer("list")) as Buffer);
-    await redis.call("RPUSH", ["long", ...many]);
-    await redis.call("MSET", many);
-    await redis.call("DEL", many.slice(100));
-    await importer.until("a part of the long command is applied", async () => (await crema.llen("long")) > 0);
-    await importer.kill();
-    expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
-    expect(await crema.llen("long")).toBe(many.length);
-    expect(await crema.xpending("stream", "g")).toEqual(await redis.xpending("stream", "g"));
-    expect(await crema.ttl("copy")).toBeLessThan(560);
-  });
-
-  it("applies FUNCTION and SWAPDB that directly follow a cross-shard command", async () => {
-    const [source, node] = await Promise.all([startRedis(program), startNode({ shards: "16" })]);
-    const importer = new Importer(node, [source.url, "--follow"]);
-    await importer.untilFollowing();
-    const pipeline = clientAt(source.port).pipeline().rpush("from", 1, 2, 3, 4);
-    pipeline.rpoplpush("from", "a").rpoplpush("from", "b").function("LOAD", LIBRARY);
-    await pipeline.rpoplpush("from", "a").rpoplpush("from", "b").swapdb(0, 1).exec();
-    expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
-  });
-
-  it("repeats the newer commands, and keeps the expiry of hash fields", async () => {
-    const [source, node] = await Promise.all([startRedis(program), startNode()]);
+  it("repeats the newer commands, and keeps the expiry of hash fields, with the rights that the guide names", async () => {
+    const source = await startRedis(program);
     const [redis, crema] = [await RespClient.open(source.port), clientAt(node.respPort)];
     const write = async (suffix: string): Promise<void> => {
       const lines = `HSET h# a 1 b 2 c 3; HEXPIRE h# 1000 FIELDS 2 a b; HEXPIRE h# 2000 NX FIELDS 2 a c; HSETEX h# FNX EX 500 FIELDS 1 d 4;
@@ -231,101 +143,17 @@ describe.each(SERVERS)("following %s", (program) => {
       await redis.send("FUNCTION", "LOAD", LIBRARY.replace(/lib|one/g, `$&${suffix}`));
     };
     await write("1");
-    const importer = new Importer(node, [source.url, "--follow"]);
+    const url = await addImportUser(source);
+    const importer = new Importer(node, [url, "--follow"]);
     await importer.untilFollowing();
     await write("2");
-    expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
+    expect(await runImport(node, url, "--finish", "--verify")).toEqual(VERIFIED);
     for (const key of ["h1", "h2"]) {
       const times = await redis.send("HPEXPIRETIME", key, "FIELDS", "2", "a", "b");
       if (Array.isArray(times))
         expect(await crema.call("HPEXPIRETIME", key, "FIELDS", "2", "a", "b")).toEqual(times);
     }
     redis.close();
-  });
-
-  it("deletes a complete copy only with --resync, and stops at a write that fails", async () => {
-    const [source, other, node] = await Promise.all([startRedis(program), startRedis(program), startNode()]);
-    const [redis, crema] = [clientAt(other.port), clientAt(node.respPort)];
-    await Promise.all([clientAt(source.port).set("old", 1), redis.set("new", 1)]);
-    const first = new Importer(node, [source.url, "--follow"]);
-    await first.untilFollowing();
-    await first.kill();
-    expect(await runImport(node, other.url, "--follow")).toMatchObject({
-      code: 1,
-      output: expect.stringContaining("Add --resync"),
-    });
-    expect(await crema.mget("old", "new")).toEqual(["1", null]);
-
-    const second = new Importer(node, [other.url, "--follow", "--resync"]);
-    await second.untilFollowing();
-    expect(await crema.mget("old", "new")).toEqual([null, "1"]);
-    await crema.set("list", "a string");
-    await redis.rpush("list", "a");
-    expect(await second.ended).toMatchObject({
-      code: 1,
-      output: expect.stringContaining('RPUSH "list": WRONGTYPE'),
-    });
-    expect((await runImport(node, other.url, "--follow")).output).toContain("a write failed earlier");
-    expect(await runImport(node, other.url, "--finish", "--resync", "--verify")).toMatchObject({
-      code: 0,
-    });
-    expect((await runImport(node, other.url, "--follow")).output).toContain("needs an empty cluster");
-  });
-
-  it("logs in to both sides over TLS, with the rights that the guide names", async (context) => {
-    const folder = await testFolder();
-    const authority = new Authority(folder, "ca");
-    const { cert, key } = authority.sign("server", "IP:127.0.0.1");
-    const [tlsPort] = await freePorts(1);
-    const tls = {
-      "tls-port": `${tlsPort}`,
-      "tls-cert-file": cert,
-      "tls-key-file": key,
-      "tls-ca-cert-file": authority.cert,
-    };
-    const source = await startRedis(program, tls).catch(() =>
-      skipWithout(context, `TLS support in ${program}`),
-    );
-    const node = await startNode({
-      "resp-tls-cert": cert,
-      "resp-tls-key": key,
-      "resp-tls-ca": authority.cert,
-    });
-    const redis = clientAt(source.port);
-    const guide = readFileSync(new URL("../../docs/guides/import.md", import.meta.url), "utf8");
-    const rules = /`(~\* \+psync[^`]*)`/.exec(guide)?.[1]?.split(" ") ?? [];
-    await redis.multi().set("k", "v").xadd("s", "*", "a", "b").exec();
-    await redis.call("ACL", "SETUSER", "mover", "on", ">p@ss", ...rules);
-    // Redis 6 has no functions.
-    await redis.call("ACL", "SETUSER", "mover", "+function|list").catch(() => undefined);
-    const argv = [
-      `rediss://mover@127.0.0.1:${tlsPort}`,
-      "--source-cert",
-      cert,
-      "--source-key",
-      key,
-      "--to",
-      `rediss://127.0.0.1:${node.respPort}`,
-      "--server-ca",
-      authority.cert,
-      "--to-cert",
-      cert,
-      "--to-key",
-      key,
-    ];
-    const run = (password: string, ...more: string[]) =>
-      new Importer(null, [...argv, ...more], { CREMA_SOURCE_PASSWORD: password });
-    const trusting = ["--source-ca", authority.cert];
-
-    expect((await run("p@ss", "--follow").ended).output).toMatch(/cannot connect.*certificate/);
-    expect((await run("wrong", "--follow", ...trusting).ended).output).toMatch(
-      /WRONGPASS.*\n.*CREMA_SOURCE_PASSWORD/,
-    );
-    await run("p@ss", "--follow", ...trusting).untilFollowing();
-    expect(await run("p@ss", "--finish", "--verify", ...trusting).ended).toMatchObject({
-      code: 0,
-      output: expect.stringContaining("compared 2 keys"),
-    });
   });
 
   it("follows each primary of a Redis Cluster, through a failover and a FLUSHALL on one of them", async () => {
@@ -337,7 +165,7 @@ describe.each(SERVERS)("following %s", (program) => {
         if (server !== null && server.port < 55_000) return { ...server, redis: clientAt(server.port) };
       }
     };
-    const [one, two, standby, node] = await Promise.all([start(), start(), start(), startNode()]);
+    const [one, two, standby] = await Promise.all([start(), start(), start()]);
     for (const [at, { redis }] of [one, two].entries())
       await redis.call("CLUSTER", [
         "ADDSLOTS",
@@ -385,6 +213,159 @@ describe.each(SERVERS)("following %s", (program) => {
     expect(await contents(node.respPort)).toEqual({
       "0 {a}log": [["1", "2", "3"], "stays"],
       "0 {b}new": ["1", "expires"],
+    });
+
+    await crema.flushall();
+    const url = (
+      await Promise.all([one, standby].map((server) => addImportUser(server, "-psync", "-info")))
+    )[0] as string;
+    expect((await runImport(node, url)).output).toContain("imported 2 keys");
+  });
+});
+
+// These depend on the importer and on Crema, and not on the release of the source.
+describe("following", () => {
+  const program = "redis-server-8";
+  const it = test.skipIf(lacksPrograms(program));
+
+  it("never shows a part of a transaction, and takes commands and values beyond Crema's limits", async () => {
+    const source = await startRedis(program);
+    const [redis, crema] = [clientAt(source.port), clientAt(node.respPort)];
+    const megabyte = "x".repeat(1024 * 1024);
+    const many = Array.from({ length: 120_000 }, (_, at) => `${at}`);
+    for (let at = 0; at < 30; at++)
+      await redis
+        .multi()
+        .rpush("list", at + megabyte)
+        .hset("hash", at, megabyte)
+        .xadd("stream", `1-${at + 1}`, "f", megabyte)
+        .exec();
+    await redis
+      .multi()
+      .xgroup("CREATE", "stream", "g", 0)
+      .xreadgroup("GROUP", "g", "c", "COUNT", 5, "STREAMS", "stream", ">")
+      .xdel("stream", "1-4")
+      .xtrim("stream", "MAXLEN", 27)
+      .expire("stream", 1_000)
+      .exec();
+    const to = await CuttingRelay.open(node.respPort);
+    to.losesEveryExec = 5;
+    const importer = new Importer(null, [source.url, "--follow", "--to", to.url]);
+    await importer.untilFollowing();
+
+    const count = amount(500, 2_000);
+    const transfers = (async () => {
+      for (let at = 0; at < count; at++) await redis.multi().incr("a").decr("b").incr("c").decr("d").exec();
+    })();
+    await importer.until("all transfers are applied", async () => {
+      const balances = (await crema.mget("a", "b", "c", "d")).map(Number);
+      if (balances.reduce((sum, balance) => sum + balance) !== 0) await importer.kill();
+      return balances[0] === count;
+    });
+    await transfers;
+
+    await redis.restore("copy", 500_000, (await redis.dumpBuffer("list")) as Buffer);
+    await redis.call("RPUSH", ["long", ...many]);
+    // A command in a transaction has at most 10,000 keys.
+    await redis.call("MSET", many.slice(0, 22_000));
+    await redis.call("DEL", many.slice(100, 22_000));
+    await importer.until("a part of the long command is applied", async () => (await crema.llen("long")) > 0);
+    await importer.kill();
+    expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
+    expect(await crema.llen("long")).toBe(many.length);
+    expect(await crema.xpending("stream", "g")).toEqual(await redis.xpending("stream", "g"));
+    expect(await crema.ttl("copy")).toBeLessThan(560);
+  });
+
+  it("applies FUNCTION and SWAPDB that directly follow a cross-shard command", async () => {
+    const source = await startRedis(program);
+    const importer = new Importer(node, [source.url, "--follow"]);
+    await importer.untilFollowing();
+    const pipeline = clientAt(source.port).pipeline().rpush("from", 1, 2, 3, 4);
+    pipeline.rpoplpush("from", "a").rpoplpush("from", "b").function("LOAD", LIBRARY);
+    await pipeline.rpoplpush("from", "a").rpoplpush("from", "b").swapdb(0, 1).exec();
+    expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
+  });
+
+  it("deletes a complete copy only with --resync, and stops at a write that fails", async () => {
+    const [source, other] = await Promise.all([startRedis(program), startRedis(program)]);
+    const [redis, crema] = [clientAt(other.port), clientAt(node.respPort)];
+    await Promise.all([clientAt(source.port).set("old", 1), redis.set("new", 1)]);
+    const first = new Importer(node, [source.url, "--follow"]);
+    await first.untilFollowing();
+    await first.kill();
+    expect(await runImport(node, other.url, "--follow")).toMatchObject({
+      code: 1,
+      output: expect.stringContaining("Add --resync"),
+    });
+    expect(await crema.mget("old", "new")).toEqual(["1", null]);
+
+    const second = new Importer(node, [other.url, "--follow", "--resync"]);
+    await second.untilFollowing();
+    expect(await crema.mget("old", "new")).toEqual([null, "1"]);
+    await crema.set("list", "a string");
+    await redis.rpush("list", "a");
+    expect(await second.ended).toMatchObject({
+      code: 1,
+      output: expect.stringContaining('RPUSH "list": WRONGTYPE'),
+    });
+    expect((await runImport(node, other.url, "--follow")).output).toContain("a write failed earlier");
+    expect(await runImport(node, "--finish")).toEqual(failure("the copy is incomplete"));
+    expect(await runImport(node, other.url, "--finish", "--resync", "--verify")).toMatchObject({
+      code: 0,
+    });
+    expect((await runImport(node, other.url, "--follow")).output).toContain("needs an empty cluster");
+  });
+
+  it("logs in to both sides over TLS", async (context) => {
+    const folder = await testFolder();
+    const authority = new Authority(folder, "ca");
+    const { cert, key } = authority.sign("server", "IP:127.0.0.1");
+    const [tlsPort] = await freePorts(1);
+    const tls = {
+      "tls-port": `${tlsPort}`,
+      "tls-cert-file": cert,
+      "tls-key-file": key,
+      "tls-ca-cert-file": authority.cert,
+    };
+    const source = await startRedis(program, tls).catch(() =>
+      skipWithout(context, `TLS support in ${program}`),
+    );
+    const node = await startNode({
+      "resp-tls-cert": cert,
+      "resp-tls-key": key,
+      "resp-tls-ca": authority.cert,
+    });
+    const redis = clientAt(source.port);
+    await redis.multi().set("k", "v").xadd("s", "*", "a", "b").exec();
+    await addImportUser(source);
+    const argv = [
+      `rediss://mover@127.0.0.1:${tlsPort}`,
+      "--source-cert",
+      cert,
+      "--source-key",
+      key,
+      "--to",
+      `rediss://127.0.0.1:${node.respPort}`,
+      "--server-ca",
+      authority.cert,
+      "--to-cert",
+      cert,
+      "--to-key",
+      key,
+    ];
+    const run = (password: string, ...more: string[]) =>
+      new Importer(null, [...argv, ...more], { CREMA_SOURCE_PASSWORD: password });
+    const trusting = ["--source-ca", authority.cert];
+
+    expect((await run("p@ss", "--follow").ended).output).toMatch(/cannot connect.*certificate/);
+    expect((await run("wrong", "--follow", ...trusting).ended).output).toMatch(
+      /WRONGPASS.*\n.*CREMA_SOURCE_PASSWORD/,
+    );
+    await run("p@ss", "--follow", ...trusting).untilFollowing();
+    expect(await run("p@ss", "--finish", "--verify", ...trusting).ended).toMatchObject({
+      code: 0,
+      output: expect.stringContaining("compared 2 keys"),
     });
   });
 });

@@ -1,13 +1,18 @@
-/** `crema import` as a process that ends with its test. */
+/** `crema import` as a process that ends with its test, or as a call. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
+import { CommandFailed } from "../../cli/command-failed.ts";
+import { ClusterHttp } from "../../cli/operator/cluster-http.ts";
+import { readCommandLine } from "../../cli/operator/command-line.ts";
+import { httpAddresses } from "../../cli/operator/http-addresses.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { packageProgram } from "../integration/package-program.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { SHORT_LIFE } from "../support/short-life.ts";
 
-const PROGRAM = packageProgram(fileURLToPath(new URL("../../", import.meta.url)), "crema");
+const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 
 export class Importer {
   readonly child: ChildProcess;
@@ -16,11 +21,20 @@ export class Importer {
   readonly ended: Promise<{ readonly code: number | null; readonly output: string }>;
   #hasEnded = false;
 
-  constructor(node: NodeProcess | null, argv: readonly string[], environment: Record<string, string> = {}) {
+  constructor(
+    node: NodeProcess | null,
+    argv: readonly string[],
+    environment: Record<string, string> = {},
+    folder = ROOT,
+  ) {
     const http = node === null ? [] : ["--http", node.ready.http];
-    this.child = spawn(process.execPath, [PROGRAM, "import", ...argv, ...http], {
-      env: { ...process.env, ...environment },
-    });
+    this.child = spawn(
+      process.execPath,
+      [...SHORT_LIFE, packageProgram(folder, "crema"), "import", ...argv, ...http],
+      {
+        env: { ...process.env, ...environment },
+      },
+    );
     for (const stream of [this.child.stdout, this.child.stderr])
       stream?.on("data", (text) => {
         this.output += text;
@@ -52,6 +66,23 @@ export class Importer {
   }
 }
 
-export function runImport(node: NodeProcess | null, ...argv: readonly string[]): Importer["ended"] {
-  return new Importer(node, argv).ended;
+/** Runs the command in this process, which costs a fraction of starting the program. */
+export async function runImport(node: NodeProcess | null, ...argv: readonly string[]): Importer["ended"] {
+  const { command, given } = await readCommandLine(["import", ...argv]);
+  const cluster = node && new ClusterHttp(httpAddresses(node.ready.http, undefined));
+  let output = "";
+  const write = (text: string): void => {
+    output += text;
+  };
+  try {
+    const code = await command.run(given, { cluster, stdout: { write } });
+    return { code, output };
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error;
+    return { code: 1, output: output + error.message };
+  }
 }
+
+export const success = (text: string) => ({ code: 0, output: expect.stringContaining(text) });
+export const failure = (text: string) => ({ code: 1, output: expect.stringContaining(text) });
+export const VERIFIED = success(": no difference\n");

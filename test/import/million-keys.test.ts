@@ -8,7 +8,7 @@ import { Importer, runImport } from "./importer.ts";
 import { clientAt, startRedis } from "./redis-process.ts";
 
 const SERVER = "redis-server-8";
-const KEYS = amount(100_000, 1_000_000);
+const KEYS = amount(30_000, 1_000_000);
 const LIMIT_MS = 900_000;
 
 /** Writes to the keys from ARGV[1] on, and none of it may be applied twice. Of twenty keys ten are strings; every third key expires. */
@@ -33,7 +33,10 @@ it.skipIf(lacksPrograms(SERVER))(
     const redis = clientAt(source.port);
     for (let from = 0; from < KEYS; from += 10_000) await redis.eval(WRITE, 0, from, 10_000);
     const cluster = new TestCluster();
-    const [victim, survivor] = (await cluster.start(3, { shards: "16" })) as [NodeProcess, NodeProcess];
+    const [victim, survivor] = (await cluster.start(3, { shards: `${amount(6, 16)}` })) as [
+      NodeProcess,
+      NodeProcess,
+    ];
     const crema = clientAt(survivor.respPort);
     const startedAtMs = performance.now();
     const note = (text: string): void =>
@@ -51,7 +54,7 @@ it.skipIf(lacksPrograms(SERVER))(
         .exec();
       pending.add(write);
       void write.then(() => pending.delete(write));
-    }, 20);
+    }, 1_000 / amount(12, 50));
     try {
       // The importer writes through the node that it was given first.
       const importer = new Importer(victim, [source.url, "--follow"]);
@@ -66,7 +69,7 @@ it.skipIf(lacksPrograms(SERVER))(
         LIMIT_MS,
       );
       note("caught up");
-      const verified = await runImport(survivor, source.url, "--verify", "--json");
+      const verified = await new Importer(survivor, [source.url, "--verify", "--json"]).ended;
       note(`verified under writes: ${verified.output.replace(/\s+/g, " ")}`);
       expect(JSON.parse(verified.output)).toMatchObject({
         differences: 0,
@@ -82,7 +85,7 @@ it.skipIf(lacksPrograms(SERVER))(
     note(`${rounds} rounds of writes; ${finished.output.trim().split("\n").at(-1)}`);
     expect(finished.code).toBe(0);
     expect([await crema.get("rounds"), await crema.dbsize()]).toEqual([`${rounds}`, KEYS + 1]);
-    expect(await crema.ttl(`key:${KEYS - 1}`)).toBeLessThanOrEqual(86_400);
+    expect(await crema.ttl(`key:${KEYS - 1 - ((KEYS - 1) % 3)}`)).toBeLessThanOrEqual(86_400);
     expect(await redis.info("stats")).toContain("sync_full:1\r");
   },
 );

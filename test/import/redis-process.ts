@@ -1,6 +1,7 @@
 /** Real servers as sources of an import. They end with their test. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
 import { testFolder } from "../integration/durability/backup-process.ts";
@@ -62,4 +63,17 @@ export function clientAt(port: number, options = {}): Redis {
   redis.on("error", () => undefined);
   onTestFinished(() => redis.disconnect());
   return redis;
+}
+
+/** Creates a user with the rights that the guide names, changed by `rules`. Returns a URL with its credentials. */
+export async function addImportUser(
+  { port, url }: RedisProcess,
+  ...rules: readonly string[]
+): Promise<string> {
+  const redis = clientAt(port);
+  const guide = readFileSync(new URL("../../docs/guides/import.md", import.meta.url), "utf8");
+  const named = /`(~\* \+psync[^`]*)`/.exec(guide)?.[1]?.split(" ") ?? [];
+  const functions = (await redis.info("server")).includes("redis_version:6") ? [] : ["+function|list"];
+  await redis.call("ACL", "SETUSER", "mover", "on", ">p@ss", ...named, ...functions, ...rules);
+  return url.replace("//", "//mover:p%40ss@");
 }

@@ -9,6 +9,7 @@ import { openFiles } from "../../src/import/input/file-input.ts";
 import type { Input } from "../../src/import/input/input.ts";
 import { serverInput } from "../../src/import/input/server-input.ts";
 import { claimFollowers, untilQuiet } from "../../src/import/live-import.ts";
+import { ReplicationRefused } from "../../src/import/replication-link.ts";
 import type { Client, Session } from "../../src/import/resp/client.ts";
 import { ALL_KEYS, type KeyFilter, Selection } from "../../src/import/selection.ts";
 import { checkTarget, type ImportOptions, importInput, inspect } from "../../src/import/snapshot-import.ts";
@@ -150,6 +151,7 @@ class ImportRun {
         Promise.race(followers.map((follower) => follower.run())),
       );
     } catch (error) {
+      if (error instanceof ReplicationRefused) this.aftermath = "";
       if (!(error instanceof Superseded)) throw error;
       const writes = followers.reduce((sum, follower) => sum + follower.writes, 0);
       this.#report([`stopped after ${counted(writes, "write")}: ${error.message}`], { writes });

@@ -125,7 +125,7 @@ export class NodeProcess {
         throw new Error([error.message, ...lines.slice(-40)].join("\n"));
       },
     );
-    if ("nodeId" in ready) return ready;
+    if (!("code" in ready)) return ready;
     throw new Error(`${this.label} ended before it was ready: ${JSON.stringify(ready)}\n${this.tail()}`);
   }
 

@@ -37,7 +37,7 @@ const MAIN = [
 const FULL = [
   // Real processes, other programs, earlier releases and privileges.
   ...entries(`
-    chaos/ ecosystem/ examples/ fuzz/ import/ integration/ packaging/ platforms/ upgrade/
+    chaos/ ecosystem/ examples/ fuzz/ import/ integration/ packaging/ platforms/ soak/ upgrade/
     backup/location backup/rdb-cut backup/s3-store discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
   `),
   // These create certificates with openssl.

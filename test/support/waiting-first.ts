@@ -4,7 +4,7 @@
  */
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
-const WITH_PROCESSES = /\/test\/(chaos|ecosystem|examples|integration|upgrade)\//;
+const WITH_PROCESSES = /\/test\/(chaos|ecosystem|examples|import|integration|soak|upgrade)\//;
 
 export class WaitingFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

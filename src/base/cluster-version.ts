@@ -125,6 +125,8 @@ export const SINCE = Object.freeze({
   aggregateCount: 4,
   /** The call by which a draining member gives up its votes. Used per connection, once both ends speak it. */
   exitNotices: 4,
+  /** The call for a vote on a recovery of the system group. Used per connection, once both ends speak it. */
+  recoveryVotes: 4,
   /** Connections of purpose `relay`, and the calls that find a relay. Per connection: the call for a member's health. */
   relays: 4,
   /** Rules of cluster users and of scripts with bytes that are white space in Latin-1, such as the A0 of `à`. */

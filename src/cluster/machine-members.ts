@@ -1,4 +1,6 @@
 /** Which members of the cluster map share a machine. A member without workers is a machine by itself. */
+
+import type { Address } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
 import { Machines } from "../placement/machines.ts";
 import { type ClusterMap, findMember, type MapMember, type MemberIdentity } from "./cluster-map.ts";
@@ -18,6 +20,15 @@ export function workersWith(map: ClusterMap, node: NodeId): readonly NodeId[] {
   const machine = findMember(map, node)?.worker?.machine;
   if (machine === undefined) return [node];
   return map.members.flatMap((member) => (machineOf(member) === machine ? member.nodeId : []));
+}
+
+/** The address under which seeds list the machine of `member`: that of its first worker. Further workers have the following ports. */
+export function machineAddress({ members }: ClusterMap, { address, worker }: MemberIdentity): Address {
+  if (worker === undefined || worker.number === 1) return address;
+  const first = members.find(
+    (other) => other.worker?.machine === worker.machine && other.worker.number === 1,
+  );
+  return first?.address ?? { host: address.host, port: address.port - worker.number + 1 };
 }
 
 export function machineCount(members: readonly MapMember[]): number {

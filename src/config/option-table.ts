@@ -28,6 +28,7 @@ import {
   text,
   toggle,
 } from "./option-kinds.ts";
+import { RECOVERY_OPTIONS } from "./recovery-options.ts";
 import { REPLICA_OPTIONS } from "./replica-option-table.ts";
 import { SHARD_OPTIONS } from "./shard-options.ts";
 
@@ -273,17 +274,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "time a member must be dead before its replicas are replaced",
   }),
-  /**
-   * How long a shard may lack a majority before it is rebuilt from its best surviving replica, or empty, in milliseconds; 0 = never.
-   * This can lose acknowledged writes, so it is meant for caches. The value of the system group's leader applies.
-   * @see docs/guides/backup-and-recovery.md
-   */
-  autoRecoverMs: duration(0, [1_000, 7 * DAY_MS], {
-    flag: "auto-recover",
-    group: "cluster",
-    meaning: "rebuild shards that lost their majority, losing writes; 0 = never",
-    zeroIsNone: true,
-  }),
+  ...RECOVERY_OPTIONS,
   /**
    * Total bandwidth for snapshots that this node sends, in bytes per second; 0 = no limit. The default leaves half of a 1
    * Gbit/s network for requests and moves a 1 GiB shard in 16 s.

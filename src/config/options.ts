@@ -13,6 +13,7 @@ import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
+import { checkRecoveryOptions } from "./recovery-options.ts";
 import type { REPLICA_OPTIONS } from "./replica-option-table.ts";
 import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
 
@@ -87,6 +88,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (options.respTlsCa !== null && options.respTlsCert === null)
     throw new TypeError("option respTlsCa needs respTlsCert: client certificates require TLS");
   checkExportOptions(options);
+  checkRecoveryOptions(options);
   return Object.freeze(options);
 }
 

@@ -31,6 +31,7 @@ export interface BootOptions
       | "shards"
       | "splitAfterMs"
       | "autoRecoverMs"
+      | "trustSeedProvider"
       | keyof typeof BACKUP_OPTIONS
       | "deadGraceMs"
       | "drainTimeoutMs"

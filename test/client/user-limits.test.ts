@@ -50,7 +50,7 @@ const REFUSED_QUERIES = words(`
 `);
 const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.exits cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
-  cluster.propose cluster.recovery-facts cluster.recovery-force cluster.report cluster.reports cluster.stops
+  cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
   keys-used make-room node.accept-loss node.backup node.backup-age node.backup-collections node.backup-records
   node.backup-shard node.clocks node.cross-shard-prefixes
   node.events node.export-problems node.feed node.figures node.growth node.health node.named-clients node.relayed-write node.set-expiring node.settings

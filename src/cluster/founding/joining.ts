@@ -157,6 +157,11 @@ export class Joining {
     return [this.#waitingFor, ...this.providerProblems].join("; ");
   }
 
+  /** null: this node has no seed providers. */
+  get poller(): SeedPoller | null {
+    return this.#poller;
+  }
+
   get providerProblems(): readonly string[] {
     return this.#poller?.problems ?? [];
   }

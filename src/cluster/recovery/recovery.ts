@@ -117,7 +117,7 @@ export class Recovery {
    * replica is forced only while its node has no later ballot, so a later coordinator either sees it forced or prevents that.
    */
   runAsLeader({ map, plan, answers }: Survey): Promise<void> {
-    const { system, spread } = this.#parts;
+    const { system } = this.#parts;
     return this.#exclusively(async () => {
       if (plan.steps[0]?.group === SYSTEM_GROUP) throw refused("the system group has no majority");
       const removal = removalOf(map, plan, answers);
@@ -128,19 +128,58 @@ export class Recovery {
       });
       if (result.type === "refused") throw refused(result.message);
       const ballot = ballotOf(result.version);
-      await spread.deliver(this.#parts.map() ?? map);
-      const fenced = await this.survey();
-      const ballots = [...fenced.answers.values()].map(({ mapVersion }) => ballotOf(mapVersion));
-      if (fenced.plan.lost.length > 0 || ballots.some((each) => each !== ballot))
-        throw new CremaError("CREMA_BUSY", "not every member has confirmed the recovery", {
-          retryable: true,
-        });
-      const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
-      await this.#close(fenced, ballot);
-      await this.#forceShards(shards, ballot);
-      await this.#untilLed(shards);
-      await this.#recoverChildren(childrenToCome(fenced.map, fenced.answers, shards), ballot);
+      await this.#recoverShards(await this.#fence(ballot), ballot);
     });
+  }
+
+  /**
+   * Makes this node the only voter of the system group, removes the lost members, and continues as {@link runAsLeader} does. The caller
+   * must have established that those members are gone, and that this node has the best replica. @see system-recovery.ts
+   */
+  runAsSurvivor({ map, plan, answers }: Survey): Promise<void> {
+    const { self, system } = this.#parts;
+    return this.#exclusively(async () => {
+      const [step] = plan.steps;
+      if (step?.group !== SYSTEM_GROUP) throw refused("the system group has a majority");
+      this.#forceHere(step, ballotOf(map.version));
+      const removal = { ...removalOf(map, plan, answers), systemVoters: [self] };
+      const result = await this.#retried(() => system.proposeHere(removal));
+      if (result.type === "refused") throw new CremaError("CREMA_BUSY", result.message, { retryable: true });
+      const ballot = ballotOf(result.version);
+      // Waiting nodes join at this moment, and are listed before they have the map.
+      await this.#recoverShards(await this.#retried(() => this.#fence(ballot)), ballot);
+    });
+  }
+
+  /** A survey in which every member has `ballot`. */
+  async #fence(ballot: number): Promise<Survey> {
+    const map = this.#parts.map();
+    if (map !== null) await this.#parts.spread.deliver(map);
+    const fenced = await this.survey();
+    const ballots = [...fenced.answers.values()].map(({ mapVersion }) => ballotOf(mapVersion));
+    if (fenced.plan.lost.length > 0 || ballots.some((each) => each !== ballot))
+      throw new CremaError("CREMA_BUSY", "not every member has confirmed the recovery", { retryable: true });
+    return fenced;
+  }
+
+  async #recoverShards(fenced: Survey, ballot: number): Promise<void> {
+    const shards = fenced.plan.steps.filter(({ group }) => group !== SYSTEM_GROUP);
+    await this.#close(fenced, ballot);
+    await this.#forceShards(shards, ballot);
+    await this.#untilLed(shards);
+    await this.#recoverChildren(childrenToCome(fenced.map, fenced.answers, shards), ballot);
+  }
+
+  async #retried<Result>(attempt: () => Promise<Result>): Promise<Result> {
+    const { clock } = this.#parts;
+    for (const deadlineMs = clock.nowMs() + SETTLE_MS; ; ) {
+      try {
+        return await attempt();
+      } catch (error) {
+        if (!(error instanceof CremaError) || clock.nowMs() >= deadlineMs) throw error;
+      }
+      await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+    }
   }
 
   async #exclusively<Result>(work: () => Promise<Result>): Promise<Result> {

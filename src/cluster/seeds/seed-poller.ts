@@ -5,6 +5,7 @@
 import { type Address, formatAddress, isWildcardHost, parseAddress } from "../../base/address.ts";
 import type { Random } from "../../base/random.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
+import { ListingHistory } from "./listing-history.ts";
 import type { SeedProvider } from "./seed-provider.ts";
 
 export const LIST_TIMEOUT_MS = 10_000;
@@ -33,6 +34,7 @@ interface Polled {
   readonly provider: SeedProvider;
   /** By text, sorted. null before the first good answer. */
   answer: ReadonlyMap<string, Address> | null;
+  readonly history: ListingHistory;
   failure: string | null;
   /** Consecutive ones. */
   failures: number;
@@ -46,6 +48,7 @@ export class SeedPoller {
   readonly #deps: SeedPollerDeps;
   readonly #polled: readonly Polled[];
   #pace: PollingPace = "off";
+  #fastUntilMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** Nothing is polled before {@link setPace}. */
@@ -54,6 +57,7 @@ export class SeedPoller {
     this.#polled = deps.providers.map((provider) => ({
       provider,
       answer: null,
+      history: new ListingHistory((provider.intervalMs ?? INTERVAL_MS.fast) * (1 + JITTER)),
       failure: null,
       failures: 0,
       endedAtMs: Number.NEGATIVE_INFINITY,
@@ -79,6 +83,20 @@ export class SeedPoller {
       if (answer === null) return `seed provider ${name} has not answered yet`;
       return answer.size === 0 ? `seed provider ${name} lists no address` : [];
     });
+  }
+
+  /** Every address that a provider has listed in the last `periodMs`; null unless all have answered throughout. Needs the fast pace. */
+  listedWithin(periodMs: number): readonly Address[] | null {
+    const lists = this.#polled.map(({ history }) => history.listedWithin(periodMs, this.#deps.clock.nowMs()));
+    return lists.every((list) => list !== null) ? lists.flat() : null;
+  }
+
+  /** Polls at the fast pace for the next `durationMs`. */
+  accelerate(durationMs: number): void {
+    const nowMs = this.#deps.clock.nowMs();
+    const wasFast = nowMs < this.#fastUntilMs;
+    this.#fastUntilMs = nowMs + durationMs;
+    if (!wasFast) for (const each of this.#polled) if (each.call === null) this.#schedule(each);
   }
 
   setPace(pace: PollingPace): void {
@@ -114,7 +132,8 @@ export class SeedPoller {
     const { clock, random } = this.#deps;
     each.timer?.cancel();
     if (this.#isClosed || this.#pace === "off") return;
-    const intervalMs = each.provider.intervalMs ?? INTERVAL_MS[this.#pace];
+    const pace = clock.nowMs() < this.#fastUntilMs ? "fast" : this.#pace;
+    const intervalMs = each.provider.intervalMs ?? INTERVAL_MS[pace];
     const backoff = 2 ** Math.min(each.failures, BACKOFF_DOUBLINGS_MAX);
     const pauseMs = intervalMs * backoff * (1 - JITTER + 2 * JITTER * random.nextFloat());
     each.timer = clock.setTimer(
@@ -133,10 +152,15 @@ export class SeedPoller {
         call.abort();
       });
     });
+    const askedAtMs = clock.nowMs();
     let isChanged = false;
     try {
       const listed = await Promise.race([each.provider.list({ port, signal: call.signal }), timedOut]);
-      isChanged = !this.#isClosed && this.#answered(each, readAnswer(listed, port));
+      const answer = readAnswer(listed, port);
+      // A list that may have been truncated, or whose call spans a pause of this process, proves no absence.
+      if (answer.size === LISTED_MAX || clock.nowMs() - askedAtMs > LIST_TIMEOUT_MS) each.history.reset();
+      else each.history.add(answer, askedAtMs, clock.nowMs());
+      isChanged = !this.#isClosed && this.#answered(each, answer);
     } catch (error) {
       if (!this.#isClosed) this.#failed(each, messageOf(error));
     }
@@ -166,6 +190,7 @@ export class SeedPoller {
     if (each.failures++ === 0)
       this.#deps.log("warn", `seed provider ${each.provider.name} failed: ${failure}; ${meanwhile}`);
     each.failure = failure;
+    each.history.reset();
   }
 }
 

@@ -3,8 +3,11 @@
 import { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import { Repairs } from "../../backup/restore/repairs.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
+import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
+import { SystemRecovery } from "../../cluster/recovery/system-recovery.ts";
+import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Relays } from "../../transport/relay/relays.ts";
 import { OldClientRequests } from "../legacy/old-client-requests.ts";
 import { Shutdown } from "../lifecycle/shutdown.ts";
@@ -139,6 +142,17 @@ export function createMembershipLayer({
       random: random.membership,
     }),
   );
+  if (options.trustSeedProvider)
+    resources.add(
+      new SystemRecovery({
+        ...node,
+        self: nodeId,
+        periodMs: options.autoRecoverMs,
+        witness: membership.witness,
+        lacksMajority: () => !node.lifecycle.isEnding && quorumLoss(node, SYSTEM_GROUP) !== null,
+        warn: (text) => node.log("warn", text),
+      }),
+    );
 
   const releases = new MemberReleases();
   const problems = (): readonly string[] =>

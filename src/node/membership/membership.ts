@@ -9,6 +9,7 @@ import { decodeAcceptorState } from "../../cluster/founding/codec.ts";
 import { Joining } from "../../cluster/founding/joining.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
 import { NodeMemory } from "../../cluster/node-memory.ts";
+import { LossWitness } from "../../cluster/recovery/loss-witness.ts";
 import { Relocation } from "../../cluster/relocation.ts";
 import { Returning } from "../../cluster/returning.ts";
 import type { StoreVersion } from "../../cluster/store-version.ts";
@@ -56,6 +57,7 @@ export interface MembershipDeps {
 }
 
 export class Membership {
+  readonly witness: LossWitness;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
@@ -95,6 +97,16 @@ export class Membership {
       onReport: (report) => this.#reported(report),
       onRefusedForEver: (address) => this.outcast([address]),
     });
+    this.witness = new LossWitness({
+      self: node.nodeId,
+      periodMs: options.autoRecoverMs,
+      poller: options.trustSeedProvider ? this.#joining.poller : null,
+      resolver: ports.resolver,
+      calls,
+      map: () => control.map,
+    });
+    if (options.trustSeedProvider && this.#joining.poller === null && (node.worker?.number ?? 1) === 1)
+      node.log("warn", "--trust-seed-provider has no effect on this node, which has no seed provider");
     this.#seedWatch = new SeedWatch({
       node,
       calls,

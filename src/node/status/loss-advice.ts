@@ -10,6 +10,8 @@ import { quorumLoss } from "../../routing/group-quorum.ts";
 export function wayBack({ durable, options }: Pick<Member, "durable" | "options">): string {
   const advice = manualRemedy(durable);
   if (options.autoRecoverMs === 0) return advice;
+  if (options.trustSeedProvider)
+    return `--auto-recover acts after ${options.autoRecoverMs / 1_000} s if the system group has a majority or the seed provider no longer lists their machines; otherwise ${advice}`;
   return `--auto-recover rebuilds the shards after ${options.autoRecoverMs / 1_000} s if the system group has a majority; otherwise ${advice}`;
 }
 
@@ -18,10 +20,17 @@ export function lostSystemMajority(node: Member): string | null {
   const loss = quorumLoss(node, SYSTEM_GROUP);
   if (loss === null) return null;
   const { voters, answering } = loss;
-  const automatic = node.options.autoRecoverMs === 0 ? "" : " and --auto-recover cannot act";
+  const { autoRecoverMs, trustSeedProvider } = node.options;
+  const automatic =
+    autoRecoverMs === 0 || trustSeedProvider
+      ? ""
+      : " and --auto-recover cannot act without --trust-seed-provider";
+  const waiting = trustSeedProvider
+    ? `wait until the seed provider has omitted their machines for ${autoRecoverMs / 1_000} s, `
+    : "";
   return (
     `the system group has lost its majority, so no node can join${automatic}. ` +
-    `${voters.length - answering.length} of its ${voters.length} voters are unreachable: ${manualRemedy(node.durable)}`
+    `${voters.length - answering.length} of its ${voters.length} voters are unreachable: ${waiting}${manualRemedy(node.durable)}`
   );
 }
 

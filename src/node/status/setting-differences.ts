@@ -117,6 +117,7 @@ function optionValues(options: NodeOptions): Pairs {
     ["--idle-ttl", `${options.idleTtlMs} ms`],
     ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
+    ["--trust-seed-provider", options.trustSeedProvider ? "on" : "off"],
     ["--shards auto", options.shards === "auto" ? "on" : "off"],
     ...(options.shards === "auto"
       ? ([

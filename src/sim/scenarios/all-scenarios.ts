@@ -22,6 +22,7 @@ import { lopsidedPartitions } from "./lopsided-partitions.ts";
 import { minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { brokenLinks } from "./network/broken-links.ts";
+import { majorityUnlisted, providerInPartition } from "./network/trusted-provider.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";
@@ -89,6 +90,8 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   failingEntry,
   automaticRecovery,
   recoveryInPartition,
+  majorityUnlisted,
+  providerInPartition,
   shardRefill,
   fleetFromBucket,
   faultyBucket,

@@ -19,7 +19,7 @@ const HEALED_LIMIT_MS = 2 * AFTER_MS + 60_000;
 const CALLS_LIMIT_MS = 30_000;
 
 /** What one shard had handed out before the loss. */
-interface Past {
+export interface Past {
   readonly group: GroupId;
   readonly key: string;
   readonly version: number;
@@ -155,7 +155,8 @@ async function endOf(watch: AsyncIterable<unknown>): Promise<string> {
   }
 }
 
-async function call<Result>(world: ScenarioWorld, work: Promise<Result>): Promise<Result> {
+/** Awaits `work` in virtual time. Its failure ends the run. */
+export async function call<Result>(world: ScenarioWorld, work: Promise<Result>): Promise<Result> {
   await world.settled(work, "a call is answered", CALLS_LIMIT_MS);
   return work.catch((error: unknown) => {
     if (error instanceof CremaError) return world.fail("a healthy shard answers", String(error));
@@ -164,7 +165,7 @@ async function call<Result>(world: ScenarioWorld, work: Promise<Result>): Promis
 }
 
 /** Has every node open a session in every shard, and every shard hand out a version and a fencing token. */
-async function usePast(world: ScenarioWorld): Promise<readonly Past[]> {
+export async function usePast(world: ScenarioWorld): Promise<readonly Past[]> {
   const { fleet, view } = world;
   // Leaders and replicas are still being balanced when a new cluster is first healthy.
   await world.pass(10_000);
@@ -227,7 +228,7 @@ function demandWaited(world: ScenarioWorld, sinceMs: number): void {
 }
 
 /** Nodes with sessions from before the loss and nodes without increment one counter. A reused session id would drop some increments. */
-async function demandNothingReused(world: ScenarioWorld, pasts: readonly Past[]): Promise<void> {
+export async function demandNothingReused(world: ScenarioWorld, pasts: readonly Past[]): Promise<void> {
   for (const { key, token, version } of pasts) {
     let count = 0;
     for (const life of [...world.fleet.lives].reverse())

@@ -116,4 +116,43 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "shard-refill",
     caughtBy: ["scenario"],
   },
+  {
+    name: "remembered-list-is-evidence",
+    what: "The last answer of a seed provider counts as evidence while the provider fails.",
+    edits: [
+      {
+        file: "src/cluster/recovery/loss-witness.ts",
+        find: "poller.listedWithin(periodMs);",
+        replace: "poller.listedWithin(periodMs) ?? (poller.problems.length > 0 ? current : null);",
+      },
+    ],
+    world: "provider-in-partition",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "one-omission-is-evidence",
+    what: "A machine counts as gone as soon as one answer of the seed provider omits it.",
+    edits: [
+      {
+        file: "src/cluster/recovery/loss-witness.ts",
+        find: "firstIn(recent, lost)",
+        replace: "firstIn(current, lost)",
+      },
+    ],
+    world: "majority-unlisted",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "survivor-recovers-without-votes",
+    what: "A survivor recovers the system group on its own provider's word.",
+    edits: [
+      {
+        file: "src/cluster/recovery/system-recovery.ts",
+        find: "agreeing * 2 > nodes",
+        replace: "agreeing > 0",
+      },
+    ],
+    world: "provider-in-partition",
+    caughtBy: ["scenario"],
+  },
 ]);

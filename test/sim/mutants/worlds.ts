@@ -216,6 +216,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },
   "auto-recovery-partition": { patience: 1, scenario: "auto-recovery-partition", options: {} },
+  "majority-unlisted": { patience: 1, scenario: "majority-unlisted", options: {} },
+  "provider-in-partition": { patience: 1, scenario: "provider-in-partition", options: {} },
   "shard-refill": { patience: 1, scenario: "shard-refill", options: {} },
   /** A node is cut off while it leaves. */
   "silent-leaver": { patience: 1, scenario: "silent-leaver", options: {} },

@@ -12,7 +12,9 @@ interface AllowList {
 const fields = (names: string): AllowList => Object.fromEntries(names.split(" ").map((name) => [name, true]));
 
 const GROUP: AllowList = {
-  ...fields("shard leader term commitIndex applyIndex voters standby learners joint wanted splitting"),
+  ...fields(
+    "shard leader term commitIndex applyIndex voters unavailable standby learners joint wanted splitting",
+  ),
   quarantined: fields("nodeId index reason"),
 };
 

@@ -20,7 +20,8 @@ const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   barred:
     "The node conflicts with another cluster. Save its data with crema backup, and restart it with a seed of the correct cluster.",
   "no leader": "An election is in progress and takes a second or two. If this persists, see crema events.",
-  "no quorum": "Start or reconnect the missing machines. If they are permanently lost, use crema recover.",
+  "no quorum":
+    "Start or reconnect the missing machines, or repair their disks. If they are permanently lost, use crema recover.",
   quarantined:
     "A log entry cannot be applied. Save the logs. If no healthy replica is available, use crema recover.",
   "one copy": FEW_COPIES,

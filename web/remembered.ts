@@ -1,10 +1,11 @@
 /**
  * What follows from a status alone is found out once: a large cluster takes long to look through, and the page is drawn often.
  */
-import { labelsOf } from "../cli/operator/node-labels.ts";
-import { troublesOf } from "../cli/operator/status-trouble.ts";
-import { type MachineStatus, machinesIn } from "../cli/workers/machine-status.ts";
+
 import type { ClusterStatus } from "../src/index.ts";
+import { troublesOf } from "../src/node/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../src/node/status/machine-status.ts";
+import { labelsOf } from "../src/node/status/node-labels.ts";
 
 export function remembered<Found>(
   findOut: (status: ClusterStatus) => Found,

@@ -1,13 +1,13 @@
 /** `crema config ...`: the configuration values that belong to the cluster. */
 import { Glob } from "../../src/base/glob.ts";
 import type { ConfigValue, SettingsChange } from "../../src/index.ts";
+import { labelsOf } from "../../src/node/status/node-labels.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { type CommandArguments, type CommandContext, JSON_FLAG, type OperatorCommand } from "./command.ts";
-import { labelsOf } from "./node-labels.ts";
 import { writeOutcome } from "./outcome.ts";
 
 export const configGetCommand: OperatorCommand = {

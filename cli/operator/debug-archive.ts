@@ -3,12 +3,12 @@
  * large fleet does not have to fit into memory.
  */
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
+import { machineIdOf, machinesIn, workersWith } from "../../src/node/status/machine-status.ts";
+import { labelsOf } from "../../src/node/status/node-labels.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";
-import { machineIdOf, machinesIn, workersWith } from "../workers/machine-status.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { examineNode, httpAddressOf, jsonFile, textFile } from "./debug-node.ts";
-import { labelsOf } from "./node-labels.ts";
 import { statusLines } from "./status-view.ts";
 import { ARCHIVE_END, type ArchivedFile, archiveEntry } from "./ustar.ts";
 

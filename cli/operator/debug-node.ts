@@ -8,9 +8,9 @@ import {
   type NodeEvent,
   parseAddress,
 } from "../../src/index.ts";
+import { workersWith } from "../../src/node/status/machine-status.ts";
 import { archivedProcess, archivedStatus } from "../debug-fields.ts";
 import { eventLevel } from "../event-level.ts";
-import { workersWith } from "../workers/machine-status.ts";
 import type { Credentials } from "./credentials.ts";
 import { failureText } from "./first-living.ts";
 import { ExchangeFailed, exchange, type HttpRequest } from "./http-exchange.ts";

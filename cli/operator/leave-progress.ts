@@ -2,9 +2,9 @@
  * What somebody sees who waits for a node to leave. On standard error: the outcome is for programs, too.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { workersWith } from "../../src/node/status/machine-status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { ProgressScreen } from "../terminal/progress-screen.ts";
-import { workersWith } from "../workers/machine-status.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { holds } from "./status-view.ts";
 

@@ -4,8 +4,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { type ClusterStatus, formatAddress, parseAddress } from "../../src/index.ts";
+import { workersWith } from "../../src/node/status/machine-status.ts";
 import { CommandFailed } from "../command-failed.ts";
-import { workersWith } from "../workers/machine-status.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 

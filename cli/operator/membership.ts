@@ -8,9 +8,9 @@ import {
   type MemberStatus,
   parseAddress,
 } from "../../src/index.ts";
+import { machineIdOf, machinesIn } from "../../src/node/status/machine-status.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
-import { machineIdOf, machinesIn } from "../workers/machine-status.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import { type CommandFlag, JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { whileLeaving } from "./leave-progress.ts";

@@ -2,10 +2,10 @@
  * The rebalancing in lines of 100 columns: how it stands, what each node carries and should, and what is on its way.
  */
 import type { GroupMove, RebalanceStatus } from "../../src/index.ts";
+import { NodeLabels } from "../../src/node/status/node-labels.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 import { stateText } from "./move-text.ts";
-import { NodeLabels } from "./node-labels.ts";
 
 /** Moves that are listed; the rest is counted. */
 const MOVES_LISTED_MAX = 32;

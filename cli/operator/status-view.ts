@@ -3,13 +3,18 @@
  */
 
 import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
+import {
+  groupState,
+  memberState,
+  memberTroubles,
+  troublesIn,
+} from "../../src/node/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../../src/node/status/machine-status.ts";
+import { labelsOf, type NodeLabels } from "../../src/node/status/node-labels.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
-import { type MachineStatus, machinesIn } from "../workers/machine-status.ts";
-import { labelsOf, type NodeLabels } from "./node-labels.ts";
 import { replicaLines } from "./promote.ts";
-import { groupState, memberState, memberTroubles, troublesIn } from "./status-trouble.ts";
 
 const NODES_NAMED_MAX = 5;
 

@@ -136,6 +136,14 @@ groups:
         annotations:
           summary: "UDP or TCP of the cluster port does not pass between {{ $labels.instance }} and other nodes: a firewall."
 
+      - alert: CremaLinkRelayed
+        expr: crema_members_relayed{job="crema"} > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} reaches some members only through a relay. crema status names them."
+
       - alert: CremaHandshakesRefused
         # A node that joins may be refused once or twice before all know it.
         expr: increase(crema_link_handshakes_refused_total{job="crema"}[10m]) > 5

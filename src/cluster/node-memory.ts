@@ -73,6 +73,11 @@ export class NodeMemory {
     });
   }
 
+  /** Stores the record again, to test the disk. null if that would say nothing about log writes, or the record is incomplete. */
+  testWrite(): Promise<void> | null {
+    return this.#record.map === null || this.#store.syncsLate === true ? null : this.#save({});
+  }
+
   /** A newer map. Where many come at once only the last is written: it is where to begin to ask, no more. */
   learned(map: ClusterMap): void {
     if (!this.durable) return;

@@ -68,6 +68,8 @@ export interface GroupStatus {
   readonly voters: readonly NodeId[];
   /** In a cluster of two nodes, the one that does not decide. Writes wait for it as long as it keeps up. */
   readonly standby?: NodeId;
+  /** The `voters` that cannot acknowledge a write now: silent, far behind, or without a working disk. Absent if there are none. */
+  readonly unavailable?: readonly NodeId[];
   /** Replicas that are catching up. */
   readonly learners: readonly NodeId[];
   readonly joint: boolean;

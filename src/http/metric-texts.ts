@@ -65,7 +65,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     shards_without_leader:
       "Shards without a leader, as seen by this node. Briefly above 0 after a node fails.",
     shards_without_quorum:
-      "Shards whose majority does not respond. They accept no writes until nodes return.",
+      "Shards without a majority that responds and has working disks. They accept no writes.",
     cluster_members: "Members in the cluster map, in any state.",
     cluster_machines: "The same, with the workers of a machine counted as one.",
     cluster_map_version:
@@ -76,6 +76,7 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     members_dead: "Members that were declared dead and are still in the cluster map.",
     members_draining: "Members that are leaving and handing over their replicas.",
     members_left: "Members that left gracefully and are still in the cluster map.",
+    members_relayed: "Members that this node reaches only through a relay.",
     members_without_udp:
       "Live members that are unreachable over UDP, usually because of a firewall. Their failures are detected late.",
     members_without_tcp:

@@ -19,12 +19,12 @@ import { createDataLayer } from "./assembly/data-layer.ts";
 import { ListenerSlot } from "./assembly/listener-slot.ts";
 import { createMembershipLayer } from "./assembly/membership-layer.ts";
 import { createRequestLayer } from "./assembly/request-layer.ts";
+import { notReadyReason } from "./health/readiness.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
 import type { CloseServers, DrainOptions } from "./lifecycle/shutdown.ts";
 import { startNode } from "./lifecycle/startup.ts";
 import type { NodePorts } from "./node-ports.ts";
 import { collectMetrics } from "./status/node-metrics.ts";
-import { notReadyReason } from "./status/readiness.ts";
 
 export interface ClusterNode extends NodeLayers {
   readonly address: Address;

@@ -13,13 +13,13 @@ import type { Background } from "../scheduler/background.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
+import type { HealthReports } from "./health/health-reports.ts";
+import type { ServingMember } from "./health/member-health.ts";
+import { notReadyReason, ReadinessWatch } from "./health/readiness.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
 import type { AutoSplit } from "./reshard/auto-split.ts";
 import type { SplitDriver } from "./reshard/split-driver.ts";
-import type { HealthReports } from "./status/health-reports.ts";
-import type { ServingMember } from "./status/member-health.ts";
 import type { OutageWatch } from "./status/outage-watch.ts";
-import { notReadyReason, ReadinessWatch } from "./status/readiness.ts";
 import type { ShardMoves } from "./status/shard-moves.ts";
 
 const SWEEP_MS = 100;
@@ -83,7 +83,6 @@ export class NodeSweep {
     this.#node.knownLeaders.recall();
     const ready = this.#readiness.change();
     if (this.#readiness.isReady) router.prepare();
-    if (ready !== null) this.#node.health.readinessChanged(ready);
     if (ready === true) events.emit({ type: "ready" });
     if (ready === false)
       events.emit({ type: "not-ready", reason: notReadyReason(this.#node) ?? "for a moment" });
@@ -104,6 +103,7 @@ export class NodeSweep {
     this.#node.autoSplit.look();
     this.#node.oldClients.look();
     moves.look();
+    this.#node.health.poll();
     this.checkReadiness();
     this.#node.outages.look();
     const successor = otherClusters.sweep();

@@ -31,8 +31,17 @@ export interface QuorumLoss {
  */
 export function quorumLoss(node: QuorumView, group: GroupId): QuorumLoss | null {
   if (node.groups.get(group)?.raft.leader != null) return null;
+  return quorumLossWithout(node, group, null);
+}
+
+/** As {@link quorumLoss}, whether or not the group has a leader, and without counting the members in `excluded`. */
+export function quorumLossWithout(
+  node: QuorumView,
+  group: GroupId,
+  excluded: ReadonlySet<NodeId> | null,
+): QuorumLoss | null {
   for (const voters of votersOf(node, group)) {
-    const answering = voters.filter((voter) => mayAnswer(node, voter));
+    const answering = voters.filter((voter) => !excluded?.has(voter) && mayAnswer(node, voter));
     if (answering.length * 2 <= voters.length) return { voters, answering };
   }
   return null;

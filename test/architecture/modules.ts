@@ -36,13 +36,14 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/operator/move-text.ts cli/operator/node-labels.ts cli/operator/status-trouble.ts cli/workers/machine-status.ts index
+    `cli/operator/move-text.ts node/status/node-labels.ts node/health/status-problems.ts node/status/machine-status.ts index
      base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `contracts/restore-api.ts index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
+    `node/health/status-problems.ts node/status/machine-status.ts node/status/node-labels.ts
+     contracts/restore-api.ts index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",

@@ -1,9 +1,10 @@
 /**
  * The machines by zone, and one of them closely.
  */
-import { memberState } from "../../cli/operator/status-trouble.ts";
-import type { MachineStatus } from "../../cli/workers/machine-status.ts";
+
 import type { MemberStatus } from "../../src/index.ts";
+import { memberState } from "../../src/node/health/status-problems.ts";
+import type { MachineStatus } from "../../src/node/status/machine-status.ts";
 import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";

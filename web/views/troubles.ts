@@ -1,8 +1,9 @@
 /**
  * What is wrong, in the words of `crema status`, and what to do about it.
  */
-import type { Trouble } from "../../cli/operator/status-trouble.ts";
+
 import type { HistoryAnswer } from "../../src/http/history-answer.ts";
+import type { Trouble } from "../../src/node/health/status-problems.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { meaningOf, remedyFor } from "../remedies.ts";

@@ -9,6 +9,7 @@ import { Listening } from "../../cluster/founding/listening.ts";
 import { SystemRecovery } from "../../cluster/recovery/system-recovery.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Relays } from "../../transport/relay/relays.ts";
+import { HealthReports } from "../health/health-reports.ts";
 import { OldClientRequests } from "../legacy/old-client-requests.ts";
 import { Shutdown } from "../lifecycle/shutdown.ts";
 import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
@@ -30,7 +31,6 @@ import { SplitWatch } from "../reshard/split-watch.ts";
 import { CacheCounters } from "../status/cache-counters.ts";
 import { ClusterView } from "../status/cluster-view.ts";
 import { ExportProblems } from "../status/export-problems.ts";
-import { HealthReports } from "../status/health-reports.ts";
 import { MemberClients } from "../status/member-clients.ts";
 import { MemberMetrics } from "../status/member-metrics.ts";
 import { MemberReleases } from "../status/member-releases.ts";
@@ -63,6 +63,7 @@ export interface MembershipLayer {
   readonly placement: RuleChanges;
   readonly moves: ShardMoves;
   readonly outages: OutageWatch;
+  readonly health: HealthReports;
   readonly view: ClusterView;
   readonly rebalancing: Rebalancing;
   readonly resharding: Resharding;
@@ -194,6 +195,7 @@ export function createMembershipLayer({
     settings,
     moves,
     outages,
+    health,
     view,
     placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),

@@ -163,6 +163,11 @@ export class Membership {
     return this.#memory.born();
   }
 
+  /** @see NodeMemory.testWrite */
+  testWrite(): Promise<void> | null {
+    return this.#memory.testWrite();
+  }
+
   /** Seeks a cluster, or tells the one it belongs to that it is back. */
   enter(isBack: boolean): void {
     this.#entered = true;

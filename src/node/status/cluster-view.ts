@@ -12,17 +12,23 @@ import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { workersWith } from "../../cluster/machine-members.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
-import { unsafeToStop } from "../../cluster/safe-to-stop.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../../contracts/status.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
 import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import type { HealthReports } from "../health/health-reports.ts";
+import { type HealthSurvey, surveyHealth, withLastingLag } from "../health/health-survey.ts";
+import {
+  assessedMember,
+  assessedReports,
+  healthProblems,
+  unsafeByHealth,
+} from "../health/health-verdicts.ts";
+import { MemberTroubles, type ServingMember } from "../health/member-health.ts";
+import { unsafeToStop } from "../health/safe-to-stop.ts";
+import { isDown } from "../health/status-problems.ts";
 import type { RuleSuggestions } from "../placement/rule-suggestions.ts";
 import type { ExportProblems } from "./export-problems.ts";
-import type { HealthReports } from "./health-reports.ts";
-import { healthProblems, unsafeByHealth } from "./health-verdicts.ts";
-import { MemberTroubles, type ServingMember } from "./member-health.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
 
@@ -45,12 +51,10 @@ const HANDS_OVER_SINCE = 2;
 /** Reports gathered within this time are used again: many may ask at once. */
 const REPORTS_FRESH_MS = 250;
 
-type Gathered = readonly [ReadonlyMap<number, GroupReport>, Awaited<ReturnType<Quarantines["gather"]>>];
-
 export class ClusterView {
   readonly #node: ReportingMember;
   readonly #troubles: MemberTroubles;
-  #gathering: Promise<Gathered> | null = null;
+  #gathering: Promise<HealthSurvey> | null = null;
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: ReportingMember, calls: Rpc) {
@@ -87,25 +91,35 @@ export class ClusterView {
 
   async status(): Promise<ClusterStatus> {
     const { control } = this.#node;
-    const [[reports, quarantined], health, troubles, settings, suggestedRules, backup, exports, usage] =
-      await Promise.all([
-        this.#reports(),
-        this.#node.health.gather(),
-        this.#troubles.gather(),
-        this.#node.settings.gather(),
-        this.#node.suggestions.gather(),
-        this.#node.automaticBackups.status(),
-        this.#node.exportProblems.gather(),
-        control.map === null ? null : control.usage.gather(control.map),
-      ]);
+    const [survey, settings, suggestedRules, backup, exports, usage] = await Promise.all([
+      this.#survey(),
+      this.#node.settings.gather(),
+      this.#node.suggestions.gather(),
+      this.#node.automaticBackups.status(),
+      this.#node.exportProblems.gather(),
+      control.map === null ? null : control.usage.gather(control.map),
+    ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
-    const problems = [this.#node.problems(), backup?.problem ?? [], exports].flat();
-    const isLed = shardsOf(map).groups.every((group) => reports.get(group)?.leader != null);
-    problems.push(...healthProblems({ health, troubles }, this.members(), isLed));
+    const { quarantined } = survey;
+    const reports = assessedReports(survey);
+    const members = this.members().map((member) => assessedMember(survey, member));
     const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
     const isSplitting = (group: GroupId) =>
       reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
+    const shards = (map?.shards ?? []).map(({ wanted }, shard) => ({
+      shard: shardId(shard),
+      ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+      ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
+      ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
+    }));
+    const isServing = !shards.some((shard) => isDown(shard, members));
+    const problems = [
+      this.#node.problems(),
+      backup?.problem ?? [],
+      exports,
+      healthProblems(survey, members, isServing),
+    ].flat();
     return {
       nodeId: this.#node.nodeId,
       clusterId: this.#node.control.clusterId,
@@ -116,17 +130,9 @@ export class ClusterView {
         ? {}
         : { split: { target: map.split.target, paused: map.split.isPaused } }),
       replicationFactor: map?.replicationFactor ?? 0,
-      members: this.members().map((member) => {
-        const trouble = troubles.get(member.nodeId);
-        return trouble === undefined ? member : { ...member, trouble };
-      }),
+      members,
       system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
-      shards: (map?.shards ?? []).map(({ wanted }, shard) => ({
-        shard: shardId(shard),
-        ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
-        ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
-        ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
-      })),
+      shards,
       ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
       ...(problems.length === 0 ? {} : { problems }),
       ...(backup === null ? {} : { backup }),
@@ -139,13 +145,9 @@ export class ClusterView {
   async unsafeToStopReason(): Promise<string | null> {
     const { map } = this.#node.control;
     if (map === null) return null;
-    const { control, quarantines, shards, durable } = this.#node;
-    const [reports, quarantined, health, troubles] = await Promise.all([
-      control.gatherReports(),
-      quarantines.gather(),
-      this.#node.health.gather(),
-      this.#troubles.gather(),
-    ]);
+    const { shards, durable } = this.#node;
+    const survey = await surveyHealth(this.#node, this.#troubles);
+    const { reports, quarantined } = survey;
     for (const shard of quarantined.keys()) {
       const replica = shards.group(shard);
       // A quarantined replica on a disk loses nothing by a restart, which may bring the release that fixes it.
@@ -160,15 +162,17 @@ export class ClusterView {
     }
     return (
       unsafeToStop(map, reports, living, this.#node.nodeId, elders) ??
-      unsafeByHealth({ health, troubles }, [...reports.values()], workersWith(map, this.#node.nodeId))
+      unsafeByHealth(survey, workersWith(map, this.#node.nodeId))
     );
   }
 
-  #reports(): Promise<Gathered> {
+  #survey(): Promise<HealthSurvey> {
     const nowMs = this.#node.clock.nowMs();
     if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
       this.#gatheredAtMs = nowMs;
-      this.#gathering = Promise.all([this.#node.control.gatherReports(), this.#node.quarantines.gather()]);
+      this.#gathering = surveyHealth(this.#node, this.#troubles).then((survey) =>
+        withLastingLag(this.#node, survey),
+      );
     }
     return this.#gathering;
   }
@@ -219,6 +223,7 @@ function groupStatus(
   }
   const { leader, term, commitIndex, applyIndex, votersOutgoing, learners } = report;
   const voters = replicasInPlace(report, wanted, isDead);
+  const unavailable = voters.filter((node) => report.lagging.includes(node));
   const standby = learners.find((node) => voters.includes(node));
   return {
     leader,
@@ -227,6 +232,7 @@ function groupStatus(
     applyIndex,
     voters,
     ...(standby === undefined ? {} : { standby }),
+    ...(unavailable.length === 0 ? {} : { unavailable }),
     learners: learners.filter((node) => !voters.includes(node)),
     joint: votersOutgoing.length > 0,
     wanted,

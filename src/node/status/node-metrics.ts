@@ -2,23 +2,20 @@ import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import type { ChangeServer } from "../../changes/stream/change-server.ts";
 import type { Watches } from "../../changes/watches.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
-import type { Member } from "../../contracts/member.ts";
 import type { MemberState, NodeMetrics } from "../../contracts/status.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import type { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
 import type { PubSub } from "../../pubsub/pubsub.ts";
 import type { Backups } from "../../replica/backups.ts";
 import type { Capacity } from "../../replica/capacity/capacity.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import type { Forwarding } from "../../routing/forwarding.ts";
-import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { Router } from "../../routing/router.ts";
 import type { TurnWatch } from "../../scheduler/turn-watch.ts";
 import type { Bulk } from "../../transport/bulk.ts";
-import type { NodeStanding } from "../lifecycle/standing.ts";
-import type { SplitWatch } from "../reshard/split-watch.ts";
+import type { Relays } from "../../transport/relay/relays.ts";
+import { type ReadinessView, shardVerdicts } from "../health/readiness.ts";
 import type { CacheCounters } from "./cache-counters.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { ExportProblems } from "./export-problems.ts";
@@ -26,7 +23,7 @@ import type { PortWatch } from "./port-watch.ts";
 import type { ShardMoves } from "./shard-moves.ts";
 
 /** Everything that counts something. */
-export interface MeteredNode extends Member {
+export interface MeteredNode extends ReadinessView {
   readonly cacheCounters: CacheCounters;
   readonly quarantines: { readonly count: number };
   readonly router: Router;
@@ -43,9 +40,8 @@ export interface MeteredNode extends Member {
   readonly automaticBackups: AutomaticBackups;
   readonly exportProblems: ExportProblems;
   readonly moves: ShardMoves;
-  readonly splitWatch: SplitWatch;
   readonly portWatch: PortWatch;
-  readonly standing: NodeStanding;
+  readonly relays: Relays;
   readonly turns: TurnWatch;
   readonly view: Pick<ClusterView, "members">;
   storeCounters(): Readonly<Record<string, number>>;
@@ -183,6 +179,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     ...shardGauges(node),
     members_without_udp: node.portWatch.blocked("udp").length,
     members_without_tcp: node.portWatch.blocked("tcp").length,
+    members_relayed: node.relays.problems().length,
     gossip_local_health: node.gossip.localHealth,
     ready: node.notReadyReason() === null ? 1 : 0,
   };
@@ -202,16 +199,10 @@ function memberGauges(node: MeteredNode): Record<string, number> {
   return Object.fromEntries(Object.entries(count).map(([state, members]) => [`members_${state}`, members]));
 }
 
-/** Of all shards of the cluster, as this node sees them. Without a quorum: nobody can lead before machines return. */
+/** Of all shards of the cluster, as this node sees them. */
 function shardGauges(node: MeteredNode): Record<string, number> {
-  let withoutLeader = 0;
-  let withoutQuorum = 0;
-  for (const group of shardsOf(node.control.map).groups) {
-    if (node.leaderOf(group) !== null || node.splitWatch.excuses(group)) continue;
-    withoutLeader++;
-    if (quorumLoss(node, group) !== null) withoutQuorum++;
-  }
-  return { shards_without_leader: withoutLeader, shards_without_quorum: withoutQuorum };
+  const { electing, unreachable, unwritable } = shardVerdicts(node);
+  return { shards_without_leader: electing + unreachable, shards_without_quorum: unreachable + unwritable };
 }
 
 /** `packetsSent` under `swim_` becomes `swim_packets_sent_total`. */

@@ -22,6 +22,7 @@ import { lopsidedPartitions } from "./lopsided-partitions.ts";
 import { minorityPartition } from "./minority-partition.ts";
 import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { brokenLinks } from "./network/broken-links.ts";
+import { healthVerdicts } from "./network/health-verdicts.ts";
 import { majorityUnlisted, providerInPartition } from "./network/trusted-provider.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
@@ -70,6 +71,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   minorityPartition,
   lopsidedPartitions,
   brokenLinks,
+  healthVerdicts,
   leaderReturns,
   clonedDisk,
   removedReturns,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { troublesIn } from "../../../cli/operator/status-trouble.ts";
+import { troublesIn } from "../../../src/node/health/status-problems.ts";
 import { refuseLoss } from "../../../src/node/lifecycle/leave-check.ts";
 import { fleet } from "./split-fleet.ts";
 

@@ -412,6 +412,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
+  "health-verdicts": { patience: 1, scenario: "health-verdicts", options: {} },
   "broken-links": { patience: 1, scenario: "broken-links", options: {} },
   /** An in-memory cluster is founded anew under a busy client. */
   "client-outlives-cluster": { patience: 1, scenario: "client-outlives-cluster", options: {} },

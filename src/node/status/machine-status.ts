@@ -1,5 +1,5 @@
 /** The members of a status by machine: the workers of `crema-node --workers` are shown and addressed as one node. */
-import type { MemberStatus } from "../../src/index.ts";
+import type { MemberStatus } from "../../contracts/status.ts";
 
 export interface MachineStatus {
   /** Of a member without workers, its node id. */

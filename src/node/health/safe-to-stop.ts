@@ -6,14 +6,14 @@
  * stops in order. So at most one node is ever told to go at a time, as long as it is asked again when the last one is back; and
  * while it is away, nothing is lost that was acknowledged.
  */
-import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
-import { shardsOf } from "../placement/shard-map.ts";
-import { type ClusterMap, findMember } from "./cluster-map.ts";
-import { type GroupReport, standbysOf } from "./group-report.ts";
-import { machineCount, workersWith } from "./machine-members.ts";
-import { isPair, withoutLost } from "./rebalancing/electorate.ts";
-import { replicasInPlace } from "./rebalancing/group-movement.ts";
-import { sameSet } from "./rebalancing/replica-lists.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
+import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
+import { machineCount, workersWith } from "../../cluster/machine-members.ts";
+import { isPair, withoutLost } from "../../cluster/rebalancing/electorate.ts";
+import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
+import { sameSet } from "../../cluster/rebalancing/replica-lists.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 

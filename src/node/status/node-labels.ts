@@ -2,7 +2,7 @@
  * Short names for nodes: the shortest beginning of the id that is unique among all ids in sight, as git does it. A worker is called by
  * its machine and its number, as `5f3a/2`.
  */
-import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
+import type { ClusterStatus, MemberStatus } from "../../contracts/status.ts";
 
 const LABEL_CHARACTERS_MIN = 4;
 

@@ -14,11 +14,9 @@ async function threeNodes() {
   return { cluster, asked, other, result };
 }
 
-test("the status of one node names another that stays unready", async () => {
-  const { cluster, asked, other, result } = await threeNodes();
+test("the status of one node names another that is not ready", async () => {
+  const { asked, other, result } = await threeNodes();
   other.otherClusters.cloneFound("a clone runs");
-  expect((await result(asked.view.status())).problems).toBeUndefined();
-  await cluster.run(5_000);
   expect((await result(asked.view.status())).problems).toEqual(["10.0.0.2:7946 is not ready: a clone runs"]);
   other.otherClusters.cloneFound(null);
   expect((await result(asked.view.status())).problems).toBeUndefined();

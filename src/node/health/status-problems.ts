@@ -1,9 +1,10 @@
 /**
- * What is wrong in a cluster, read off its status. Replicas on their way and machines that leave are no trouble.
+ * What is wrong in a cluster, read off its status. Replicas on their way and machines that leave are no trouble. `crema status` and
+ * the dashboard run this on the status of a node of any release.
  */
-import type { ClusterStatus, GroupStatus, MemberStatus, MemberTroubleKind } from "../../src/index.ts";
-import { machinesIn } from "../workers/machine-status.ts";
-import { labelsOf } from "./node-labels.ts";
+import type { ClusterStatus, GroupStatus, MemberStatus, MemberTroubleKind } from "../../contracts/status.ts";
+import { machinesIn } from "../status/machine-status.ts";
+import { labelsOf } from "../status/node-labels.ts";
 
 /** The state of a shard that has lost replicas, while no replacement is planned. */
 const COPIES = ["one copy", "two copies"];
@@ -30,15 +31,23 @@ export function memberState({ state, trouble }: MemberStatus): string {
 /** `ok`, or what is going on: no leader or nobody to elect one, a joint change, replicas on their way, too few of them. */
 export function groupState(group: GroupStatus, members: readonly MemberStatus[]): string {
   if (group.quarantined !== undefined) return "quarantined";
-  const { leader, voters, wanted } = group;
+  const { leader, voters, wanted, unavailable = [] } = group;
   if (group.splitting === true) return "splitting";
   if (leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
+  if (unavailable.length > 0 && unavailable.length * 2 >= voters.length) return "no quorum";
   if (group.joint) return "changing";
-  const gone = [...new Set([...voters, ...wanted])].filter((node) => isGone(node, members));
+  const gone = [...new Set([...voters, ...wanted])].filter(
+    (node) => unavailable.includes(node) || isGone(node, members),
+  );
   const isReplaced = wanted.some((node) => !voters.includes(node) && !gone.includes(node));
   const copies = voters.filter((node) => !gone.includes(node)).length;
   if (!isReplaced && copies < wanted.length) return COPIES[copies - 1] ?? "few copies";
   return group.learners.length === 0 && sameNodes(group.voters, group.wanted) ? "ok" : "moving";
+}
+
+/** Whether the group commits no writes for lack of a leader or a majority. */
+export function isDown(group: GroupStatus, members: readonly MemberStatus[]): boolean {
+  return ["no leader", "no quorum"].includes(groupState(group, members));
 }
 
 export interface Trouble {
@@ -136,11 +145,14 @@ function isGone(node: string, members: readonly MemberStatus[]): boolean {
 }
 
 /** Whether a majority of the voters may answer: who is suspected may not. */
-function hasQuorum({ voters, wanted }: GroupStatus, members: readonly MemberStatus[]): boolean {
+function hasQuorum(
+  { voters, wanted, unavailable = [] }: GroupStatus,
+  members: readonly MemberStatus[],
+): boolean {
   const deciding = voters.length === 0 ? wanted : voters;
   const silent = deciding.filter((voter) => {
     const state = members.find(({ nodeId }) => nodeId === voter)?.state;
-    return state === "dead" || state === "suspect" || state === "left";
+    return unavailable.includes(voter) || state === "dead" || state === "suspect" || state === "left";
   });
   return deciding.length === 0 || silent.length * 2 < deciding.length;
 }

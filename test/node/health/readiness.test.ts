@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { NodeId } from "../../../src/base/ids.ts";
 import type { ClusterNode } from "../../../src/node/cluster-node.ts";
-import { notReadyReason, ReadinessWatch } from "../../../src/node/status/readiness.ts";
+import { notReadyReason, ReadinessWatch } from "../../../src/node/health/readiness.ts";
 
 const SOMEBODY = "00000000000000aa" as NodeId;
 
@@ -13,6 +13,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
     splitWatch: { excuses: () => false },
     knownLeaders: { isOnlyDoubted: () => false },
+    health: { unwritable: new Set() },
     otherClusters: { refusal: null },
     control: { map: { shardCount }, isListed: true },
     groups: { failedGroups: new Set(), get: () => ({ raft: { leader: SOMEBODY } }) },

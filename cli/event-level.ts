@@ -2,8 +2,10 @@
  * How loudly the daemon says what a node reports.
  */
 import type { NodeEvent } from "../src/index.ts";
+import { isWorkerDetail } from "../src/node/logging/event-subject.ts";
 
 export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
+  if (isWorkerDetail(event)) return "debug";
   switch (event.type) {
     case "leader-changed":
     case "configuration-changed":

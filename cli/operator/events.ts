@@ -2,6 +2,7 @@
  * `crema events`: what one node sees happen, as it happens.
  */
 import { describeEvent } from "../../src/index.ts";
+import { isWorkerDetail } from "../../src/node/logging/event-subject.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 
 export const eventsCommand: OperatorCommand = {
@@ -12,6 +13,7 @@ export const eventsCommand: OperatorCommand = {
   examples: [["$0 events --json", "print one JSON object per line"]],
   async run(given, { cluster, colours, stdout }) {
     for await (const event of cluster.events()) {
+      if (given.flags.json === undefined && isWorkerDetail(event)) continue;
       const time = new Date().toTimeString().slice(0, 8);
       const line =
         given.flags.json === undefined

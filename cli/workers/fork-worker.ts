@@ -4,12 +4,14 @@ import cluster from "node:cluster";
 import type { ToParent, ToWorker } from "../../src/run/workers/messages.ts";
 import type { StartProcess, WorkerProcess } from "../../src/run/workers/worker-slot.ts";
 import type { Logger } from "../daemon/log.ts";
+import type { MachineLog, SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
 
 export function forkWorker(
   start: WorkerStart,
   listener: Parameters<StartProcess>[1],
   log: Logger,
+  machineLog: MachineLog,
 ): WorkerProcess {
   const worker = cluster.fork();
   const { number } = start.launch;
@@ -18,8 +20,11 @@ export function forkWorker(
   // A message fails only if the worker has ended, which is reported below.
   const send = (message: WorkerStart | ToWorker): void => void worker.send(message, () => {});
   const closeHandedOver = trackHandOvers(worker.process);
-  worker.on("message", (message: ToParent | typeof HELLO) => {
-    if (message !== HELLO) return listener.onMessage(message);
+  worker.on("message", (message: ToParent | SharedLine | typeof HELLO) => {
+    if (message !== HELLO)
+      return message.type === "log"
+        ? machineLog.write(number, message, performance.now())
+        : listener.onMessage(message);
     for (const each of queued ?? []) send(each);
     queued = null;
   });

@@ -11,6 +11,7 @@ import type { DaemonSettings } from "../daemon/settings.ts";
 import { StopRequest } from "../daemon/stop-request.ts";
 import { WORKER_PROGRAM } from "../daemon-program.ts";
 import { forkWorker } from "./fork-worker.ts";
+import { MachineLog } from "./machine-log.ts";
 import type { WorkerPlan } from "./worker-plan.ts";
 
 const SHARED_PORTS = ["respPort", "httpPort", "changesPort"] as const;
@@ -32,11 +33,12 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   const { host, respPort, httpPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };
   const at = (port: number | null): string | null => (port === null ? null : formatAddress({ host, port }));
   log.info(`starting ${count} ${count === 1 ? "worker" : "workers"}`);
+  const machineLog = new MachineLog(log);
   const supervisor = new Supervisor({
     options,
     count,
     stored,
-    start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log),
+    start: (launch, listener) => forkWorker({ launch, logFormat, logLevel }, listener, log, machineLog),
     log: (level, message) => log[level](message),
     onReady: ({ nodeId, clusterId, address }, workers) => {
       const https = serverCert !== null && httpPort !== null ? { https: true } : {};

@@ -1,5 +1,6 @@
 /** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
-import { describeEvent } from "../../src/index.ts";
+import { describeEvent, type NodeEvent } from "../../src/index.ts";
+import { eventSubject } from "../../src/node/logging/event-subject.ts";
 import type { ToWorker } from "../../src/run/workers/messages.ts";
 import { RunningWorker } from "../../src/run/workers/running-worker.ts";
 import { type Order, WorkerLink } from "../../src/run/workers/worker-link.ts";
@@ -10,6 +11,7 @@ import { type Logger, openLog } from "../daemon/log.ts";
 import { MemoryWatch } from "../daemon/memory-watch.ts";
 import { STOP_SIGNALS } from "../daemon/stop-request.ts";
 import { eventLevel } from "../event-level.ts";
+import type { SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
 
 export function runWorker(): void {
@@ -40,14 +42,31 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     early.push(order);
   };
   const worker = await RunningWorker.open(link, {
-    onEvent: (event) => log[eventLevel(event)]({ event: event.type }, describeEvent(event)),
-    onLog: (level, message) => log[level](message),
+    onEvent: (event) => logEvent(event, log),
+    onLog: (level, message) =>
+      level === "warn"
+        ? send({ type: "log", level, message, subject: message } satisfies SharedLine)
+        : log[level](message),
     onFatal,
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.metrics().gauges);
   link.onOrder = (order) => void follow(worker, order, log);
   for (const order of early) link.onOrder(order);
   await worker.serve().catch((error: unknown) => startFailed(log, error));
+}
+
+function logEvent(event: NodeEvent, log: Logger): void {
+  const level = eventLevel(event);
+  const message = describeEvent(event);
+  if (level === "debug") log.debug({ event: event.type }, message);
+  else
+    send({
+      type: "log",
+      level,
+      message,
+      event: event.type,
+      subject: `${event.type} ${eventSubject(event)}`,
+    } satisfies SharedLine);
 }
 
 async function follow(worker: RunningWorker, order: Order, log: Logger): Promise<void> {

@@ -39,6 +39,19 @@ export interface MissingMember {
   readonly nodeId: NodeId;
   /** null if the address is unknown. */
   readonly address: Address | null;
+  /** Only of a worker: the id of its machine. */
+  readonly machine?: string;
+}
+
+/** What an event about a worker means for its machine. */
+export interface EventMachine {
+  readonly id: string;
+  /** The address of its first worker. */
+  readonly address: Address;
+  /** The number of the worker, from 1. */
+  readonly worker: number;
+  /** `machine`: it happened to the whole machine. `worker`: to this worker alone. `detail`: a step that is not news by itself. */
+  readonly scope: "machine" | "worker" | "detail";
 }
 
 /** An event of a node. @see docs/reference/events.md */
@@ -49,6 +62,8 @@ export type NodeEvent =
       readonly address: Address;
       /** Present if the member transferred its leaderships before it went silent, as in a graceful stop. */
       readonly handedOver?: true;
+      /** Present if the member is a worker. */
+      readonly machine?: EventMachine;
     }
   | {
       readonly type: "leader-changed";

@@ -6,6 +6,8 @@ export interface RecordedEvent {
   readonly wallMs: number;
   /** The node that emitted it. Of an event that many nodes emit, one of them. */
   readonly nodeId: string;
+  /** Only if that node is a worker: the id of its machine. */
+  readonly machine?: string;
   readonly event: NodeEvent;
   /** By id: the names that this node and those in the event had then. */
   readonly names: Readonly<Record<string, string>>;

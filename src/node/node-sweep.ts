@@ -16,6 +16,7 @@ import type { NodeHooks } from "./assembly/base-layer.ts";
 import type { HealthReports } from "./health/health-reports.ts";
 import type { ServingMember } from "./health/member-health.ts";
 import { notReadyReason, ReadinessWatch } from "./health/readiness.ts";
+import type { MemberEvents } from "./membership/member-events.ts";
 import { RuleSweep } from "./placement/rule-sweep.ts";
 import type { AutoSplit } from "./reshard/auto-split.ts";
 import type { SplitDriver } from "./reshard/split-driver.ts";
@@ -28,6 +29,7 @@ export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
   readonly health: HealthReports;
+  readonly memberEvents: MemberEvents;
   readonly moves: ShardMoves;
   readonly shardClocks: ShardClocks;
   readonly router: Router;
@@ -103,6 +105,7 @@ export class NodeSweep {
     this.#node.autoSplit.look();
     this.#node.oldClients.look();
     moves.look();
+    this.#node.memberEvents.releaseDue();
     this.#node.health.poll();
     this.checkReadiness();
     this.#node.outages.look();

@@ -5,10 +5,10 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../base/ids.ts";
-import { findMember } from "../cluster/cluster-map.ts";
 import type { NodeEvent } from "../contracts/node-events.ts";
 import type { RecentEvents, RecordedEvent } from "../contracts/recorded-event.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
+import { isWorkerDetail } from "../node/logging/event-subject.ts";
 import { EventLog } from "../node/status/event-log.ts";
 
 /** Argument: null for the whole history, or a time for the member's own events since then. Result: an array of records as JSON. */
@@ -25,7 +25,10 @@ const NOT_RECORDED: readonly NodeEvent["type"][] = [
   "checkpoint-taken",
 ];
 
-type HistoryNode = Pick<ClusterNode, "nodeId" | "clock" | "calls" | "control" | "gossip" | "view" | "log">;
+type HistoryNode = Pick<
+  ClusterNode,
+  "nodeId" | "clock" | "calls" | "control" | "gossip" | "view" | "log" | "worker"
+>;
 
 export class EventHistory {
   readonly #node: HistoryNode;
@@ -47,22 +50,32 @@ export class EventHistory {
 
   /** To be called with every event of this node. */
   record(event: NodeEvent): void {
-    const { nodeId: self, clock, control, log } = this.#node;
+    const { nodeId: self, clock, control, log, worker } = this.#node;
     // The map arrives before the node is ready, and also while shards have no leader.
     if (event.type === "map-changed" || event.type === "ready")
       this.#copy().catch((error: unknown) =>
         log("error", `failed to copy the event history: ${String(error)}`),
       );
-    if (NOT_RECORDED.includes(event.type) || (event.type === "leader-changed" && event.leader === null))
+    if (
+      NOT_RECORDED.includes(event.type) ||
+      isWorkerDetail(event) ||
+      (event.type === "leader-changed" && event.leader === null)
+    )
       return;
     if (
       event.type === "member-joined" &&
       (control.clusterId === null || clock.nowMs() - control.enteredAtMs < INTRODUCTIONS_MS)
     )
       return;
-    const ids = [self, ...(JSON.stringify(event).match(/\b[0-9a-f]{16}\b/g) ?? [])];
+    const ids = [self, worker?.machine ?? self, ...(JSON.stringify(event).match(/\b[0-9a-f]{16}\b/g) ?? [])];
     const names = Object.fromEntries(ids.flatMap((id) => this.#nameOf(nodeId(id)).map((name) => [id, name])));
-    this.#log.add({ wallMs: Math.round(clock.wallMs()), nodeId: self, event, names });
+    this.#log.add({
+      wallMs: Math.round(clock.wallMs()),
+      nodeId: self,
+      ...(worker && { machine: worker.machine }),
+      event,
+      names,
+    });
   }
 
   /** Concurrent calls share one round of requests. */
@@ -134,7 +147,10 @@ export class EventHistory {
   #nameOf(id: NodeId): readonly string[] {
     const { gossip, control } = this.#node;
     const name =
-      gossip.member(id)?.meta.name ?? (control.map === null ? null : findMember(control.map, id)?.name);
+      gossip.member(id)?.meta.name ??
+      control.map?.members.find(
+        ({ nodeId, worker }) => nodeId === id || (worker?.machine === id && worker.number === 1),
+      )?.name;
     return name ? [name] : [];
   }
 }

@@ -42,7 +42,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `node/health/status-problems.ts node/status/machine-status.ts node/status/node-labels.ts
+    `node/health/status-problems.ts node/logging/event-subject.ts node/status/machine-status.ts node/status/node-labels.ts
      contracts/restore-api.ts index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import type { ClusterStatus } from "../../src/contracts/status.ts";
-import { mergeWorkerEvents, withoutRepeatedAddress } from "../../web/machine-events.ts";
-import { fleetIn, namesIn, troublesIn } from "../../web/remembered.ts";
+import { recordText, withoutRepeatedAddress } from "../../web/machine-events.ts";
+import { fleetIn, troublesIn } from "../../web/remembered.ts";
 import { drawnCluster } from "./drawn-cluster.ts";
 
 /** Three machines with two workers each. `m0` is dead, and so is the first worker of `m1`. */
@@ -25,21 +25,15 @@ test("a problem of all workers is one problem of their machine", () => {
   ]);
 });
 
-test("an event of all workers is one event of their machine", () => {
-  const deaths = status.members.slice(0, 3).map((member) => ({
-    wallMs: 0,
-    nodeId: status.nodeId,
-    names: {},
-    event: { type: "member-died", nodeId: member.nodeId, address: { host: "a", port: 1 } } as const,
-  }));
-  const named = mergeWorkerEvents(deaths, status).map(
-    ({ event }) => "nodeId" in event && namesIn(status).of(event.nodeId),
-  );
-  expect(named).toEqual(["m0", "m1/1"]);
+test("an event of a worker is shown under the name of its machine", () => {
+  const { nodeId, worker } = status.members[3];
+  const record = { wallMs: 0, nodeId, machine: worker.machine, names: {}, event: { type: "leaving" } };
+  expect(recordText(record, status)).toBe("m1: leaving the cluster");
 });
 
 test.each([
   ["member a:1 joined at a:1", "member a:1 joined"],
+  ["without a:1 at a:1, b:1 at b:1: wait", "without a:1, b:1: wait"],
   ["member a:1 at a:1 is dead", "member a:1 is dead"],
   ["member a:1 joined at a:10", "member a:1 joined at a:10"],
 ])("'%s' is shown as '%s'", (text, shown) => {

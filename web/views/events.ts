@@ -4,27 +4,27 @@
 import { eventLevel } from "../../cli/event-level.ts";
 import type { RecordedEvent } from "../../src/contracts/recorded-event.ts";
 import type { ClusterStatus } from "../../src/index.ts";
-import { describeEvent } from "../../src/node/logging/event-text.ts";
 import { type Content, html } from "../dom/element.ts";
-import { mergeWorkerEvents, withoutRepeatedAddress } from "../machine-events.ts";
+import { recordText } from "../machine-events.ts";
 import { change, type Picture } from "../picture.ts";
 import { namesIn } from "../remembered.ts";
 
 const LISTED_MAX = 300;
 /** One death causes dozens of these. */
 const ROUTINE: readonly string[] = ["leader-changed", "shard-moved", "ready", "not-ready", "seed-reachable"];
-/** These say the same whichever node has emitted them. */
-const OF_CLUSTER = /^(member-|leader-changed$|shard-moved$)/;
 
 export function eventList({ events, showsRoutine, status }: Picture): Content {
   if (events === null || status === null) return null;
   // A node's own report of joining repeats what the others have observed.
   const observed = new Set<string>(
-    events.events.flatMap(({ event }) => (event.type === "member-joined" ? [event.nodeId] : [])),
+    events.events.flatMap(({ event }) =>
+      event.type === "member-joined" ? [event.nodeId, event.machine?.id ?? event.nodeId] : [],
+    ),
   );
-  const listed = mergeWorkerEvents(events.events, status).filter(
-    ({ event, nodeId }) =>
-      (showsRoutine || !ROUTINE.includes(event.type)) && !(event.type === "joined" && observed.has(nodeId)),
+  const listed = events.events.filter(
+    ({ event, nodeId, machine = nodeId }) =>
+      (showsRoutine || !ROUTINE.includes(event.type)) &&
+      !(event.type === "joined" && (observed.has(nodeId) || observed.has(machine))),
   );
   return html(
     "section",
@@ -60,8 +60,8 @@ export function eventList({ events, showsRoutine, status }: Picture): Content {
   );
 }
 
-function line({ wallMs, nodeId, event, names }: RecordedEvent, status: ClusterStatus): Content {
-  const text = `${OF_CLUSTER.test(event.type) ? "" : `${nodeId}: `}${describeEvent(event)}`;
+function line(record: RecordedEvent, status: ClusterStatus): Content {
+  const { wallMs, event } = record;
   const time = new Date(wallMs);
   const isToday = time.toDateString() === new Date().toDateString();
   const day = isToday ? "" : `${time.toLocaleDateString("en", { month: "short", day: "numeric" })} `;
@@ -69,6 +69,6 @@ function line({ wallMs, nodeId, event, names }: RecordedEvent, status: ClusterSt
     "li",
     { class: eventLevel(event) },
     html("time", { datetime: time.toISOString() }, day + time.toTimeString().slice(0, 8)),
-    html("span", {}, withoutRepeatedAddress(namesIn(status).within(text, names))),
+    html("span", {}, recordText(record, status)),
   );
 }

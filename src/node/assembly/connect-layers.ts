@@ -96,6 +96,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
       followRepairs(node);
+      node.memberEvents.mapChanged();
       node.splitWatch.mapChanged(map, previous);
       node.router.followLayout();
       node.splits.replicas.look();

@@ -16,6 +16,7 @@ import { ClusterProbe, listenMs } from "../membership/cluster-probe.ts";
 import { Invitations } from "../membership/invitations.ts";
 import { LostWorkers } from "../membership/lost-workers.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
+import { MemberEvents } from "../membership/member-events.ts";
 import { Membership } from "../membership/membership.ts";
 import { Neighbours } from "../membership/neighbours.ts";
 import { OtherClusters } from "../membership/other-clusters.ts";
@@ -47,6 +48,7 @@ import type { RequestLayer } from "./request-layer.ts";
 export interface MembershipLayer {
   readonly membership: Membership;
   readonly memberAddresses: MemberAddresses;
+  readonly memberEvents: MemberEvents;
   readonly lookout: ClusterProbe;
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
@@ -129,6 +131,7 @@ export function createMembershipLayer({
   });
   const seeking = { ...node, lookout, loneStarts, otherClusters };
   const memberAddresses: MemberAddresses = new MemberAddresses(seeking);
+  const memberEvents = new MemberEvents(node);
   const moves = new ShardMoves(node);
   const outages = new OutageWatch(seeking);
   const membership = resources.add(
@@ -180,6 +183,7 @@ export function createMembershipLayer({
   return {
     membership,
     memberAddresses,
+    memberEvents,
     lookout,
     loneStarts,
     otherClusters,
@@ -204,7 +208,7 @@ export function createMembershipLayer({
     splitWatch,
     oldClients,
     sweep: resources.add(
-      new NodeSweep({ ...serving, health, moves, outages, splits, autoSplit, oldClients }),
+      new NodeSweep({ ...serving, health, memberEvents, moves, outages, splits, autoSplit, oldClients }),
     ),
     repairs: resources.add(new Repairs({ ...node, usages }, stores)),
     usages,

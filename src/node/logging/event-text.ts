@@ -9,13 +9,13 @@ import { describeOutage } from "../status/outage-text.ts";
 export function describeEvent(event: NodeEvent): string {
   switch (event.type) {
     case "member-joined":
-      return `member ${event.nodeId} joined at ${formatAddress(event.address)}`;
+      return `${memberText(event)} joined at ${addressText(event)}`;
     case "member-suspected":
-      return `member ${event.nodeId} at ${formatAddress(event.address)} is suspected to be dead${stoppedText(event)}`;
+      return `${memberText(event)} at ${addressText(event)} is suspected to be dead${stoppedText(event)}`;
     case "member-died":
-      return `member ${event.nodeId} at ${formatAddress(event.address)} is dead${stoppedText(event)}`;
+      return `${memberText(event)} at ${addressText(event)} is dead${stoppedText(event)}`;
     case "member-left":
-      return `member ${event.nodeId} at ${formatAddress(event.address)} left`;
+      return `${memberText(event)} at ${addressText(event)} left`;
     case "leader-changed": {
       const leader = event.leader === null ? "has no leader" : `is led by ${event.leader}`;
       return `${groupText(event.group)} ${leader} in term ${event.term}`;
@@ -104,6 +104,17 @@ export function describeEvent(event: NodeEvent): string {
       // A node of a later release may send what this one has no words for.
       return JSON.stringify(event satisfies never);
   }
+}
+
+type MemberEvent = Extract<NodeEvent, { readonly type: `member-${string}` }>;
+
+function memberText({ nodeId, machine }: MemberEvent): string {
+  if (machine === undefined) return `member ${nodeId}`;
+  return `${machine.scope === "machine" ? "" : `worker ${machine.worker} of `}machine ${machine.id}`;
+}
+
+function addressText({ address, machine }: MemberEvent): string {
+  return formatAddress(machine?.address ?? address);
 }
 
 function stoppedText({ handedOver }: { readonly handedOver?: true }): string {

@@ -13,12 +13,14 @@ import { WireError } from "../../wire/wire-error.ts";
 import type { Shutdown } from "../lifecycle/shutdown.ts";
 import type { PortWatch } from "../status/port-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
+import type { MemberEvents } from "./member-events.ts";
 import type { Membership } from "./membership.ts";
 import type { OtherClusters } from "./other-clusters.ts";
 import type { SeedlessStarts } from "./seedless-starts.ts";
 
 /** A member, and those who want to hear what gossip says. */
 export interface ListeningMember extends Member {
+  readonly memberEvents: MemberEvents;
   readonly moves: ShardMoves;
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
@@ -96,7 +98,7 @@ function hearOfMember(
   member: GossipMember,
 ): void {
   const isSilent = type === "member-suspected" || type === "member-died";
-  node.events.emit({
+  node.memberEvents.report({
     type,
     nodeId: member.id,
     address: member.address,

@@ -3,6 +3,7 @@
  * limit, so that frequent events do not displace rare ones.
  */
 import type { RecordedEvent } from "../../contracts/recorded-event.ts";
+import { eventSubject } from "../logging/event-subject.ts";
 
 export const EVENTS_PER_TYPE_MAX = 100;
 const CHARACTERS_PER_TYPE_MAX = 32 * 1024;
@@ -46,24 +47,22 @@ export class EventLog {
 }
 
 /** Equal for records of one type that may describe the same event. */
-function subjectOf({ nodeId, event }: RecordedEvent): string {
+function subjectOf({ nodeId, machine = nodeId, event }: RecordedEvent): string {
   switch (event.type) {
     case "member-joined":
     case "member-suspected":
     case "member-died":
     case "member-left":
-      return event.nodeId;
     case "leader-changed":
     case "shard-moved":
     case "split-started":
     case "shards-doubled":
     case "split-completed":
-      return JSON.stringify(event);
     case "outage":
     case "outage-over":
-      return `${event.system} ${event.shards}`;
+      return eventSubject(event);
     default:
-      return `${nodeId} ${JSON.stringify(event)}`;
+      return `${machine} ${eventSubject(event)}`;
   }
 }
 

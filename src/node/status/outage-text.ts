@@ -22,8 +22,9 @@ export function describeOutage(event: Extract<NodeEvent, { type: "outage" | "out
     ...(event.shards.length === 0 ? [] : ["requests for their keys fail"]),
     ...(event.system ? ["no member can join, leave or be replaced"] : []),
   ];
-  const missing = event.missing.slice(0, NAMED_MAX).map(memberText).join(", ");
-  const others = event.missing.length > NAMED_MAX ? ` and ${event.missing.length - NAMED_MAX} others` : "";
+  const machines = onePerMachine(event.missing);
+  const missing = machines.slice(0, NAMED_MAX).map(memberText).join(", ");
+  const others = machines.length > NAMED_MAX ? ` and ${machines.length - NAMED_MAX} others` : "";
   const cause =
     missing === ""
       ? "A majority of their voters is reachable"
@@ -50,8 +51,19 @@ function shardsText(shards: readonly ShardId[]): string {
   return `${shards.length === 1 ? "shard" : "shards"} ${texts.join(", ")}`;
 }
 
-function memberText({ nodeId, address }: MissingMember): string {
-  return address === null ? nodeId : `${nodeId} at ${formatAddress(address)}`;
+/** Of each machine, the worker with the lowest port. */
+function onePerMachine(missing: readonly MissingMember[]): readonly MissingMember[] {
+  const first = new Map<string, MissingMember>();
+  for (const member of missing) {
+    const id = member.machine ?? member.nodeId;
+    if ((member.address?.port ?? 0) < (first.get(id)?.address?.port ?? Number.POSITIVE_INFINITY))
+      first.set(id, member);
+  }
+  return [...first.values()];
+}
+
+function memberText({ nodeId, machine = nodeId, address }: MissingMember): string {
+  return address === null ? machine : `${machine} at ${formatAddress(address)}`;
 }
 
 function lastedText(ms: number): string {

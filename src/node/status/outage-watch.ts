@@ -117,7 +117,11 @@ export class OutageWatch {
     });
     return [...new Set(needed)].sort().map((nodeId) => {
       const listed = control.map === null ? null : findMember(control.map, nodeId);
-      return { nodeId, address: gossip.member(nodeId)?.address ?? listed?.address ?? null };
+      return {
+        nodeId,
+        address: gossip.member(nodeId)?.address ?? listed?.address ?? null,
+        ...(listed?.worker && { machine: listed.worker.machine }),
+      };
     });
   }
 }

@@ -1,0 +1,43 @@
+/** Events and warnings of workers go through their parent, which logs once what several of them report. */
+import type { Logger } from "../daemon/log.ts";
+
+/** The workers of a machine notice the same thing within this time. */
+const TOGETHER_MS = 30_000;
+const SUBJECTS_MAX = 1_000;
+
+/** A worker's message to its parent. */
+export interface SharedLine {
+  readonly type: "log";
+  readonly level: "info" | "warn";
+  readonly message: string;
+  /** The type of the event, if the line describes one. */
+  readonly event?: string;
+  /** Equal for lines that report the same thing. */
+  readonly subject: string;
+}
+
+/** Logs repetitions by other workers at the level `debug`. What one worker reports twice has happened twice. */
+export class MachineLog {
+  readonly #log: Pick<Logger, "debug" | "info" | "warn">;
+  /** By subject, the oldest first. */
+  readonly #recent = new Map<string, { readonly atMs: number; readonly workers: Set<number> }>();
+
+  constructor(log: Pick<Logger, "debug" | "info" | "warn">) {
+    this.#log = log;
+  }
+
+  write(worker: number, { level, message, event, subject }: SharedLine, nowMs: number): void {
+    for (const [oldest, { atMs }] of this.#recent) {
+      if (nowMs - atMs < TOGETHER_MS && this.#recent.size < SUBJECTS_MAX) break;
+      this.#recent.delete(oldest);
+    }
+    const workers = this.#recent.get(subject)?.workers;
+    const isRepetition = workers !== undefined && !workers.has(worker);
+    if (isRepetition) workers.add(worker);
+    else {
+      this.#recent.delete(subject);
+      this.#recent.set(subject, { atMs: nowMs, workers: new Set([worker]) });
+    }
+    this.#log[isRepetition ? "debug" : level]({ worker, event }, message);
+  }
+}

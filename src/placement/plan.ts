@@ -9,9 +9,10 @@ import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../base/limits.ts";
 import { LimitedReplicas } from "./limited-replicas.ts";
 import { evenOut } from "./load-balance.ts";
+import { FILL_MAX, FULL, NodeFills } from "./node-fills.ts";
 import { eligibleMembers, type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { preferredLeaders } from "./preferred-leaders.ts";
-import { quotasOf } from "./quotas.ts";
+import { type Quota, quotasOf } from "./quotas.ts";
 import { nodeSeed, rendezvousScore } from "./rendezvous.ts";
 import { ReplicaTable } from "./replica-table.ts";
 import { Replicas } from "./replicas.ts";
@@ -38,8 +39,10 @@ export interface UnmetGoals {
   readonly copies: number;
   /** Shards that are not spread over the zones. */
   readonly zones: number;
-  /** Machines with less than their share of the replicas. */
+  /** Machines with no room for their share of the data. */
   readonly balance: number;
+  /** Machines that stay well above their limits, or full while another has room. */
+  readonly limits: number;
 }
 
 /** A plan, and the effect of memory limits on it. */
@@ -48,10 +51,17 @@ export interface SizedPlan {
   readonly unmet: UnmetGoals;
   /** Shards that get a missing copy on a node without room for it. */
   readonly overfilling: ReadonlySet<number>;
+  /** Shards that move to make room for a missing copy, and so are part of a repair. */
+  readonly displaced: ReadonlySet<number>;
 }
 
+/** In an evenly full cache, all fills are between these. */
+const ROOMY = 0.75;
+const OVERFULL = 1.05;
+
 const UNHINDERED = Object.freeze({
-  unmet: { copies: 0, zones: 0, balance: 0 },
+  unmet: { copies: 0, zones: 0, balance: 0, limits: 0 },
+  displaced: new Set<number>(),
   overfilling: new Set<number>(),
 });
 
@@ -116,18 +126,33 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
   if (sizes === undefined) return { ...UNHINDERED, rows: rowsOf(ideal) };
 
   const table = currentTable();
-  const limited = new LimitedReplicas(table, weighted, quotas, sizes);
-  if (limited.hasRoomFor(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
+  const fills = new NodeFills(table, weighted, quotas, sizes);
+  const limited = new LimitedReplicas(table, quotas, fills);
+  if (limited.accepts(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
   limited.plan(
     target,
     held.map(({ length }) => length),
   );
-  const unmet = {
-    copies: held.filter((_, shard) => table.nodesOf(shard).length < target).length,
-    zones: held.filter((_, shard) => table.isCrowded(shard)).length,
-    balance: quotas.filter(({ low }, node) => table.countOf(node) < low).length,
+  const { overfilling, displaced } = limited;
+  return { rows: rowsOf(table), unmet: unmetIn(table, target, quotas, fills), overfilling, displaced };
+}
+
+function unmetIn(
+  table: ReplicaTable,
+  target: number,
+  quotas: readonly Quota[],
+  fills: NodeFills,
+): UnmetGoals {
+  const planned = fills.nodes.map((node) => fills.holding(node, table.shardsOf(node)));
+  const fillMax = planned.some((fill) => fill < ROOMY) ? FULL : OVERFULL;
+  return {
+    copies: fills.largestFirst.filter((shard) => table.nodesOf(shard).length < target).length,
+    zones: fills.largestFirst.filter((shard) => table.isCrowded(shard)).length,
+    balance: quotas.filter(
+      ({ low }, node) => table.countOf(node) < low && fills.ofAverageShards(node, low) > FILL_MAX,
+    ).length,
+    limits: planned.filter((fill) => fill > fillMax).length,
   };
-  return { rows: rowsOf(table), unmet, overfilling: limited.overfilling };
 }
 
 /** Nobody is alive: nothing moves, and shards without a place go to the nodes that remain. */

@@ -57,6 +57,11 @@ export class ReplicaTable {
     return this.nodesOf(shard).filter((other) => this.zoneOf[other] === this.zoneOf[node]).length;
   }
 
+  /** Whether `shard` is spread over the zones at least as well after a replica has moved. */
+  keepsZones(shard: number, from: NodeIndex, to: NodeIndex): boolean {
+    return this.zoneOf[to] === this.zoneOf[from] || this.inZoneOf(to, shard) < this.inZoneOf(from, shard);
+  }
+
   /** Whether some zone has more replicas of `shard` than it should. */
   isCrowded(shard: number): boolean {
     return this.nodesOf(shard).some((node) => this.inZoneOf(node, shard) > this.zoneMax);

@@ -39,6 +39,11 @@ export function addUsage(left: Usage, right: Usage = NO_USAGE): Usage {
   };
 }
 
+/** The product in each unit. */
+export function scaleUsage({ bytes, entries, heapBytes }: Usage, factor: number): Usage {
+  return { bytes: bytes * factor, entries: entries * factor, heapBytes: heapBytes * factor };
+}
+
 /** The share of the nearest limit that `used` takes. */
 export function fillOf(used: Usage, limit: Usage = NO_USAGE): number {
   let fill = 0;

@@ -7,8 +7,8 @@ import { amount } from "../support/amount.ts";
 
 const EQUAL_SHARDS = Array(16).fill(10);
 
-/** Starts with the first `founders` of `machines`, and plans until nothing moves. */
-function settle(machines, founders: number, shardBytes: number[] = EQUAL_SHARDS) {
+/** Starts with the first `founders` of `machines`, or with these machines for each shard, and plans until nothing moves. */
+function settle(machines, founders: number | number[][], shardBytes: number[] = EQUAL_SHARDS) {
   const members = machines.map(({ zone = "", state = "alive", weight = 1 }, at) => ({
     id: idOf(at + 1),
     zone,
@@ -29,18 +29,31 @@ function settle(machines, founders: number, shardBytes: number[] = EQUAL_SHARDS)
     members.map(({ id }) =>
       shardBytes.reduce((sum, bytes, shard) => sum + (rows[shard].includes(id) ? bytes : 0), 0),
     );
-  let current = planReplicas({
-    ...input,
-    members: members.slice(0, founders).map((member) => ({ ...member, state: "alive" })),
-    current: [],
-  });
+  let current = Array.isArray(founders)
+    ? founders.map((row) => row.map((at) => members[at].id))
+    : planReplicas({
+        ...input,
+        members: members.slice(0, founders).map((member) => ({ ...member, state: "alive" })),
+        current: [],
+      });
   const before = bytesIn(current);
-  // One shard at a time, as when moves are throttled.
+  let peak = before;
+  // One shard at a time, as when moves are throttled. A move waits for room, unless the plan says that there will be none.
   for (let moves = 0; moves < 200; moves++) {
-    const { rows, unmet } = planWithinLimits({ ...input, members, current, sizes });
-    const next = rows.findIndex((row, shard) => `${row.toSorted()}` !== `${current[shard].toSorted()}`);
-    if (next < 0) return { before, held: bytesIn(rows), unmet };
+    const { rows, unmet, overfilling } = planWithinLimits({ ...input, members, current, sizes });
+    const moving = [...rows.keys()].filter(
+      (shard) => `${rows[shard].toSorted()}` !== `${current[shard].toSorted()}`,
+    );
+    const held = bytesIn(current);
+    if (moving.length === 0) return { before, held, peak, unmet, rows };
+    const fits = (shard) =>
+      bytesIn(current.with(shard, rows[shard])).every(
+        (bytes, at) => bytes <= Math.max(held[at], machines[at].bytes),
+      );
+    const next = moving.find((shard) => overfilling.has(shard) || fits(shard));
+    if (next === undefined) throw new Error("all moves wait for room");
     current = current.with(next, rows[next]);
+    peak = bytesIn(current).map((bytes, at) => Math.max(bytes, peak[at]));
   }
   throw new Error("the placement does not settle");
 }
@@ -52,7 +65,7 @@ test("moves for balance and zones settle, keep all copies and fill no machine be
     bytes: fc.integer({ min: 10, max: 400 }),
     zone: fc.constantFrom("a", "b", "c"),
   });
-  const shards = fc.array(fc.nat(40), { minLength: 4, maxLength: 16 });
+  const shards = fc.array(fc.oneof(fc.nat(40), fc.nat(5), fc.nat(150)), { minLength: 4, maxLength: 16 });
   fc.assert(
     fc.property(fc.array(machine, { minLength: 4, maxLength: 8 }), shards, (machines, shardBytes) => {
       const { before, held, unmet } = settle(machines, 3, shardBytes);
@@ -89,4 +102,53 @@ test("a full cache is repaired, but not beyond the memory of a process", () => {
   expect(settle([dead, ...sized(120, 120, 120)], 4).held).toEqual([0, 160, 160, 160]);
   const bounded = Array(3).fill({ bytes: 130, fatalBytes: 130 });
   expect(settle([dead, ...bounded], 4).held.slice(1)).toEqual([130, 130, 130]);
+});
+
+test.each(["dead", "draining"])(
+  "a small machine makes room for the copies of a %s one that a large machine cannot take",
+  (state) => {
+    const rows = [
+      [0, 1, 2],
+      [0, 1, 2],
+      [2, 3, 4],
+      [2, 3, 4],
+      [0, 3, 4],
+    ];
+    const { held, peak, unmet } = settle(
+      [{ bytes: 100, state }, ...sized(1_000, 40, 36, 36)],
+      rows,
+      Array(5).fill(10),
+    );
+    expect([held[0], held[1], unmet.copies]).toEqual([0, 50, 0]);
+    expect(Math.max(peak[3], peak[4])).toBeLessThanOrEqual(36);
+  },
+);
+
+test("repairs settle, and overfill no machine while a machine with ample room lacks one of its shards", () => {
+  const limits = fc.array(fc.integer({ min: 60, max: 160 }), { minLength: 3, maxLength: 5 });
+  const shards = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 6, maxLength: 16 });
+  fc.assert(
+    fc.property(limits, shards, (small, shardBytes) => {
+      const machines = [{ bytes: 100, state: "draining" }, ...sized(10_000, ...small)];
+      const { held, rows } = settle(machines, machines.length, shardBytes);
+      const overfilled = held.flatMap((bytes, at) => (bytes > machines[at].bytes ? idOf(at + 1) : []));
+      expect(
+        rows.filter((row) => !row.includes(idOf(2)) && row.some((id) => overfilled.includes(id))),
+      ).toEqual([]);
+    }),
+    { numRuns: amount(40, 2_000), endOnFailure: true },
+  );
+});
+
+test("large shards that share machines are spread, unless they are small against the limits", () => {
+  const rows = [...Array(8).keys()].map((shard) => (shard < 4 ? [0, 1, 2] : [3, 4, 5]));
+  const shardBytes = [100, 100, 5, 5, 5, 5, 5, 5];
+  expect(Math.max(...settle(sized(...Array(6).fill(300)), rows, shardBytes).held)).toBeLessThanOrEqual(120);
+  const { before, held } = settle(sized(...Array(6).fill(30_000)), rows, shardBytes);
+  expect(held).toEqual(before);
+});
+
+test("a machine that stays full while others have room is reported, and an evenly full cache is not", () => {
+  expect(settle(sized(400, 400, 160), 3).unmet.limits).toBe(1);
+  expect(settle(sized(160, 160, 160), 3).unmet.limits).toBe(0);
 });

@@ -4,7 +4,7 @@ import { shardsOf } from "../../placement/shard-map.ts";
 import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";
-import { machineOf, machineOfNode } from "../machine-members.ts";
+import { machineCount, machineOf, machineOfNode } from "../machine-members.ts";
 import { placementPlan } from "../rebalancing/placement-moves.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
 import { MoveBudget } from "./move-budget.ts";
@@ -78,7 +78,7 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
 export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
   if (map.members.some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
     return [];
-  const { unmet, shards, overfilling } = placementPlan(map, usage);
+  const { unmet, shards, overfilling, displaced } = placementPlan(map, usage);
   const budget = new MoveBudget(map, usage);
   const blocked = shards.filter(
     (row, shard) => !overfilling.has(shard) && !budget.has(shard, row, false),
@@ -87,8 +87,12 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
   const goals = [
     ...(unmet.copies > 0 ? [`to keep all copies of ${ofShards(unmet.copies)}`] : []),
     ...(unmet.zones > 0 ? [`to spread ${ofShards(unmet.zones)} over the zones`] : []),
+    ...(unmet.limits > 0
+      ? [`to keep ${unmet.limits} of ${machineCount(map.members)} machines below their limits`]
+      : []),
   ];
-  if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
+  if (goals.length === 0 && displaced.size === 0 && unmet.balance + blocked > 0)
+    goals.push("to balance the replicas");
   return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
 }
 

@@ -78,7 +78,9 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
       moving++;
       copies.take(report, current);
     }
-    const planned = intended(current, plan.shards[shard] ?? current, map, facts);
+    const row = plan.shards[shard] ?? current;
+    const isDisplaced = plan.displaced.has(shard);
+    const planned = isDisplaced ? row : intended(current, row, map, facts);
     const change = changeOf(current, planned, movement, facts);
     const move = {
       shard,
@@ -86,7 +88,10 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
       current,
       wanted: planned,
       remaining,
-      urgency: urgencyOf(current, planned, map, facts),
+      urgency: Math.max(
+        urgencyOf(current, planned, map, facts),
+        isDisplaced ? URGENCY.lacking : URGENCY.balance,
+      ),
     };
     if (change !== null && !change.free) {
       moves.push(move);

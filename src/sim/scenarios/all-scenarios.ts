@@ -36,6 +36,7 @@ import { seedsDown } from "./seeds-down.ts";
 import { silentLeaver } from "./silent-leaver.ts";
 import { lastCopiesDrain, slowDrains } from "./sized/slow-drains.ts";
 import { unequalMachines } from "./sized/unequal-machines.ts";
+import { unequalShards } from "./sized/unequal-shards.ts";
 import { pausedProcess, slowDisk } from "./slow-machines.ts";
 import { orderlyEnds, twoMachines } from "./two-machines.ts";
 import { twoReleases } from "./two-releases.ts";
@@ -65,6 +66,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   slowDrains,
   lastCopiesDrain,
   unequalMachines,
+  unequalShards,
   scaleOutAndIn,
   growingFleet,
   loseSixOfNine,

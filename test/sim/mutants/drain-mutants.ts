@@ -41,4 +41,11 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "unequal-machines",
     caughtBy: ["evictions", "scenario"],
   },
+  {
+    name: "balance-counts-only-replicas",
+    what: "A machine keeps several large shards as long as it has its number of replicas.",
+    edits: [{ file: "src/placement/limited-replicas.ts", find: "this.#relieveOverloaded();", replace: "" }],
+    world: "unequal-shards",
+    caughtBy: ["scenario"],
+  },
 ]);

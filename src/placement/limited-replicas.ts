@@ -88,7 +88,9 @@ export class LimitedReplicas {
     // Other moves could take the room that is being made.
     if (this.displaced.size > 0) return;
     for (const shard of largestFirst) this.#spreadOverZones(shard);
-    for (const shard of largestFirst) this.#balance(shard);
+    const surpluses = this.#fills.nodes.map((node) => this.#surplus(node));
+    if (Math.max(...surpluses) - Math.min(...surpluses) >= 2)
+      for (const shard of largestFirst) this.#balance(shard);
     this.#relieveOverloaded();
   }
 
@@ -128,8 +130,12 @@ export class LimitedReplicas {
   #makeRoom(node: NodeIndex, wanted: number, target: number): boolean {
     const table = this.#table;
     const fills = this.#fills;
-    const receivers = this.#emptiest(fills.nodes.filter((to) => fills.of(to) < FILL_MAX));
+    // Only towards larger nodes: otherwise two nodes could take turns in making room for one copy.
+    const receivers = this.#emptiest(
+      fills.nodes.filter((to) => fills.isLarger(to, node) && fills.of(to) < FILL_MAX),
+    );
     const moves: Move[] = [];
+    if (receivers.length === 0) return false;
     for (const shard of fills.largestFirst) {
       if (fills.of(node, [wanted]) <= FILL_MAX || fills.bytesOf(shard) === 0) break;
       if (!table.holds(node, shard) || table.nodesOf(shard).length < target) continue;
@@ -141,7 +147,7 @@ export class LimitedReplicas {
       fills.add(to, shard);
       moves.push({ shard, to });
     }
-    const fits = fills.of(node, [wanted]) <= (moves.length > 0 ? 1 : FILL_MAX);
+    const fits = fills.of(node, [wanted]) <= (this.#mayFill(node, wanted, true) ? 1 : FILL_MAX);
     for (const { shard, to } of moves) {
       if (fits) {
         table.remove(shard, node);

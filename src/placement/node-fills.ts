@@ -87,6 +87,12 @@ export class NodeFills {
     return fillOf(addUsage(scaleUsage(this.#meanSize, count), capacity?.reserved), capacity?.limit);
   }
 
+  /** A strict order by capacity, and among equals by index. */
+  isLarger(node: NodeIndex, other: NodeIndex): boolean {
+    const perShard = (at: NodeIndex): number => fillOf(this.#meanSize, this.capacities[at]?.limit);
+    return (perShard(other) - perShard(node) || other - node) > 0;
+  }
+
   /** `fill` in relation to what is fair for `node`: at most 1 if it is fair. Lack of memory ranks above any imbalance. */
   pressure(node: NodeIndex, fill = this.of(node)): number {
     return fill / (fill > FILL_MAX ? NEGLIGIBLE / TOLERANCE : (this.#fair[node] ?? FILL_MAX));

@@ -136,7 +136,16 @@ test("repairs settle, and overfill no machine while a machine with ample room la
         rows.filter((row) => !row.includes(idOf(2)) && row.some((id) => overfilled.includes(id))),
       ).toEqual([]);
     }),
-    { numRuns: amount(40, 2_000), endOnFailure: true },
+    {
+      numRuns: amount(40, 2_000),
+      examples: [
+        [
+          [124, 67, 153, 99],
+          [4, 18, 13, 18, 25, 30, 28, 26, 13, 15, 25, 11, 21],
+        ],
+      ],
+      endOnFailure: true,
+    },
   );
 });
 

@@ -79,6 +79,8 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
   if (map.members.some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
     return [];
   const { unmet, shards, overfilling, displaced } = placementPlan(map, usage);
+  // Such a plan covers only the repair.
+  if (displaced.size > 0) return [];
   const budget = new MoveBudget(map, usage);
   const blocked = shards.filter(
     (row, shard) => !overfilling.has(shard) && !budget.has(shard, row, false),
@@ -91,8 +93,7 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
       ? [`to keep ${unmet.limits} of ${machineCount(map.members)} machines below their limits`]
       : []),
   ];
-  if (goals.length === 0 && displaced.size === 0 && unmet.balance + blocked > 0)
-    goals.push("to balance the replicas");
+  if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
   return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
 }
 

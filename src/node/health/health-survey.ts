@@ -51,18 +51,20 @@ export async function surveyHealth(
   };
 }
 
-/** `survey` without voters that lag only for a moment, as all do after a leader transfer. */
-export async function withLastingLag(node: Member, survey: HealthSurvey): Promise<HealthSurvey> {
+/** `survey` without lag and unreadiness that pass in a moment, as they do when a leader or a replica moves. */
+export async function withoutTransients(node: SurveyingMember, survey: HealthSurvey): Promise<HealthSurvey> {
   const hasLag = ({ voters, lagging }: GroupReport): boolean =>
     voters.some((voter) => lagging.includes(voter));
-  // A silent member would cost another timeout.
-  if (survey.silent.size > 0 || ![...survey.reports.values()].some(hasLag)) return survey;
+  const unready = [...survey.health].flatMap(([member, report]) => (report.unready === null ? [] : member));
+  const isClean = unready.length === 0 && ![...survey.reports.values()].some(hasLag);
+  // With a silent or troubled member, the cluster is unhealthy anyway.
+  if (survey.silent.size > 0 || survey.troubles.size > 0 || isClean) return survey;
   if (await node.waitFor(() => node.lifecycle.isClosed, SECOND_LOOK_MS)) return survey;
-  const later = await node.control.gatherReports();
+  const [later, health] = await Promise.all([node.control.gatherReports(), node.health.gather(unready)]);
   const reports = [...survey.reports].map(([group, report]) => {
     const lasts = (replica: NodeId): boolean =>
       !report.voters.includes(replica) || later.get(group)?.lagging.includes(replica) !== false;
     return [group, { ...report, lagging: report.lagging.filter(lasts) }] as const;
   });
-  return { ...survey, reports: new Map(reports) };
+  return { ...survey, reports: new Map(reports), health: new Map([...survey.health, ...health]) };
 }

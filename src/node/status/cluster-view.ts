@@ -17,7 +17,7 @@ import type { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { HealthReports } from "../health/health-reports.ts";
-import { type HealthSurvey, surveyHealth, withLastingLag } from "../health/health-survey.ts";
+import { type HealthSurvey, surveyHealth, withoutTransients } from "../health/health-survey.ts";
 import {
   assessedMember,
   assessedReports,
@@ -171,7 +171,7 @@ export class ClusterView {
     if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
       this.#gatheredAtMs = nowMs;
       this.#gathering = surveyHealth(this.#node, this.#troubles).then((survey) =>
-        withLastingLag(this.#node, survey),
+        withoutTransients(this.#node, survey),
       );
     }
     return this.#gathering;

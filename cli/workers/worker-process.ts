@@ -14,6 +14,9 @@ import { eventLevel } from "../event-level.ts";
 import type { SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";
 
+/** For so long after it has joined, a worker hears of members that were there before it. */
+const INTRODUCTIONS_MS = 2_000;
+
 export function runWorker(): void {
   // A terminal and systemd signal all processes of the node. The parent then stops the workers together.
   for (const signal of STOP_SIGNALS) process.on(signal, () => {});
@@ -42,7 +45,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     early.push(order);
   };
   const worker = await RunningWorker.open(link, {
-    onEvent: (event) => logEvent(event, log),
+    onEvent: eventLogger(log, link.number),
     onLog: (level, message) =>
       level === "warn"
         ? send({ type: "log", level, message, subject: message } satisfies SharedLine)
@@ -55,18 +58,26 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
   await worker.serve().catch((error: unknown) => startFailed(log, error));
 }
 
-function logEvent(event: NodeEvent, log: Logger): void {
-  const level = eventLevel(event);
-  const message = describeEvent(event);
-  if (level === "debug") log.debug({ event: event.type }, message);
-  else
-    send({
-      type: "log",
-      level,
-      message,
-      event: event.type,
-      subject: `${event.type} ${eventSubject(event)}`,
-    } satisfies SharedLine);
+function eventLogger(log: Logger, worker: number): (event: NodeEvent) => void {
+  let joinedAtMs = Number.POSITIVE_INFINITY;
+  return (event) => {
+    const { type } = event;
+    if (type === "joined" || type === "founded") joinedAtMs = performance.now();
+    // Without a cluster map, workers cannot be told from machines. The first worker has logged the members that a further one finds.
+    const quietMs = type === "member-joined" && worker > 1 ? INTRODUCTIONS_MS : 0;
+    const isEarly = type.startsWith("member-") && performance.now() < joinedAtMs + quietMs;
+    const level = isEarly ? "debug" : eventLevel(event);
+    const message = describeEvent(event);
+    if (level === "debug") log.debug({ event: type }, message);
+    else
+      send({
+        type: "log",
+        level,
+        message,
+        event: type,
+        subject: `${type} ${eventSubject(event)}`,
+      } satisfies SharedLine);
+  };
 }
 
 async function follow(worker: RunningWorker, order: Order, log: Logger): Promise<void> {

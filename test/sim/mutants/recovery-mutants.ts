@@ -127,7 +127,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "provider-in-partition",
-    caughtBy: ["scenario"],
+    caughtBy: ["joint-configuration-safety"],
   },
   {
     name: "one-omission-is-evidence",
@@ -153,6 +153,6 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "provider-in-partition",
-    caughtBy: ["scenario"],
+    caughtBy: ["joint-configuration-safety"],
   },
 ]);

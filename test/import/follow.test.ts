@@ -1,3 +1,4 @@
+/** `crema import --follow` between real servers and real nodes. */
 import { describe, expect, test } from "vitest";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { freePorts } from "../integration/harness.ts";

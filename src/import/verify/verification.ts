@@ -1,3 +1,7 @@
+/**
+ * Compares every key of the source and of Crema, and the function libraries. Both may be in use: a key that differs is read
+ * again after the follower has caught up, and counts as different only if it did not change on the source meanwhile.
+ */
 import xxhash from "xxhash-wasm";
 import { DATABASES } from "../../base/databases.ts";
 import { isCheckpointKey } from "../../base/import-keys.ts";

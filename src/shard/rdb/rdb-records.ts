@@ -1,3 +1,4 @@
+/** Reads an RDB file of Redis 5 to 8 or Valkey as a sequence of records, while it arrives. The input is untrusted. */
 import { OversizedDump } from "./dump-budget.ts";
 import { dialectOfDump, unsealed } from "./dump-footer.ts";
 import { integerOf } from "./little-endian.ts";

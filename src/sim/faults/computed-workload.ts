@@ -19,6 +19,8 @@ const PUT = -1;
 const MISSING_EVERY = 4;
 const RECORDS_END_WITHIN_MS = 15_000;
 const LOOK_MS = 500;
+/** More than a shard holds under small limits. */
+const FILLERS = 32;
 
 interface Row {
   readonly key: string;
@@ -55,7 +57,8 @@ export class ComputedWorkload implements CheckedWorkload {
 
   draw(random: Random): ProgramStep {
     const [row, other] = random.shuffle([...this.#rows]) as [Row, Row];
-    const choice = random.nextBelow(40);
+    const choice = random.nextBelow(42);
+    if (choice >= 40) return this.#drawEvictedInvalidation(random, row);
     if (choice < 22) return this.#drawLoad(random, choice < 16 ? [row] : [row, other]);
     if (choice < 28) return (program) => this.#read(program, row);
     if (choice < 31) return (program) => change([row], () => rowsOf(program).delete(row.key));
@@ -65,8 +68,7 @@ export class ComputedWorkload implements CheckedWorkload {
     }
     if (choice < 34) return (program) => change(this.#rows, () => rowsOf(program).clear());
     const tag = choice < 37 ? row.tag : row.lateTag;
-    const tagged = this.#rows.filter((each) => each.tag === tag || each.lateTag === tag);
-    return ({ cache }) => change(tagged, () => cache.invalidateTag(tag));
+    return (program) => this.#invalidate(program, tag);
   }
 
   async check(program: Program): Promise<string | null> {
@@ -121,6 +123,35 @@ export class ComputedWorkload implements CheckedWorkload {
         this.#judge(`getOrSet on ${program.name}`, row, version, floors[at] as number);
       }
     };
+  }
+
+  /** During a load, a tag is invalidated and one shard is filled, which may evict the record of that. */
+  #drawEvictedInvalidation(random: Random, row: Row): ProgramStep {
+    const slot = random.nextBelow(1_000);
+    const fillers = Array.from({ length: FILLERS }, (_, at) => `{${slot}}${at}`);
+    return async (program) => {
+      const filler = program.cache.namespace<number>("filler");
+      await outcomeOf(
+        rowsOf(program).getOrSet(
+          row.key,
+          async ({ addTags }) => {
+            const { version } = row;
+            await this.#invalidate(program, row.lateTag);
+            await Promise.all(fillers.map((key) => outcomeOf(filler.put(key, 0, { ttlMs: 2 * LOOK_MS }))));
+            await sleep(program.process, LOOK_MS);
+            addTags([row.lateTag]);
+            return version;
+          },
+          { tags: [row.tag], ttlMs: 5_000 },
+        ),
+      );
+      await this.#read(program, row);
+    };
+  }
+
+  #invalidate({ cache }: Program, tag: string): Promise<void> {
+    const tagged = this.#rows.filter((row) => row.tag === tag || row.lateTag === tag);
+    return change(tagged, () => cache.invalidateTag(tag));
   }
 
   async #read(program: Program, row: Row): Promise<void> {

@@ -152,10 +152,15 @@ export class PrivateKeys {
       return append.apply();
     };
     const exec = multi([this.#drawCommand()]);
+    const check: Operation["check"] = (reply) => {
+      if (isChanged) return mismatch(reply, null);
+      // A WATCH that failed aborts the transaction, which would otherwise run unguarded.
+      return reply === null && !isWatching ? null : exec.check(reply);
+    };
     return [
       alone({ command: ["WATCH", key, other], apply: watch }),
       ...(this.#random.nextBelow(2) === 0 ? [alone({ ...append, apply: change })] : []),
-      { ...exec, check: (reply) => (isChanged ? mismatch(reply, null) : exec.check(reply)) },
+      { ...exec, check },
     ];
   }
 

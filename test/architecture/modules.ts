@@ -59,7 +59,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts wire/binary-text.ts wire/crc32c.ts
      wire/packed-values.ts store base`,
   ),
-  keyv: system("", "node:events"),
+  keyv: system("base/system-error.ts", "node:events"),
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
   index: deterministic(`crema-replica crema-node ${PUBLIC_TYPES}`),
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),

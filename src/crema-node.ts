@@ -100,6 +100,11 @@ export class CremaNode extends CremaCache {
     return this.#running.servers.respAddress;
   }
 
+  /** The address of `sentinelPort`, or null if it is closed. */
+  get sentinelAddress(): Address | null {
+    return this.#running.servers.sentinelAddress;
+  }
+
   /** The address of the HTTP port, or null if it is closed. */
   get httpAddress(): Address | null {
     return this.#running.servers.httpAddress;

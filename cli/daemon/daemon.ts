@@ -88,6 +88,7 @@ function announce(log: Logger, node: CremaNode, https: boolean): void {
     resp: node.respAddress === null ? null : formatAddress(node.respAddress),
     http: node.httpAddress === null ? null : formatAddress(node.httpAddress),
     ...(https && node.httpAddress !== null ? { https } : {}),
+    ...(node.sentinelAddress === null ? {} : { sentinel: formatAddress(node.sentinelAddress) }),
   };
   log.info(line, READY_MESSAGE);
 }

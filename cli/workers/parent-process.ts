@@ -14,7 +14,7 @@ import { forkWorker } from "./fork-worker.ts";
 import { MachineLog } from "./machine-log.ts";
 import type { WorkerPlan } from "./worker-plan.ts";
 
-const SHARED_PORTS = ["respPort", "httpPort", "changesPort"] as const;
+const SHARED_PORTS = ["respPort", "httpPort", "changesPort", "sentinelPort"] as const;
 
 export async function runParent(settings: DaemonSettings, { count, stored }: WorkerPlan): Promise<never> {
   const { logFormat, logLevel } = settings;
@@ -30,7 +30,7 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   cluster.setupPrimary({ exec: WORKER_PROGRAM, args: [] });
 
   const options = await withChosenPorts(settings.node).catch((error: unknown) => startFailed(log, error));
-  const { host, respPort, httpPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };
+  const { host, respPort, httpPort, sentinelPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };
   const at = (port: number | null): string | null => (port === null ? null : formatAddress({ host, port }));
   log.info(`starting ${count} ${count === 1 ? "worker" : "workers"}`);
   const machineLog = new MachineLog(log);
@@ -42,8 +42,18 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
     log: (level, message) => log[level](message),
     onReady: ({ nodeId, clusterId, address }, workers) => {
       const https = serverCert !== null && httpPort !== null ? { https: true } : {};
+      const sentinel = sentinelPort === null ? {} : { sentinel: at(sentinelPort) };
       log.info(
-        { nodeId, clusterId, cluster: address, resp: at(respPort), http: at(httpPort), ...https, workers },
+        {
+          nodeId,
+          clusterId,
+          cluster: address,
+          resp: at(respPort),
+          http: at(httpPort),
+          ...https,
+          ...sentinel,
+          workers,
+        },
         READY_MESSAGE,
       );
     },

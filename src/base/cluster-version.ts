@@ -143,6 +143,8 @@ export const SINCE = Object.freeze({
   resumedStreamReads: 4,
   /** After a forced recovery: shards that stay closed until they are refilled, a pause in granting locks, and the tag indexes. */
   recoveryRepair: 4,
+  /** The call by which a member reports its Sentinel port and state. Used per connection, once both ends speak it. */
+  sentinels: 4,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

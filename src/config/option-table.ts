@@ -30,6 +30,7 @@ import {
 } from "./option-kinds.ts";
 import { RECOVERY_OPTIONS } from "./recovery-options.ts";
 import { REPLICA_OPTIONS } from "./replica-option-table.ts";
+import { SENTINEL_OPTIONS } from "./sentinel-options.ts";
 import { SHARD_OPTIONS } from "./shard-options.ts";
 
 /** The smallest memory limit, in bytes. A lower value is probably a mistake of units. */
@@ -116,6 +117,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "listening",
     meaning: "port for Redis clients; 0 = any free port",
   }),
+  ...SENTINEL_OPTIONS,
   /** Port of the HTTP server: 0 = any free port, null = disabled. `crema-node` uses 7980 by default. */
   httpPort: doorPort({
     flag: "http-port",

@@ -87,6 +87,10 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("options respTlsCert and respTlsKey must be set together");
   if (options.respTlsCa !== null && options.respTlsCert === null)
     throw new TypeError("option respTlsCa needs respTlsCert: client certificates require TLS");
+  if (options.sentinelPort !== null && options.respPort === null)
+    throw new TypeError("option sentinelPort needs respPort, to which it sends clients");
+  if (options.sentinelPort === null && options.sentinelName !== DEFAULT_NODE_OPTIONS.sentinelName)
+    throw new TypeError("option sentinelName needs sentinelPort");
   checkExportOptions(options);
   checkRecoveryOptions(options);
   return Object.freeze(options);

@@ -17,7 +17,6 @@ export interface CertificatePaths {
 
 export class CertificateFiles {
   #current: TlsCertificate | null = null;
-  #server: RespServer | null = null;
   #files: FollowedFiles | null = null;
   readonly #listeners = new Set<() => void>();
 
@@ -45,8 +44,8 @@ export class CertificateFiles {
   }
 
   /** `server`, which was opened with the current one, gets each new one. */
-  follow(server: RespServer): void {
-    this.#server = server;
+  follow(server: Pick<RespServer, "renewCertificate">): void {
+    this.onChange(() => server.renewCertificate(this.current));
     server.renewCertificate(this.current);
   }
 
@@ -67,7 +66,6 @@ export class CertificateFiles {
     // It takes any text for authorities, and no client would ever get in.
     if (ca !== undefined) new X509Certificate(ca);
     this.#current = { cert, key, ca: ca ?? null };
-    this.#server?.renewCertificate(this.#current);
     for (const listener of this.#listeners) listener();
   }
 }

@@ -338,6 +338,7 @@ export class RunningNode {
       durable: groups.durable,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
+      sentinels: { refresh: (port, isReady) => this.node.sentinels.refresh(port, isReady) },
       isClusterStopping: () => this.node.shutdown.isClusterStopping,
     });
     this.#advertisePorts(node);

@@ -9,6 +9,7 @@ import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
+import type { SentinelApi } from "../contracts/sentinel-api.ts";
 import type { HttpServer } from "../http/http-server.ts";
 import { BoundKeys, bindingOf } from "../node/keyspaces/bound-keys.ts";
 import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
@@ -18,6 +19,7 @@ import type { ClientLogins } from "../server/client-logins.ts";
 import { lineLogger } from "../server/logger.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { RespServer } from "../server/resp-server.ts";
+import type { SentinelServer } from "../server/sentinel/sentinel-server.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import type { ChangeExportDeps } from "./change-export.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
@@ -40,12 +42,18 @@ export interface ServersDeps {
   readonly settings: Pick<ClusterSettings, "attach" | "known">;
   readonly lock: ChangeExportDeps["lock"];
   readonly isClusterStopping?: () => boolean;
+  /** Absent on a read replica. */
+  readonly sentinels?: SentinelApi;
 }
+
+/** The part of the descriptors for Redis clients that a Sentinel port gets. */
+const SENTINEL_SHARE = 0.25;
 
 export class Servers {
   /** null without `--changes-to`. */
   pusher: { readonly problem: string | null } | null = null;
   #resp: RespServer | null = null;
+  #sentinel: SentinelServer | null = null;
   #http: HttpServer | null = null;
   /** Authenticates `CremaClient` programs on the cluster port; null: the node has no server certificate. */
   logins: ClientLogins | null = null;
@@ -57,6 +65,10 @@ export class Servers {
   /** null: closed. */
   get respAddress(): Address | null {
     return this.#resp?.address ?? null;
+  }
+
+  get sentinelAddress(): Address | null {
+    return this.#sentinel?.address ?? null;
   }
 
   get httpAddress(): Address | null {
@@ -78,6 +90,7 @@ export class Servers {
     settings,
     lock,
     isClusterStopping = () => false,
+    sentinels,
   }: ServersDeps): Promise<void> {
     const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
     const { clock, connections, turns, log, serverCertificate } = world;
@@ -103,7 +116,7 @@ export class Servers {
       ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };
     if (respPort !== null) {
-      const { pipelineOrder, fsync } = options;
+      const { pipelineOrder, fsync, sentinelPort, sentinelName } = options;
       const { openRespServer } = await import("../server/resp-server.ts");
       const certificate = await CertificateFiles.open(
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
@@ -111,25 +124,41 @@ export class Servers {
       );
       this.#resources.add(certificate);
       const bindings = options.eventualKeys.map(bindingOf);
-      this.#resp = await openRespServer({
+      const forSentinel =
+        sentinelPort === null
+          ? 0
+          : Math.ceil(Math.min(DEFAULT_RESP_LIMITS.clientsMax, connections.redis * SENTINEL_SHARE));
+      const common = {
         ...shared,
         shardApi: bindings.length === 0 ? shardApi : new BoundKeys(shardApi, keyspaces, bindings),
         ...(certificate === null ? {} : { certificate: certificate.current }),
-        port: respPort,
         messages,
         changes,
         keyspaceEvents,
         tuning,
-        limits: { clientsMax: Math.min(DEFAULT_RESP_LIMITS.clientsMax, connections.redis) },
-        clientsPossible: connections.redis,
         cremaVersion: VERSION,
         facts: { durable, fsync: fsyncPolicy(fsync).type },
         pipelineOrder,
         users: access.users,
         userStore: access.store,
         slowRequestsKept,
+      };
+      this.#resp = await openRespServer({
+        ...common,
+        ...clientLimits(connections.redis - forSentinel),
+        port: respPort,
       });
       certificate?.follow(this.#resp);
+      if (sentinelPort !== null && sentinels !== undefined) {
+        const { SentinelServer } = await import("../server/sentinel/sentinel-server.ts");
+        this.#sentinel = this.#resources.add(
+          await SentinelServer.open(
+            { ...common, ...clientLimits(forSentinel), port: sentinelPort },
+            { name: sentinelName, directory: sentinels, redis: this.#resp.services },
+          ),
+        );
+        certificate?.follow(this.#sentinel);
+      }
     }
     settings.attach(access.users, this.#resp?.settings ?? null);
     await this.copySettings();
@@ -196,13 +225,20 @@ export class Servers {
 
   /** Redis clients lose their connections at once. */
   async cutRedis(): Promise<void> {
-    await this.#resp?.close({ graceful: false });
+    await Promise.all([this.#resp?.close({ graceful: false }), this.#sentinel?.close(false)]);
   }
 
   /** Closes the HTTP server, and what both servers use. Idempotent. */
   close(): Promise<void> {
     return this.#resources.close();
   }
+}
+
+function clientLimits(clientsPossible: number) {
+  return {
+    limits: { clientsMax: Math.min(DEFAULT_RESP_LIMITS.clientsMax, clientsPossible) },
+    clientsPossible,
+  };
 }
 
 /** What this node knows itself to be called. */

@@ -19,6 +19,7 @@ export function refusalOfAccess(request: Request): string | null {
   if (entry === UNKNOWN_COMMAND || entry === PROTOCOL_ERROR || !isWellFormed(entry.spec, args)) return null;
   if (entry.spec.flags.includes("no_auth")) return null;
   if (!client.isAuthenticated) return NOT_AUTHENTICATED;
+  if (client.services.mode === "sentinel") return null;
   // What only stands in for a command does nothing.
   const denial = entry.index < 0 ? null : denialOf(client.user, entry.spec, args);
   if (denial === null) return null;

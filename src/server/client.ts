@@ -45,6 +45,11 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
   brokenBy(request: Request, error: unknown): CremaError;
   /** Stops reading; closes once everything up to the present request is answered. */
   closeAfterReplies(): void;
+  /**
+   * Closes between requests: each request has either its reply or no effect. A blocked command that has received nothing gets no reply, so
+   * that the client repeats it. Call it until the client has left, because a queued command may block later.
+   */
+  release(): void;
   /** Closes at once. */
   destroy(): void;
 }

@@ -76,6 +76,8 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #reading = true;
   /** No more requests are taken; the socket ends once everything taken is answered. */
   #finishing = false;
+  /** The blocked command that {@link release} has interrupted. */
+  #interrupted: Request | null = null;
   #dead = false;
   #linger: Timer | null = null;
 
@@ -134,6 +136,17 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   closeAfterReplies(): void {
     this.#queue.dropWaiting();
+    this.finish();
+  }
+
+  release(): void {
+    const blocked = this.client.waitingRequest;
+    if (blocked !== null && blocked !== this.#interrupted) {
+      this.#interrupted = blocked;
+      // A blocked command runs alone, so no later request has started.
+      this.#queue.dropWaiting();
+      if (this.#finishing) this.client.waiting?.stop();
+    }
     this.finish();
   }
 
@@ -232,6 +245,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       this.#writer.error(request.errorText);
       return;
     }
+    if (request === this.#interrupted && request.value === null) return;
     try {
       this.#longAnswer = LongAnswer.of(request);
       if (this.#longAnswer === null) request.form(this.#writer, request.value);

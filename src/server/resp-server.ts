@@ -27,7 +27,7 @@ import type { SocketOpener } from "./client-socket.ts";
 import { namedClientLines } from "./cluster/named-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
-import { CommandTable } from "./command-table.ts";
+import { CommandTable, type ServerCommand } from "./command-table.ts";
 import { CommandTimes } from "./command-times.ts";
 import { LatencyEvents } from "./latency-events.ts";
 import { listen, type SharedListen } from "./listen.ts";
@@ -90,11 +90,14 @@ export interface RespServerOptions {
   readonly slowRequestMs?: number;
   /** For SLOWLOG. Default 128. */
   readonly slowRequestsKept?: number;
+  /** Makes it a Sentinel port, which has only `commands` and notes failed logins in the Redis port's `accessLog`. */
+  readonly sentinel?: { readonly commands: readonly ServerCommand[]; readonly accessLog: AccessLog };
 }
 
 export interface RespServer {
   /** Where it listens, with the real port. */
   readonly address: Address;
+  readonly services: RespServices;
   readonly stats: RespStats;
   readonly settings: ServerSettings;
   /** The latest slow requests, the oldest first. */
@@ -177,7 +180,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const requestTimeoutMs = options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
     if (!(requestTimeoutMs > 0))
       throw new RangeError(`requestTimeoutMs must be > 0, got ${requestTimeoutMs}`);
-    const commands = new CommandTable(COMMAND_SPECS);
+    const commands = new CommandTable(options.sentinel?.commands ?? COMMAND_SPECS);
     this.limits = resolveRespLimits(options.limits);
     this.logger = options.logger;
     this.stats = new RespStats(commands.entries.length);
@@ -188,6 +191,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const turns = options.turns ?? NO_TURN_NOTES;
     const latency = new LatencyEvents(turns, () => options.shardApi.wallMs(), options.slowRequestMs);
     this.services = {
+      mode: options.sentinel === undefined ? "standalone" : "sentinel",
       clock,
       shardApi: options.shardApi,
       admin: options.admin,
@@ -200,7 +204,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       commands,
       users,
       userStore: options.userStore ?? null,
-      accessLog: new AccessLog(),
+      accessLog: options.sentinel?.accessLog ?? new AccessLog(),
       settings: new ServerSettings(
         options.facts ?? { durable: false },
         this.limits.clientsMax,
@@ -267,8 +271,9 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     await this.#workerCalls?.copySettings();
   }
 
-  async open({ host, port, listen: shared }: RespServerOptions): Promise<void> {
-    this.#address = await (shared ?? listen)(this.#server, { host, port }, "--resp-port");
+  async open({ host, port, listen: shared, sentinel }: RespServerOptions): Promise<void> {
+    const flag = sentinel === undefined ? "--resp-port" : "--sentinel-port";
+    this.#address = await (shared ?? listen)(this.#server, { host, port }, flag);
     if (shared === undefined)
       this.#accepting = new Accepting(this.#server, (message) => this.logger.warn({}, message));
   }

@@ -35,6 +35,8 @@ export function redisVersionOf(gate: VersionGate): string {
 }
 
 export interface RespServices {
+  /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
+  readonly mode: "standalone" | "sentinel";
   readonly clock: Clock;
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;

@@ -27,7 +27,7 @@ export function enforceUsers(clients: Iterable<Client>, signedOut: readonly User
 function mayKeepStreams(client: Client): boolean {
   const { user, replica, tracking, subscriber, services } = client;
   const mayRun = (command: string, argument?: string): boolean => user.isOn && user.mayRun(command, argument);
-  if (user.isOn && user.isUnrestricted) return true;
+  if (user.isOn && (user.isUnrestricted || services.mode === "sentinel")) return true;
   if (replica !== null && !(mayRun(replica.command) && user.mayReadAll)) return false;
   if (services.monitors.has(client) && !mayRun("monitor")) return false;
   if (tracking !== null && !mayRun("client", "tracking")) return false;

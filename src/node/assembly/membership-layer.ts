@@ -21,6 +21,7 @@ import { Membership } from "../membership/membership.ts";
 import { Neighbours } from "../membership/neighbours.ts";
 import { OtherClusters } from "../membership/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
+import { SentinelDirectory } from "../membership/sentinel-directory.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { NodeSweep } from "../node-sweep.ts";
 import { RuleChanges } from "../placement/rule-changes.ts";
@@ -55,6 +56,7 @@ export interface MembershipLayer {
   readonly lostWorkers: LostWorkers;
   readonly neighbours: Neighbours;
   readonly invitations: Invitations;
+  readonly sentinels: SentinelDirectory;
   readonly portWatch: PortWatch;
   readonly relays: Relays;
   readonly releases: MemberReleases;
@@ -190,6 +192,7 @@ export function createMembershipLayer({
     lostWorkers: new LostWorkers(node),
     neighbours: new Neighbours(calls, nodeId),
     invitations: new Invitations(node, calls, (member) => membership.invited(member)),
+    sentinels: new SentinelDirectory(node, calls),
     portWatch,
     relays,
     releases,

@@ -46,12 +46,17 @@ export function workerOptions(
 
 /** Why `count` workers cannot have consecutive cluster ports; null if they can. */
 export function portConflict(given: Partial<NodeOptions>, count: number): string | null {
-  const { port, respPort, httpPort, changesPort } = { ...DEFAULT_NODE_OPTIONS, ...given };
+  const { port, respPort, httpPort, changesPort, sentinelPort } = { ...DEFAULT_NODE_OPTIONS, ...given };
   for (const first of [port, advertisedPort(given)?.port ?? 0])
     if (first + count - 1 > PORT_MAX)
       return `${count} workers need ${count} ports from ${first}: choose a lower one`;
   const last = port + count - 1;
-  const others = { "--resp-port": respPort, "--http-port": httpPort, "--changes-port": changesPort };
+  const others = {
+    "--resp-port": respPort,
+    "--http-port": httpPort,
+    "--changes-port": changesPort,
+    "--sentinel-port": sentinelPort,
+  };
   for (const [flag, other] of Object.entries(others))
     if (port !== 0 && other !== null && other >= port && other <= last)
       return `${count} workers use the cluster ports ${port} to ${last}, which include ${flag} ${other}`;

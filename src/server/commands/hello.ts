@@ -51,6 +51,7 @@ export const HELLO = defineCommand<Request>({
 });
 
 function answerWhoIsThere(request: Request, version: number): void {
+  const { mode } = request.client.services;
   request.answer(mapForm, [
     "server",
     "redis",
@@ -61,9 +62,8 @@ function answerWhoIsThere(request: Request, version: number): void {
     "id",
     request.client.id,
     "mode",
-    "standalone",
-    "role",
-    "master",
+    mode,
+    ...(mode === "sentinel" ? [] : ["role", "master"]),
     "modules",
     [],
   ]);

@@ -1,0 +1,152 @@
+/**
+ * Which members answer the Sentinel protocol, and which of them should get clients. A node reports its port and state to each member once
+ * per change, so a quiet cluster sends nothing. Gossip supplies liveness. The result is only advice: every member serves every key.
+ */
+import { SINCE } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { MapMember } from "../../cluster/cluster-map.ts";
+import type { Member } from "../../contracts/member.ts";
+import type { SentinelApi, SentinelNode, SentinelView } from "../../contracts/sentinel-api.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+
+const METHOD = "node.sentinel";
+const CALL = { timeoutMs: 1_000, needs: SINCE.sentinels };
+/** Every node is unready during an election. That must not move clients. */
+const UNREADY_GRACE_MS = 3_000;
+/** Members that were lost within this time of each other are presumed to be behind the same partition. */
+const SAME_PARTITION_MS = 15_000;
+
+/** `degraded`: the node has been ready, but is not any more. */
+const STATES = ["starting", "ready", "degraded", "leaving"] as const;
+type State = (typeof STATES)[number];
+
+interface Report {
+  readonly boot: unknown;
+  readonly port: number;
+  readonly state: State;
+  /** When gossip last had the member as alive. */
+  aliveAtMs: number;
+}
+
+interface Candidate extends SentinelNode {
+  /** `unknown`: the member has no Sentinel port for this name. */
+  readonly state: State | "unknown";
+  readonly liveness: string;
+  readonly aliveAtMs: number;
+}
+
+export class SentinelDirectory implements SentinelApi {
+  readonly #node: Member;
+  readonly #calls: Rpc;
+  readonly #reports = new Map<string, Report>();
+  /** What each member has acknowledged, with its boot nonce. */
+  readonly #sent = new Map<string, string>();
+  readonly #inFlight = new Set<NodeId>();
+  #readyAtMs: number | null = null;
+
+  constructor(node: Member, calls: Rpc) {
+    this.#node = node;
+    this.#calls = calls;
+    calls.handle(METHOD, (params) => {
+      const [id, boot, name, port, word] = Array.isArray(params) ? params : [];
+      const state = STATES.find((known) => known === word);
+      if (typeof id !== "string" || typeof port !== "number" || state === undefined)
+        throw new CremaError("CREMA_PROTOCOL", "malformed sentinel report");
+      if (node.options.sentinelPort === null || name !== node.options.sentinelName) return true;
+      // The sender repeats its report until this node's map lists it.
+      if (!node.control.map?.members.some(({ nodeId }) => nodeId === id)) return false;
+      this.#reports.set(id, { boot, port, state, aliveAtMs: node.clock.nowMs() });
+      return true;
+    });
+  }
+
+  refresh(port: number, isReady: boolean): SentinelView {
+    const { nodeId, boot, control, clock } = this.#node;
+    const members = control.map?.members ?? [];
+    const own = { boot, port, state: this.#ownState(isReady), aliveAtMs: clock.nowMs() };
+    this.#reports.set(nodeId, own);
+    const listed = new Set<string>(members.map((member) => member.nodeId));
+    for (const table of [this.#reports, this.#sent])
+      for (const id of table.keys()) if (!listed.has(id)) table.delete(id);
+    for (const member of members) if (member.nodeId !== nodeId) this.#send(member.nodeId, own);
+
+    const all = members.map((member) => this.#candidateOf(member));
+    const primaries = primariesOf(all);
+    const running = all.filter(
+      ({ state, liveness }) => state !== "leaving" && (liveness === "alive" || liveness === "suspect"),
+    );
+    return {
+      primaries: byMachine(primaries),
+      sentinels: byMachine(
+        [...running, ...primaries].filter(({ isSelf, sentinelPort }) => !isSelf && sentinelPort !== 0),
+      ),
+    };
+  }
+
+  #ownState(isReady: boolean): State {
+    const nowMs = this.#node.clock.nowMs();
+    if (this.#node.lifecycle.isEnding) return "leaving";
+    if (isReady) this.#readyAtMs = nowMs;
+    if (this.#readyAtMs === null) return "starting";
+    return nowMs - this.#readyAtMs < UNREADY_GRACE_MS ? "ready" : "degraded";
+  }
+
+  #send(peer: NodeId, { boot, port, state }: Report): void {
+    const { nodeId, gossip, options, log } = this.#node;
+    const member = gossip.member(peer);
+    if (member?.state !== "alive" || member.meta.protocolMax < CALL.needs) return;
+    const content = `${member.meta.nonce} ${state}`;
+    if (this.#sent.get(peer) === content || this.#inFlight.has(peer)) return;
+    this.#sent.delete(peer);
+    this.#inFlight.add(peer);
+    void this.#calls
+      .call(peer, METHOD, [nodeId, boot, options.sentinelName, port, state], CALL)
+      .then(
+        (isAccepted) => isAccepted === true && this.#sent.set(peer, content),
+        (error: unknown) =>
+          log("debug", `sentinel report to node ${peer} will be repeated: ${String(error)}`),
+      )
+      .finally(() => this.#inFlight.delete(peer));
+  }
+
+  #candidateOf({ nodeId, boot, address, respPort, worker, state }: MapMember): Candidate {
+    const node = this.#node;
+    const liveness = nodeId === node.nodeId ? "alive" : (node.gossip.member(nodeId)?.state ?? "dead");
+    const latest = this.#reports.get(nodeId);
+    const report = latest?.boot === boot ? latest : undefined;
+    if (report !== undefined && liveness === "alive") report.aliveAtMs = node.clock.nowMs();
+    const id = worker?.machine ?? nodeId;
+    return {
+      id,
+      host: address.host,
+      respPort,
+      sentinelPort: report?.port ?? 0,
+      isSelf: nodeId === node.nodeId || id === node.worker?.machine,
+      state: state === "draining" ? "leaving" : (report?.state ?? "unknown"),
+      liveness,
+      aliveAtMs: report?.aliveAtMs ?? 0,
+    };
+  }
+}
+
+/** The best class of members that is not empty. */
+function primariesOf(all: readonly Candidate[]): readonly Candidate[] {
+  const alive = all.filter(({ liveness }) => liveness === "alive");
+  const ready = alive.filter(({ state }) => state === "ready");
+  if (ready.length > 0) return ready;
+  // This node is in a minority. Its clients may well reach the members that it has lost.
+  const lost = 2 * alive.length <= all.length ? all.filter(({ state }) => state === "ready") : [];
+  const lostAtMs = Math.max(...lost.map(({ aliveAtMs }) => aliveAtMs));
+  if (lost.length > 0) return lost.filter(({ aliveAtMs }) => lostAtMs - aliveAtMs < SAME_PARTITION_MS);
+  // No node is ready, as when one shard has lost its majority. The other shards still serve.
+  const degraded = alive.filter(({ state }) => state === "degraded");
+  if (degraded.length > 0) return degraded;
+  const isLeaving = all.some(({ isSelf, state }) => isSelf && state === "leaving");
+  return isLeaving ? alive.filter(({ state, respPort }) => state === "unknown" && respPort !== 0) : [];
+}
+
+/** The workers of a machine share its ports. */
+function byMachine(members: readonly SentinelNode[]): readonly SentinelNode[] {
+  return [...new Map(members.map((member) => [member.id, member])).values()];
+}

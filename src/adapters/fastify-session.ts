@@ -18,6 +18,11 @@ export type { SessionStoreOptions } from "./session-records.ts";
  */
 const STORED = "crema:stored";
 
+/** What @fastify/session stores with a session. Without it, the generation is the id. */
+interface Metadata {
+  readonly __fastifySessionMetadata?: { readonly generation?: string };
+}
+
 /** Use as `app.register(session, { store: new CremaSessionStore(client) })`. The store does not close the node or client. */
 export class CremaSessionStore {
   readonly #records: SessionRecords<StoredSession>;
@@ -38,6 +43,22 @@ export class CremaSessionStore {
   set(id: string, session: StoredSession, callback: Callback<void>): void {
     if (STORED in session) this.#records.markStored(id, session);
     tell(this.#records.write(id, session), callback);
+  }
+
+  /** Replaces a session atomically. Fails with the code `ENOENT` if it was destroyed or regenerated. Used by @fastify/session 11.2 and later. */
+  compareAndSet(
+    id: string,
+    expectedGeneration: string,
+    session: StoredSession,
+    callback: Callback<void>,
+  ): void {
+    const matches = (stored: StoredSession & Metadata): boolean =>
+      (stored.__fastifySessionMetadata?.generation ?? id) === expectedGeneration;
+    const replaced = this.#records.replaceIf(id, session, matches).then((isReplaced) => {
+      if (!isReplaced)
+        throw Object.assign(new Error("the session was destroyed or regenerated"), { code: "ENOENT" });
+    });
+    tell(replaced, callback);
   }
 
   /** Deletes a session. */

@@ -3,6 +3,7 @@
  */
 
 import type { Namespace } from "../api/namespace.ts";
+import { CremaError } from "../base/errors.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import type { CremaCache } from "../crema-cache.ts";
 
@@ -26,6 +27,7 @@ const OPTIONS: Readonly<Record<keyof SessionStoreOptions, true>> = Object.freeze
   prefix: true,
   ttlMs: true,
 });
+const ATTEMPTS_MAX = 1_000;
 const DAY_MS = 86_400_000;
 
 export class SessionRecords<Session extends StoredSession> {
@@ -62,6 +64,26 @@ export class SessionRecords<Session extends StoredSession> {
     if (!(ttlMs > 0)) return this.remove(id);
     await this.#sessions.put(id, session, { ttlMs, ifPresent: this.#stored.get(session) === id });
     this.markStored(id, session);
+  }
+
+  /** Atomically replaces the stored session if there is one and it `matches`. Returns whether it did. */
+  async replaceIf(id: string, session: Session, matches: (stored: Session) => boolean): Promise<boolean> {
+    // Each repetition means that another request has saved the session.
+    for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+      const stored = await this.#sessions.getVersioned(id);
+      if (stored === null || !matches(stored.value)) return false;
+      const ttlMs = this.#ttlOf(session);
+      const result =
+        ttlMs > 0
+          ? await this.#sessions.cas(id, stored.version, session, { ttlMs })
+          : await this.#cache.transaction([{ type: "delete", key: this.#sessions.keyOf(id) }], {
+              ifVersions: { [this.#sessions.keyOf(id)]: stored.version },
+            });
+      if (result !== null) return true;
+    }
+    throw new CremaError("CREMA_BUSY", "too many requests are saving this session at once", {
+      retryable: true,
+    });
   }
 
   /** It was used. One that has been removed meanwhile stays away. */

@@ -14,11 +14,27 @@ export async function attempt(cache) {
   assert.deepEqual(await askFirst("/visit"), [200, "1"]);
   assert.deepEqual(await askSecond("/visit"), [200, "2"]);
   const [id] = await keysOf(cache);
-  assert.deepEqual(Object.keys(JSON.parse(await cache.get(`fastify:${id}`))), ["cookie", "visits"]);
+  const { __fastifySessionMetadata, ...stored } = JSON.parse(await cache.get(`fastify:${id}`));
+  assert.deepEqual(Object.keys(stored), ["cookie", "visits"]);
   await slow.around(askSecond, async () => assert.deepEqual(await askFirst("/sign-out"), [200, "gone"]));
   assert.deepEqual(await keysOf(cache), []);
   assert.deepEqual(await askSecond("/visit"), [200, "1"]);
   await Promise.all([first.close(), second.close()]);
+  await compareAndSet(new CremaSessionStore(cache, { prefix: "fastify" }));
+}
+
+async function compareAndSet(store) {
+  const save = (expected, generation, expires) =>
+    new Promise((resolve) => {
+      const saved = { cookie: { expires }, __fastifySessionMetadata: { generation } };
+      store.compareAndSet("id", expected, saved, (error) => resolve(error?.code ?? "saved"));
+    });
+  assert.equal(await save("id", "id"), "ENOENT");
+  await new Promise((resolve) => store.set("id", {}, resolve));
+  assert.deepEqual(await Promise.all([save("id", "id"), save("id", "id")]), ["saved", "saved"]);
+  assert.deepEqual(await Promise.all([save("id", "new"), save("id", "id")]), ["saved", "ENOENT"]);
+  assert.equal(await save("new", "new", new Date(0)), "saved");
+  assert.equal(await save("new", "new"), "ENOENT");
 }
 
 async function openedApp(cache) {

@@ -5,7 +5,7 @@
 export type { CacheStats, Codec } from "./api/cache-api.ts";
 export type { CacheValue, Versioned } from "./api/cache-values.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
-export type { Hash } from "./api/collections/hash.ts";
+export type { FieldOptions, Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
 export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./api/collections/sorted-set.ts";
 export type { AddOptions, ReadOptions, Stream } from "./api/collections/stream.ts";
@@ -25,6 +25,7 @@ export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
 export type { Namespace, NamespaceOptions, TypedValue } from "./api/namespace.ts";
 export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
+export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
 export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
 export type { Address } from "./base/address.ts";
 export { CremaError, type CremaErrorCode } from "./base/errors.ts";

@@ -6,7 +6,7 @@ export type { CacheStats, Codec } from "./api/cache-api.ts";
 export type { CacheValue, Versioned } from "./api/cache-values.ts";
 export type { ClusterConfiguration, ClusterUsers, PlacementRules } from "./api/cluster-administration.ts";
 export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
-export type { Hash } from "./api/collections/hash.ts";
+export type { FieldOptions, Hash } from "./api/collections/hash.ts";
 export type { List } from "./api/collections/list.ts";
 export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./api/collections/sorted-set.ts";
 export type { AddOptions, ReadOptions, Stream } from "./api/collections/stream.ts";

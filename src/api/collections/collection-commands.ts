@@ -37,19 +37,42 @@ export class CollectionCommands {
    */
   async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
     checkOptions(options, CALL_OPTIONS);
-    const args = words.map(binaryOf);
-    const spec = checkedCommand(SHARD_COMMANDS, args);
-    if (spec instanceof ErrorReply) throw faultError(spec);
-    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
+    const { spec, shard, call } = this.#prepare(words);
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
-    const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };
-    const waitsMs = spec.waits?.forMs(args) ?? null;
+    const waitsMs = spec.waits?.forMs(call.args) ?? null;
     if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
     return promisedReply((sink) => {
       if (spec.flags.includes("write"))
         this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
       else this.#shardApi.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
     }, signal);
+  }
+
+  /** Applies write commands as one transaction. Rejects with the first error reply. */
+  async writeAll(
+    commands: readonly (readonly CacheValue[])[],
+    options: CallOptions,
+  ): Promise<readonly Reply[]> {
+    const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
+    const steps = commands.map((words) => {
+      const { shard, call } = this.#prepare(words);
+      return { shard, command: { type: "call", ...call }, query: null } as const;
+    });
+    const replies = (await promisedReply(
+      (sink) => this.#shardApi.transact(steps, [], timeoutMs, sink),
+      signal,
+    )) as readonly Reply[];
+    for (const reply of replies) if (reply instanceof ErrorReply) throw faultError(reply);
+    return replies;
+  }
+
+  #prepare(words: readonly CacheValue[]) {
+    const args = words.map(binaryOf);
+    const spec = checkedCommand(SHARD_COMMANDS, args);
+    if (spec instanceof ErrorReply) throw faultError(spec);
+    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
+    const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };
+    return { spec, shard, call };
   }
 
   #wait(

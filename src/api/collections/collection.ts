@@ -48,6 +48,17 @@ export class Collection<Value> {
     return this.#source().cache.collections.ask(words, options);
   }
 
+  /** Applies several write commands to this key atomically. */
+  writeAll(
+    commands: readonly (readonly [name: string, args: readonly CacheValue[]])[],
+    options: CallOptions,
+  ): Promise<readonly Reply[]> {
+    return this.#source().cache.collections.writeAll(
+      commands.map(([name, args]) => [name, this.key, ...args]),
+      options,
+    );
+  }
+
   async askNumber(name: string, args: readonly CacheValue[], options?: CallOptions): Promise<number> {
     return Number(await this.ask(name, args, options));
   }

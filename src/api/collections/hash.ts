@@ -1,7 +1,17 @@
 /** Fields with values at one key. */
-import type { CallOptions } from "../../contracts/call-options.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./collection.ts";
+
+/** Options of calls that set fields of a hash. */
+export interface FieldOptions extends CallOptions {
+  /** Time to live of the fields, in milliseconds. Default 0: they do not expire. */
+  readonly ttlMs?: number;
+}
+
+const FIELD_OPTIONS = Object.freeze({ ...CALL_OPTIONS, ttlMs: true });
+/** More than a thousand years, and within the limit of `HPEXPIRE`. */
+const TTL_MS_MAX = 2 ** 45;
 
 /** A hash with typed values, returned by {@link CremaCache.hash}. */
 export class Hash<Value> {
@@ -16,20 +26,62 @@ export class Hash<Value> {
     return this.#at.key;
   }
 
-  /** Sets a field. Returns whether it is new. */
-  set(field: string, value: Value, options?: CallOptions): Promise<boolean> {
-    return this.#at.askWhether("hset", [field, this.#at.encode(value)], options);
+  /** Sets a field, and replaces its expiry. Returns whether it is new. */
+  set(field: string, value: Value, options?: FieldOptions): Promise<boolean> {
+    return this.setMany([[field, value]], options).then((added) => added === 1);
   }
 
-  /** Sets one or more fields atomically. Returns the number of new fields. */
-  setMany(fields: Iterable<readonly [string, Value]>, options?: CallOptions): Promise<number> {
-    const args = [...fields].flatMap(([field, value]) => [field, this.#at.encode(value)]);
-    return this.#at.askNumber("hset", args, options);
+  /** Sets one or more fields atomically, and replaces their expiries. Returns the number of new fields. */
+  async setMany(fields: Iterable<readonly [string, Value]>, options: FieldOptions = {}): Promise<number> {
+    checkOptions(options, FIELD_OPTIONS);
+    const { ttlMs = 0, ...rest } = options;
+    const entries = [...fields];
+    const args = entries.flatMap(([field, value]) => [field, this.#at.encode(value)]);
+    if (ttlMs === 0) return this.#at.askNumber("hset", args, rest);
+    // HSETEX does not return the number of new fields.
+    const expiry = [ttlText(ttlMs), "FIELDS", String(entries.length), ...entries.map(([field]) => field)];
+    const [added] = await this.#at.writeAll(
+      [
+        ["hset", args],
+        ["hpexpire", expiry],
+      ],
+      rest,
+    );
+    return Number(added);
   }
 
   /** Sets a field only if it does not exist. Returns whether it was set. */
-  setIfAbsent(field: string, value: Value, options?: CallOptions): Promise<boolean> {
-    return this.#at.askWhether("hsetnx", [field, this.#at.encode(value)], options);
+  async setIfAbsent(field: string, value: Value, options: FieldOptions = {}): Promise<boolean> {
+    checkOptions(options, FIELD_OPTIONS);
+    const { ttlMs = 0, ...rest } = options;
+    const args = [field, this.#at.encode(value)];
+    if (ttlMs === 0) return this.#at.askWhether("hsetnx", args, rest);
+    return this.#at.askWhether("hsetex", ["FNX", "PX", ttlText(ttlMs), "FIELDS", "1", ...args], rest);
+  }
+
+  /** Sets the time to live of a field, which must be more than 0 milliseconds. Returns whether the field exists. */
+  async expire(field: string, ttlMs: number, options?: CallOptions): Promise<boolean> {
+    return (await this.#askOfField("hpexpire", [ttlText(ttlMs)], field, options)) > 0;
+  }
+
+  /** Removes the expiry of a field. Returns whether it had one. */
+  async persist(field: string, options?: CallOptions): Promise<boolean> {
+    return (await this.#askOfField("hpersist", [], field, options)) === 1;
+  }
+
+  /** Returns the remaining time to live of a field in milliseconds, or null if it does not expire or does not exist. */
+  async ttl(field: string, options?: CallOptions): Promise<number | null> {
+    const ttlMs = await this.#askOfField("hpttl", [], field, options);
+    return ttlMs < 0 ? null : ttlMs;
+  }
+
+  async #askOfField(
+    name: string,
+    args: readonly string[],
+    field: string,
+    options?: CallOptions,
+  ): Promise<number> {
+    return Number(listOf(await this.#at.ask(name, [...args, "FIELDS", "1", field], options))[0]);
   }
 
   /** Returns the value of a field, or null if it does not exist. */
@@ -81,4 +133,10 @@ export class Hash<Value> {
       }
     }
   }
+}
+
+function ttlText(ttlMs: number): string {
+  if (!(ttlMs > 0 && ttlMs <= TTL_MS_MAX))
+    throw new RangeError(`ttlMs must be > 0 and at most ${TTL_MS_MAX}, got ${ttlMs}`);
+  return String(Math.ceil(ttlMs));
 }

@@ -2,6 +2,9 @@
  * A program that uses the cache without being one of its machines. The code that connects is loaded when the first client does, so a program that
  * only might need one starts as fast as before.
  */
+
+import type { CacheValue } from "./api/cache-values.ts";
+import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { GivenClientOptions } from "./client/client-options.ts";
 import type { RejoinedEvent, RejoiningClient } from "./client/rejoining-client.ts";
 import { CremaCache } from "./crema-cache.ts";
@@ -31,7 +34,7 @@ export class CremaClient extends CremaCache {
   }
 
   /**
-   * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches have ended, and
+   * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches and subscriptions have ended, and
    * versions that it returned earlier are meaningless. Returns a function that removes `listener`.
    */
   on(type: "rejoined", listener: (event: RejoinedEvent) => void): () => void {
@@ -39,6 +42,22 @@ export class CremaClient extends CremaCache {
       throw new TypeError(`unknown client event '${type}': only 'rejoined' is supported`);
     if (typeof listener !== "function") throw new TypeError("a listener must be a function");
     return this.#client.onRejoined(listener);
+  }
+
+  /**
+   * Like {@link CremaNode.publish}, through one member. A call that fails as `ambiguous` may have delivered its message. Rejects with
+   * CREMA_NOT_READY before cluster version 4.
+   */
+  publish(channel: string, message: CacheValue): Promise<number> {
+    return this.#client.current.messageApi.publish(channel, message);
+  }
+
+  /**
+   * Like {@link CremaNode.subscribe}, through one member. If that member is lost, the subscription continues on another, without the
+   * messages that were published in between. Iteration fails with CREMA_NOT_ALLOWED if the user may not subscribe.
+   */
+  subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Subscription {
+    return this.#client.current.messageApi.subscribe(channels, options);
   }
 
   /**

@@ -5,6 +5,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { WatchPace } from "../changes/watch-pace.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Message } from "../pubsub/listeners.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { Topic } from "../pubsub/topic-table.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
@@ -13,14 +14,38 @@ import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./
 
 const SUBSCRIBE_OPTIONS: Readonly<Record<keyof SubscribeOptions, true>> = Object.freeze({ signal: true });
 
+/** How messages reach the cluster: directly on a member, or through one. */
+export interface MessageRoute {
+  /** The cluster version that it needs. */
+  readonly since: number;
+  publish(message: Message): number | Promise<number>;
+  /** Begins `reader` once the members know of it. Returns a function that unsubscribes. */
+  subscribe(topics: readonly Topic[], reader: SubscriptionReader): () => void;
+}
+
+/** The route of a member. */
+export function directRoute(messages: PubSubApi): MessageRoute {
+  return {
+    since: SINCE.messages,
+    publish: (message) => messages.publish(message),
+    subscribe(topics, reader) {
+      for (const topic of topics) messages.listen(topic, reader);
+      messages.whenKnown(() => reader.begin());
+      return () => {
+        for (const topic of topics) messages.leave(topic, reader);
+      };
+    },
+  };
+}
+
 export class MessageApi {
-  readonly #messages: PubSubApi;
+  readonly #messages: MessageRoute;
   readonly #gate: VersionGate;
   readonly #pace: WatchPace;
   readonly #open = new Set<SubscriptionReader>();
   #closed = false;
 
-  constructor(messages: PubSubApi, gate: VersionGate, clock: Clock) {
+  constructor(messages: MessageRoute, gate: VersionGate, clock: Clock) {
     this.#messages = messages;
     this.#gate = gate;
     this.#pace = new WatchPace(clock);
@@ -47,9 +72,10 @@ export class MessageApi {
     this.#checkRelease();
     const { signal } = options;
     const topics = (typeof names === "string" ? [names] : names).map(topicOf);
+    let unsubscribe = (): void => {};
     const onAbort = (): void => void reader.return();
     const reader = new SubscriptionReader(this.#pace, () => {
-      for (const topic of topics) this.#messages.leave(topic, reader);
+      unsubscribe();
       this.#open.delete(reader);
       signal?.removeEventListener("abort", onAbort);
     });
@@ -59,8 +85,7 @@ export class MessageApi {
     }
     this.#open.add(reader);
     signal?.addEventListener("abort", onAbort);
-    for (const topic of topics) this.#messages.listen(topic, reader);
-    this.#messages.whenKnown(() => reader.begin());
+    unsubscribe = this.#messages.subscribe(topics, reader);
     return reader;
   }
 
@@ -69,17 +94,16 @@ export class MessageApi {
     for (const reader of [...this.#open]) reader.finish();
   }
 
-  close(): void {
+  close(error = new CremaError("CREMA_CLOSED", "the node closed during the subscription")): void {
     this.#closed = true;
-    const error = new CremaError("CREMA_CLOSED", "the node closed during the subscription");
     for (const reader of [...this.#open]) reader.fail(error);
   }
 
   #checkRelease(): void {
-    if (this.#gate.allows(SINCE.messages)) return;
+    if (this.#gate.allows(this.#messages.since)) return;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `messages need a cluster whose members all run ${firstRelease(SINCE.messages)}, see crema upgrade`,
+      `messages need a cluster whose members all run ${firstRelease(this.#messages.since)}, see crema upgrade`,
       { retryable: true },
     );
   }

@@ -4,6 +4,7 @@
  */
 
 import { CacheApi } from "../api/cache-api.ts";
+import { MessageApi } from "../api/message-api.ts";
 import type { Address } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
@@ -39,9 +40,10 @@ import { Router } from "../routing/router.ts";
 import type { Channel } from "../transport/channel.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
 import { Rpc } from "../transport/rpc.ts";
-import { FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
+import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
 import type { Identity, Proof } from "../wire/handshake-codec.ts";
 import { MapFollower } from "./map-follower.ts";
+import { RemoteMessages } from "./remote-messages.ts";
 
 /** Nobody dials a client. */
 const NOWHERE: Address = Object.freeze({ host: "0.0.0.0", port: 0 });
@@ -74,6 +76,7 @@ export class ClusterClient {
   readonly changes: Changes;
   readonly links: PeerLinks;
   readonly keyspaces: KeyspaceApi;
+  readonly messageApi: MessageApi;
   readonly hasLogin: boolean;
   /** The nodes reject the login, or their certificates are not trusted. */
   #isLockedOut = false;
@@ -81,6 +84,7 @@ export class ClusterClient {
   readonly #calls: Rpc;
   readonly #leaders: LeaderTable;
   readonly #forwarding: Forwarding;
+  readonly #messages: RemoteMessages;
   readonly #follower: MapFollower;
   /** What belongs to this cluster. The streams do not: they pass to the next client after {@link abandon}. */
   readonly #connections = new CloseStack();
@@ -180,6 +184,16 @@ export class ClusterClient {
       members: () => this.#livingMembers(),
       requestTimeoutMs: settings.requestTimeoutMs,
     });
+    this.#messages = this.#connections.add(
+      new RemoteMessages({
+        clock,
+        random,
+        links: this.links,
+        members: () => this.#livingMembers(),
+        requestTimeoutMs: settings.requestTimeoutMs,
+      }),
+    );
+    this.messageApi = this.#connections.add(new MessageApi(this.#messages, this.#version, clock));
     this.#dispatchFrames();
     this.#resources.defer(() => this.#signOff());
   }
@@ -206,7 +220,10 @@ export class ClusterClient {
   abandon(reason: CremaError): void {
     this.#follower.close();
     this.router.bar(reason.message);
-    this.watches.close(new CremaError("CREMA_WATCH_LAGGED", reason.message, { retryable: true }));
+    const lagged = new CremaError("CREMA_WATCH_LAGGED", reason.message, { retryable: true });
+    this.watches.close(lagged);
+    this.messageApi.close(lagged);
+    this.#messages.bar(reason);
     this.changes.close(new CremaError("CREMA_CLUSTER_MISMATCH", reason.message));
     void this.#connections.close();
   }
@@ -229,6 +246,7 @@ export class ClusterClient {
     await this.router.locks.releaseAll();
     this.#follower.close();
     this.watches.finish();
+    this.messageApi.finish();
     await this.router.finishPutBacks(FAREWELL_MS);
     await Promise.all(this.router.sessions().map(([shard, id]) => this.#endSession(shard, id)));
   }
@@ -280,6 +298,7 @@ export class ClusterClient {
     this.#isLockedOut = error !== null;
     this.router.bar(error);
     this.watches.bar(error);
+    this.#messages.bar(error);
     if (error !== null) this.#follower.doubt();
   }
 
@@ -287,9 +306,12 @@ export class ClusterClient {
     const { links } = this;
     links.setRoute(FRAME_RESPONSES, (channel, body) => this.#forwarding.onResponseFrame(channel, body));
     links.setRoute(FRAME_WATCH, (channel, body) => this.watches.onFrame(channel, body));
+    links.setRoute(FRAME_MESSAGES, (_channel, body) => this.#messages.onFrame(body));
+    links.onDrain = () => this.#messages.flush();
     links.addCloseListener((channel) => {
       this.#forwarding.channelClosed(channel);
       this.watches.channelClosed(channel);
+      this.#messages.channelClosed(channel);
       this.#follower.doubt();
     });
     links.onReplaced = (_expected, found) => {
@@ -306,6 +328,7 @@ export class ClusterClient {
       for (const [group, { leader }] of this.#leaders.entries())
         if (leader === node) this.router.routeChanged(group);
       this.watches.linkUp();
+      this.#messages.flush();
     };
   }
 }

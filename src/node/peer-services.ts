@@ -6,7 +6,7 @@ import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { type ExpiringMember, serveExpirySwitch } from "../replica/expiry-switch.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { Rpc } from "../transport/rpc.ts";
-import { FRAME_CALL, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
+import { FRAME_CALL, FRAME_MESSAGES, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { dispatchFrames, type LinkedMember } from "./frame-dispatch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, serveKeyspaces } from "./keyspaces/keyspace-calls.ts";
@@ -14,6 +14,7 @@ import type { EventualSource } from "./keyspaces/local-keyspaces.ts";
 import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
 import { serveServices } from "./services/service.ts";
 import type { ServiceRegistry } from "./services/service-registry.ts";
+import { ClientMessages } from "./user-clients/client-messages.ts";
 import { type UserServingNode, userFrames } from "./user-clients/serve-user.ts";
 
 export type ServingMember = LinkedMember &
@@ -37,14 +38,14 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_CHANGES,
 ]);
 
-export type ServingNode = Pick<LinkedMember, "links" | "turns"> &
+export type ServingNode = Pick<LinkedMember, "links" | "turns" | "messages"> &
   Partial<Pick<LinkedMember, "router">> &
   OldClientDeps &
   UserServingNode;
 
 /**
  * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
- * watch keys, use eventual keyspaces and fetch the cluster map; everything else is for members only. A client that has logged in as a user
+ * watch keys, publish and subscribe, use eventual keyspaces and fetch the cluster map; everything else is for members only. A client that has logged in as a user
  * is further restricted by its ACL rules.
  */
 export function serveClients(node: ServingNode): void {
@@ -53,19 +54,25 @@ export function serveClients(node: ServingNode): void {
     const { login } = channel.terms;
     const oldClient = channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel) : null;
     const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
+    let messages: ClientMessages | undefined;
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
       if (type === FRAME_REQUESTS && node.router?.refusal) return;
-      if (!oldClient?.intercept(type, body)) serve(type, body);
+      if (type === FRAME_MESSAGES) {
+        messages ??= new ClientMessages(node.messages, channel);
+        messages.onFrame(body);
+      } else if (!oldClient?.intercept(type, body)) serve(type, body);
     };
     channel.onDrain = () => {
       forwarding.channelDrained(channel);
       watches.channelDrained(channel);
+      messages?.drained();
     };
     channel.onClose = () => {
       forwarding.channelClosed(channel);
       watches.channelClosed(channel);
+      messages?.close();
       oldClient?.close();
     };
   });

@@ -15,6 +15,26 @@ export const OP_KNOWN = 2;
 /** Back: a {@link Message}. */
 export const OP_MESSAGE = 3;
 
+// Between a client and a member. A request id follows each of these, and messages return as OP_MESSAGE. Needs `SINCE.clientMessages`.
+/** A {@link Message}. */
+export const OP_PUBLISH = 4;
+/** The number of topics, and the topics. */
+export const OP_SUBSCRIBE = 5;
+export const OP_UNSUBSCRIBE = 6;
+/** Response: the number of subscribers, or 0 when a subscription has started. */
+export const OP_DONE = 7;
+/** Response, or the end of a subscription: an error. */
+export const OP_FAILED = 8;
+
+/** What all subscriptions of one client may take, by {@link topicBytes}. */
+export const CLIENT_TOPIC_BYTES_MAX = 16 * 1024 * 1024;
+const OBJECT_BYTES = 128;
+
+/** About the memory that a subscription takes on its member. */
+export function topicBytes(topics: readonly Topic[]): number {
+  return topics.reduce((bytes, { name }) => bytes + name.length + OBJECT_BYTES, OBJECT_BYTES);
+}
+
 export function writeTopic(writer: ByteWriter, { kind, name }: Topic, listeners: number): void {
   writer.u8(TOPIC_KINDS.indexOf(kind));
   writer.latin1(name);

@@ -9,7 +9,7 @@ import type { Message } from "./listeners.ts";
 import { OP_MESSAGE, writeMessage } from "./message-frames.ts";
 
 /** A link on which more waits gets no message. */
-const LINK_BYTES_MAX = 1024 * 1024;
+export const LINK_BYTES_MAX = 1024 * 1024;
 /** Messages that wait for one peer. */
 export const WAITING_BYTES_MAX = 64 * 1024 * 1024;
 const WAITING_MAX = 1_000_000;

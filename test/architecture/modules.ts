@@ -65,7 +65,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
   "crema-replica": deterministic("crema-node crema-cache run contracts config base"),
   "crema-node": deterministic(`run ${PUBLIC_TYPES} placement/shard-map.ts`),
-  "crema-client": deterministic("crema-cache run client node"),
+  "crema-client": deterministic("crema-cache run client node api"),
 
   sim: deterministic(
     `backup crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
@@ -101,7 +101,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client: deterministic(
-    "node api changes routing replica contracts config cluster transport ports commands/command-table.ts wire placement base",
+    "node api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
   ),
   node: deterministic(
     `backup api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts

@@ -1,7 +1,7 @@
 /** Layer 4 of a node: routes requests to replicas, changes to watchers and feeds, and messages to subscribers. */
 
 import { CacheApi } from "../../api/cache-api.ts";
-import { MessageApi } from "../../api/message-api.ts";
+import { directRoute, MessageApi } from "../../api/message-api.ts";
 import type { CloseStack } from "../../base/close-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId, ShardId } from "../../base/ids.ts";
@@ -92,7 +92,7 @@ export function createRequestLayer({
       ports.listeners,
     ),
   );
-  const messageApi = resources.add(new MessageApi(messages, version, clock));
+  const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
   const changeServer = resources.add(new ChangeServer(node));
   calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, _speaks, login) =>
     login === undefined

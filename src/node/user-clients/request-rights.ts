@@ -118,6 +118,11 @@ export function needsKey(user: UserRights, command: string, name: string, access
   return needsCommand(user, command) ?? (user.mayUse(key, access) ? null : ruleRequired(`~${key}`));
 }
 
+export function needsChannel(user: UserRights, command: string, name: string, isPattern: boolean): Denial {
+  if (!user.mayRun(command, name)) return ruleRequired(`+${command}`);
+  return user.mayHear(name, isPattern) ? null : ruleRequired(`&${name}`);
+}
+
 export function needsPrefix(user: UserRights, command: string, prefix: string, access: KeyAccess): Denial {
   // No UTF-8 text begins with this byte, but the keys of other databases do.
   if (prefix.charCodeAt(0) === DATABASE_MARK_START) return notAvailable("this prefix");

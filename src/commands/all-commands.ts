@@ -51,6 +51,7 @@ export { DBSIZE } from "./server/dbsize.ts";
 export { ECHO } from "./server/echo.ts";
 export { FLUSHALL, FLUSHDB } from "./server/flush.ts";
 export { FUNCTION } from "./server/function.ts";
+export { MEMORY } from "./server/memory.ts";
 export { PING } from "./server/ping.ts";
 export { SELECT } from "./server/select.ts";
 export { SWAPDB } from "./server/swapdb.ts";

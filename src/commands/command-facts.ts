@@ -31,6 +31,8 @@ export interface RequestHandling {
   readonly channels?: { readonly last: number; readonly arePatterns: boolean };
   /** Returns the error if MULTI cannot queue it with these arguments. Absent: it can always be queued. */
   readonly refusedInMulti?: (args: readonly string[]) => string | null;
+  /** It lists keys by several queries, each of which depends on the one before. A transaction with it locks all shards. */
+  readonly listsKeys?: true;
   /** It runs immediately inside MULTI, instead of being queued. */
   readonly skipsMultiQueue?: true;
   /** A RESP2 connection may send it while it has subscriptions. */

@@ -1,4 +1,6 @@
 /** The arguments of a command as the shards know them: a key of another database than 0 has a name of its own there. */
+
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { DATABASE_MARK_BYTES, DATABASES, databaseOf, keyOf, nameIn } from "../base/databases.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import type { OfDatabaseQuery } from "../shard/queries/of-database.ts";
@@ -14,9 +16,10 @@ const RESERVED =
   "ERR a key must not begin with the bytes that stand in front of keys of other databases, see docs/reference/limits.md";
 
 /** Why a client must not use `key` in `database`; null when it may. */
-export function refusalOfKey(key: string, database: number): string | null {
+export function refusalOfKey(key: string, database: number, gate: VersionGate): string | null {
   const bytesMax = database === 0 ? KEY_BYTES_MAX : KEY_BYTES_MAX - DATABASE_MARK_BYTES;
-  if (key.length < 1 || key.length > bytesMax) return keyTooLong(key.length, bytesMax);
+  if ((key === "" && !gate.allows(SINCE.emptyKey)) || key.length > bytesMax)
+    return keyTooLong(key.length, bytesMax);
   return databaseOf(key) === 0 ? null : RESERVED;
 }
 

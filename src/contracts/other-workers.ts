@@ -42,6 +42,8 @@ export interface OtherWorkers {
   readonly number: number;
   /** How often a worker with this number was started before. */
   readonly restarts: number;
+  /** 40 hexadecimal digits that identify this run of the parent process. */
+  readonly runId: string;
   readonly counts: { readonly wanted: number; readonly running: number };
   /** Never rejects. A worker that is down, has no handler or does not respond in time is left out. Default of `to`: `others`. */
   ask<Name extends keyof WorkerCalls>(

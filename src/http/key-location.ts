@@ -22,7 +22,7 @@ export function databaseIn(request: HttpRequest, version: VersionGate): number {
 export function storedName(request: HttpRequest, version: VersionGate): string {
   const database = databaseIn(request, version);
   const key = binaryFromText(request.parameter);
-  const refusal = refusalOfKey(key, database);
+  const refusal = refusalOfKey(key, database, version);
   if (refusal !== null) throw badRequest(refusal.replace(/^ERR /, ""));
   return nameIn(database, key);
 }

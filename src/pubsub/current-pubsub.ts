@@ -1,7 +1,7 @@
 /** The messages of whatever node runs behind the doors now: their clients stay while a node comes back under a new id. */
 import type { Listener, Message } from "./listeners.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
-import type { Topic, TopicKind } from "./topic-table.ts";
+import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
 export class CurrentPubSub implements PubSubApi {
   current: PubSubApi;
@@ -12,6 +12,10 @@ export class CurrentPubSub implements PubSubApi {
 
   publish(message: Message): number {
     return this.current.publish(message);
+  }
+
+  receivers(kind: ChannelKind, channel: string): number {
+    return this.current.receivers(kind, channel);
   }
 
   listen(topic: Topic, listener: Listener): void {

@@ -58,6 +58,15 @@ export class Listeners {
     return TOPIC_KINDS.flatMap((kind) => [...this.names(kind)].map((name) => ({ kind, name })));
   }
 
+  /** What {@link deliver} would return for a message to `channel`. */
+  receivers(kind: ChannelKind, channel: string): number {
+    let count = 0;
+    this.#table.forEachHearing(kind, channel, ({ size }) => {
+      count += size;
+    });
+    return count;
+  }
+
   /** Gives `message` to all who hear it; how often that was. */
   deliver(message: Message): number {
     let count = 0;

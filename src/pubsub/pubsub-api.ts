@@ -1,6 +1,6 @@
 /** What the doors and programs ask of the messages of a cluster. */
 import type { Listener, Message } from "./listeners.ts";
-import type { Topic, TopicKind } from "./topic-table.ts";
+import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
 /**
  * At most once: a message is given to whoever listens when it is published, and kept nowhere. Messages that one node is given reach each
@@ -9,6 +9,8 @@ import type { Topic, TopicKind } from "./topic-table.ts";
 export interface PubSubApi {
   /** How often `message` was given to a client, or sent to the node of one. */
   publish(message: Message): number;
+  /** What {@link publish} would return for a message to `channel`. */
+  receivers(kind: ChannelKind, channel: string): number;
   listen(topic: Topic, listener: Listener): void;
   leave(topic: Topic, listener: Listener): void;
   /** Calls `done` once all members that answer know who listens here now; perhaps at once. */

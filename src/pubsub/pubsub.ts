@@ -14,7 +14,7 @@ import { type Listener, Listeners, type Message } from "./listeners.ts";
 import { OP_KNOWN, OP_LISTENERS, OP_MESSAGE, readMessage, readTopic } from "./message-frames.ts";
 import { MessageQueue } from "./message-queue.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
-import { type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
+import { type ChannelKind, type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
 
 /** Another node with listeners. */
 interface Audience {
@@ -59,6 +59,15 @@ export class PubSub implements PubSubApi {
         this.counters.lost++;
       }
     }
+    return count;
+  }
+
+  receivers(kind: ChannelKind, channel: string): number {
+    let count = this.#listeners.receivers(kind, channel);
+    for (const { topics } of this.#audiences.values())
+      topics.forEachHearing(kind, channel, (each) => {
+        count += each;
+      });
     return count;
   }
 

@@ -2,6 +2,7 @@
  * Checks keys and values against the product's limits before anything is sent.
  */
 
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { keyOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
@@ -15,14 +16,17 @@ import { querySpec } from "../shard/query-table.ts";
 const measure = {
   bytes: 0,
   error: null as CremaError | null,
+  hasEmptyKey: false,
   begin(): void {
+    this.hasEmptyKey = false;
     this.bytes = 0;
     this.error = null;
   },
   key(key: string): void {
     this.bytes += key.length;
+    if (key === "") this.hasEmptyKey = true;
     // A restore may carry a key of full length that SWAPDB has moved out of database 0.
-    this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
+    else this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
   },
   value(value: string): void {
     this.bytes += value.length;
@@ -34,9 +38,10 @@ const measure = {
 };
 
 /** Why `command` is beyond a limit; null when it is not. */
-export function limitError(command: LogOp, commands: ShardCommands): CremaError | null {
+export function limitError(command: LogOp, commands: ShardCommands, gate: VersionGate): CremaError | null {
   measure.begin();
   logOpSpec(command).carry(command, measure, commands);
+  if (measure.hasEmptyKey && !gate.allows(SINCE.emptyKey)) return keyError("");
   return measure.end() ?? countError(command);
 }
 
@@ -81,7 +86,7 @@ function countError(asked: LogOp | Query): CremaError | null {
   );
 }
 
-/** Why `key` is no key; null when it is one. */
+/** Why `key` is no key of the typed API; null when it is one. Only Redis clients have the empty key. */
 export function keyError(key: string): CremaError | null {
   if (key.length >= 1 && key.length <= KEY_BYTES_MAX) return null;
   return new CremaError(

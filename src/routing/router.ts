@@ -179,7 +179,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     this.counters.writes++;
-    let refused = this.#refusal() ?? limitError(command, this.commands);
+    let refused = this.#refusal() ?? limitError(command, this.commands, this);
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
     if (refused !== null) this.#refuse(refused, sink);
@@ -310,7 +310,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     sink: ReplySink,
   ): WaitingCall {
     this.counters.writes++;
-    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands);
+    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands, this);
     if (refused === null) {
       const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waits.of(shard);
       return waits.wait(call, forMs, timeoutMs, sink);

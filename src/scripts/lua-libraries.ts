@@ -13,6 +13,7 @@ import { type ErrorReply, refusal } from "../shard/reply.ts";
 import type { Library, ScriptOrder } from "../shard/scripts/script-runner.ts";
 import { detached } from "../store/flat-string.ts";
 import { CompiledCache } from "./compiled-cache.ts";
+import { reportVersion } from "./redis-library.ts";
 import { type Registered, registeringLibrary } from "./registration.ts";
 import { errorTextOf } from "./script-error.ts";
 import { readLibraryHeader } from "./shebang.ts";
@@ -43,10 +44,19 @@ export class LuaLibraries {
   /** By source. */
   readonly #compiled = new CompiledCache<Script>(COMPILED_MAX);
   #registered: Map<string, Registered> | null = null;
+  #isVersionCurrent = false;
 
   constructor(engine: LuaEngine) {
     this.#engine = engine;
     this.#globals = engine.globalsWith({ redis: registeringLibrary(() => this.#registered) });
+  }
+
+  /** Chooses the `redis.REDIS_VERSION` that libraries and scripts of this engine see from now on. */
+  useVersion(isCurrent: boolean): void {
+    if (isCurrent === this.#isVersionCurrent) return;
+    this.#isVersionCurrent = isCurrent;
+    for (const globals of [this.#globals, this.#engine.interpreter.globals])
+      reportVersion(globals, isCurrent);
   }
 
   /** The library that `source` describes, or why it is none. `isMetered` refuses more libraries, and changes none. */

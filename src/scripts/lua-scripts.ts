@@ -105,7 +105,17 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     if (refused !== null) return refused;
     const { libraries } = this.#readyTools();
     const stepsBefore = libraries.steps;
-    const library = libraries.read(source, isMetered);
+    // A snapshot must yield the same functions as the entry that loaded the library, whose version it does not record.
+    libraries.useVersion(false);
+    let library = libraries.read(source, isMetered);
+    if (
+      library instanceof ErrorReply &&
+      source.includes("REDIS_VERSION") &&
+      meter?.entry.allows(SINCE.scriptInspection) !== false
+    ) {
+      libraries.useVersion(true);
+      library = libraries.read(source, isMetered);
+    }
     // One library is limited by its own steps. The charge limits how many a command may load.
     return meter?.charge(libraries.steps - stepsBefore) ?? library;
   }
@@ -182,6 +192,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
     };
     if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);
     const tools = this.#readyTools();
+    tools.libraries.useVersion(shard.entry.allows(SINCE.scriptInspection));
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
     const run = new ScriptRun(order, limits, shardApi, this.#rights, this.#counts);
     this.#run = run;

@@ -2,6 +2,7 @@
 
 import { sha1 } from "../base/sha1.ts";
 import { listFor } from "../base/short-list.ts";
+import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-version.ts";
 import type { Arguments, Native, ResumableNative } from "../lua/libraries/library.ts";
 import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
@@ -9,9 +10,6 @@ import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
 import { tableWith } from "./lua-reply-writer.ts";
 import { ScriptFailure, type ScriptRun } from "./script-run.ts";
 
-/** What clients are told as well. */
-const VERSION = "7.0.15";
-const VERSION_NUMBER = 0x07000f;
 const REPL_ALL = 3;
 /** Converting and checking one argument, also of a command that is then rejected. */
 const ARGUMENT_STEPS = 8;
@@ -32,15 +30,25 @@ export const sharedFields: Readonly<Record<string, Native | LuaValue>> = Object.
   LOG_VERBOSE: 1,
   LOG_NOTICE: 2,
   LOG_WARNING: 3,
-  REDIS_VERSION: VERSION,
-  REDIS_VERSION_NUM: VERSION_NUMBER,
+  REDIS_VERSION: FORMER_REDIS_VERSION.text,
+  REDIS_VERSION_NUM: FORMER_REDIS_VERSION.number,
 } satisfies Record<string, Native | LuaValue>);
+
+/** Sets the version in the library `redis` of `globals`. */
+export function reportVersion(globals: LuaTable, isCurrent: boolean): void {
+  const { text, number } = isCurrent ? REDIS_VERSION : FORMER_REDIS_VERSION;
+  const redis = globals.get("redis") as LuaTable;
+  redis.set("REDIS_VERSION", text);
+  redis.set("REDIS_VERSION_NUM", number);
+}
 
 /** `current`: the script that runs. */
 export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, Native | LuaValue>> {
   const call = (args: readonly LuaValue[], check: Arguments): LuaValue | ScriptFailure => {
     const texts = commandOf(args, check);
-    return texts instanceof ScriptFailure ? texts : current().call(texts, check.interpreter);
+    return texts instanceof ScriptFailure
+      ? texts
+      : current().call(texts, check.interpreter, args === check.interpreter.statementArgs);
   };
   return Object.freeze({
     ...sharedFields,

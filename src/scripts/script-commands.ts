@@ -51,6 +51,8 @@ const ONE_CHANNEL = { last: 1, arePatterns: false };
 export const BUILT_IN_COMMANDS = Object.freeze({
   publish: { ...KEYLESS, name: "publish", channels: ONE_CHANNEL },
   spublish: { ...KEYLESS, name: "spublish", channels: ONE_CHANNEL },
+  info: { ...KEYLESS, name: "info", arity: -1 },
+  pubsub: { ...KEYLESS, name: "pubsub", arity: -2 },
   wait: { ...KEYLESS, name: "wait" },
 } satisfies Record<string, CommandFacts>);
 

@@ -1,6 +1,6 @@
 /** One run of a script: what its commands may do, and how they are carried out. */
 
-import { SINCE } from "../base/cluster-version.ts";
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, KEY_BYTES_MAX, SCRIPT_DATA_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
@@ -12,7 +12,7 @@ import {
   SHORT_OF_MEMORY,
   valueTooLarge,
 } from "../commands/replies/error-text.ts";
-import { integerForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import { integerForm, plainForm, type ReplyForm, verbatimForm } from "../commands/replies/reply-forms.ts";
 import { exampleOf } from "../commands/server/debug-protocol.ts";
 import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts";
 import { parseInteger } from "../commands/shared/number-arguments.ts";
@@ -21,7 +21,7 @@ import type { LuaValue } from "../lua/runtime/value.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import { LimitExceeded, rolledBack } from "../shard/metering/limit-replies.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../shard/metering/prices.ts";
-import type { Reply } from "../shard/reply.ts";
+import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ScriptOrder } from "../shard/scripts/script-runner.ts";
 import { detached } from "../store/flat-string.ts";
 import { type CallCounts, CallReport } from "./call-report.ts";
@@ -45,6 +45,7 @@ const SEARCHED_PER_STEP_SHIFT = 7;
 const FURTHER_STEPS = 50_000;
 
 const WRONG_NUMBER = "ERR Wrong number of args calling Redis command from script";
+const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
 const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
 const DENIED = Object.freeze({
   command: "ERR The user executing the script can't run this command or subcommand",
@@ -78,6 +79,8 @@ export class ScriptRun {
   /** It has declared no key, and used none: it could as well begin anew on another shard. */
   #isUnbound: boolean;
   #hasWritten = false;
+  /** Of the current command. */
+  #ignoresReply = false;
   #grantedBytes = 0;
   /** When the script began. */
   readonly #shardBytes: number;
@@ -106,8 +109,9 @@ export class ScriptRun {
     this.#rights = rights;
   }
 
-  /** Carries out a command, and answers a value or an error. */
-  call(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+  /** Carries out a command, and answers a value or an error. `ignoresReply`: the script cannot see the value. */
+  call(args: readonly string[], interpreter: Interpreter, ignoresReply: boolean): LuaValue | ScriptFailure {
+    this.#ignoresReply = ignoresReply;
     const command = availableCommand(args[0] as string, this.#shardApi);
     const begun = this.#begin(command, args, interpreter);
     if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
@@ -196,12 +200,33 @@ export class ScriptRun {
   #carryOutOther(name: string, args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
     if (name === "publish" || name === "spublish") return this.#publish(name, args, interpreter);
     if (name === "wait") return this.#wait(args, interpreter);
+    if (this.#isInspection(name)) {
+      const spec = BUILT_IN_COMMANDS[name];
+      const refusal = arityAllows(spec.arity, args.length) ? this.#denialOf(spec, args) : WRONG_NUMBER;
+      return refusal === null
+        ? this.#inspect([name, ...args.slice(1)], interpreter)
+        : new ScriptFailure(refusal);
+    }
     if (name === "debug" && this.#rights.mayDebug) return this.#debug(args, interpreter);
     return new ScriptFailure(
-      isRedisCommand(name)
-        ? "ERR This Redis command is not allowed from script"
-        : "ERR Unknown Redis command called from script",
+      isRedisCommand(name) ? NOT_ALLOWED : "ERR Unknown Redis command called from script",
     );
+  }
+
+  #isInspection(name: string): name is "info" | "pubsub" {
+    return (name === "info" || name === "pubsub") && this.#shardApi.allows(SINCE.scriptInspection);
+  }
+
+  /** Replicas would get different replies. So the script moves to the node that received it, and only its writes are replicated. */
+  #inspect(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    const { execute, inspect } = this.#command;
+    if (execute === undefined) throw new OtherShardsNeeded();
+    if (inspect === undefined) return new ScriptFailure(NOT_ALLOWED);
+    for (const arg of args) interpreter.allocate(arg.length);
+    const { reply, steps } = inspect(args);
+    interpreter.spend(COMMAND_STEPS + steps);
+    if (reply instanceof ErrorReply) return new ScriptFailure(reply.text, "failed");
+    return this.#told(args[0] === "info" ? verbatimForm : plainForm, reply, interpreter);
   }
 
   #told(form: ReplyForm, value: Reply, interpreter: Interpreter): LuaValue {
@@ -259,7 +284,7 @@ export class ScriptRun {
     }
   }
 
-  /** How many will hear it nobody knows while a script runs: the answer is 0. */
+  /** Most scripts ignore the number of subscribers, and need not leave their shard for it. */
   #publish(
     name: "publish" | "spublish",
     args: readonly string[],
@@ -275,7 +300,9 @@ export class ScriptRun {
     interpreter.spend(COMMAND_STEPS);
     interpreter.allocate(channel.length + text.length);
     this.messages.push([name, channel, text]);
-    return 0;
+    const staysOnShard = this.#ignoresReply && this.#command.execute === undefined;
+    if (staysOnShard || !this.#shardApi.allows(SINCE.scriptInspection)) return 0;
+    return this.#inspect([name, channel], interpreter);
   }
 
   /** What a command may have to go through that is not quick on large collections. */
@@ -293,7 +320,7 @@ export class ScriptRun {
   mayRun(args: readonly string[]): boolean | null {
     const name = (args[0] as string).toLowerCase();
     const command = availableCommand(name, this.#shardApi);
-    if (name === "publish" || name === "spublish" || name === "wait")
+    if (name === "publish" || name === "spublish" || name === "wait" || this.#isInspection(name))
       return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
     if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
     return this.#denialOf(command.spec, args) === null;
@@ -302,9 +329,9 @@ export class ScriptRun {
   /** `named`: `args` with the names that keys have in the database. */
   #refusalOf(command: ScriptCommand, args: readonly string[], named: readonly string[]): string | null {
     const { spec } = command;
-    const tooLarge = sizeRefusalOf(command, args, this.#database);
+    const tooLarge = sizeRefusalOf(command, args, this.#database, this.#shardApi);
     if (tooLarge !== null) return this.#limit(tooLarge);
-    if (command.isForbidden) return "ERR This Redis command is not allowed from script";
+    if (command.isForbidden) return NOT_ALLOWED;
     if (spec.group === "stream" && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
@@ -385,7 +412,12 @@ export class ScriptFailure {
 }
 
 /** What a door refuses before it reaches a shard, which relies on that. */
-function sizeRefusalOf(command: ScriptCommand, args: readonly string[], database: number): string | null {
+function sizeRefusalOf(
+  command: ScriptCommand,
+  args: readonly string[],
+  database: number,
+  gate: VersionGate,
+): string | null {
   let refusal: string | null = null;
   let bytes = 0;
   for (const { length } of args) {
@@ -393,9 +425,9 @@ function sizeRefusalOf(command: ScriptCommand, args: readonly string[], database
     if (length > VALUE_BYTES_MAX) refusal ??= valueTooLarge(length);
   }
   if (bytes > COMMAND_BYTES_MAX) refusal ??= valueTooLarge(bytes);
-  if (command.hasOneKey) return refusal ?? refusalOfKey(args[1] as string, database);
+  if (command.hasOneKey) return refusal ?? refusalOfKey(args[1] as string, database, gate);
   forEachKey(command.spec, args, (key) => {
-    refusal ??= refusalOfKey(key, database);
+    refusal ??= refusalOfKey(key, database, gate);
   });
   return refusal;
 }

@@ -2,6 +2,7 @@
  * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
  */
 
+import type { VersionGate } from "../base/cluster-version.ts";
 import { type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
 import { refusalOfKey } from "../commands/database-arguments.ts";
 import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
@@ -66,7 +67,7 @@ function refusalOf(request: Request, database: number): string | null {
   if (unavailable !== null) return unavailable;
   if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
     return notJoined(client.services.admin) ?? needsRelease("this command needs", spec.since);
-  const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database) : null;
+  const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database, client.services.shardApi) : null;
   return refusal ?? (isShortOfMemory(request) ? SHORT_OF_MEMORY : null);
 }
 
@@ -98,11 +99,16 @@ function notJoined(admin: AdminApi): string | null {
 }
 
 /** All keys have to be legal. */
-function refusalOfKeys(spec: CommandFacts, args: readonly string[], database: number): string | null {
-  if (hasOneKey(spec)) return refusalOfKey(args[1] as string, database);
+function refusalOfKeys(
+  spec: CommandFacts,
+  args: readonly string[],
+  database: number,
+  gate: VersionGate,
+): string | null {
+  if (hasOneKey(spec)) return refusalOfKey(args[1] as string, database, gate);
   let refusal: string | null = null;
   forEachKey(spec, args, (key) => {
-    refusal ??= refusalOfKey(key, database);
+    refusal ??= refusalOfKey(key, database, gate);
   });
   return refusal;
 }

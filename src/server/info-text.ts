@@ -3,11 +3,12 @@
  * crema's own begins with `crema_`.
  */
 
+import { randomBytes } from "node:crypto";
 import process from "node:process";
 import { unreachable } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { forEachKey } from "../commands/command-facts.ts";
-import { processMemory } from "./process-memory.ts";
+import { peakMemoryBytes, processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
 import { type RespServices, redisVersionOf } from "./resp-services.ts";
 
@@ -28,9 +29,22 @@ export const INFO_SECTIONS = [
 export type InfoSection = (typeof INFO_SECTIONS)[number];
 
 /** What INFO answers when it is asked for nothing in particular. */
-export const INFO_DEFAULT_SECTIONS: readonly InfoSection[] = INFO_SECTIONS.filter(
+const INFO_DEFAULT_SECTIONS: readonly InfoSection[] = INFO_SECTIONS.filter(
   (section) => section !== "commandstats",
 );
+
+/** The sections that the arguments of INFO ask for. */
+export function wantedSections(words: readonly string[]): ReadonlySet<InfoSection> {
+  const wanted = new Set<InfoSection>(words.length === 0 ? INFO_DEFAULT_SECTIONS : []);
+  for (const word of words) {
+    const name = word.toLowerCase();
+    if (name === "default") for (const section of INFO_DEFAULT_SECTIONS) wanted.add(section);
+    else if (name === "all" || name === "everything")
+      for (const section of INFO_SECTIONS) wanted.add(section);
+    else for (const section of INFO_SECTIONS) if (section === name) wanted.add(section);
+  }
+  return wanted;
+}
 
 export interface DatabaseCounts {
   keys: number;
@@ -204,11 +218,22 @@ function serverFields(services: RespServices): readonly Field[] {
     ["os", `${process.platform} ${process.arch}`],
     ["arch_bits", 64],
     ["process_id", process.pid],
+    ["run_id", runIdOf(services)],
     ["tcp_port", services.port()],
     ["server_time_usec", Math.floor(services.shardApi.wallMs() * 1_000)],
     ["uptime_in_seconds", uptimeSeconds],
     ["uptime_in_days", Math.floor(uptimeSeconds / 86_400)],
   ];
+}
+
+/** Drawn when first needed, because the simulator creates servers too. */
+const runIds = new WeakMap<RespServices, string>();
+
+/** Tools detect a restart by it, so the workers behind one port have the same. */
+function runIdOf(services: RespServices): string {
+  const id = services.workers?.runId ?? runIds.get(services) ?? randomBytes(20).toString("hex");
+  runIds.set(services, id);
+  return id;
 }
 
 function workerFields({ workers }: RespServices): readonly Field[] {
@@ -228,6 +253,9 @@ function memoryFields(services: RespServices): readonly Field[] {
     ["used_memory_human", human(used)],
     ["used_memory_rss", rss],
     ["used_memory_rss_human", human(rss)],
+    ["used_memory_peak", peakMemoryBytes()],
+    ["used_memory_peak_human", human(peakMemoryBytes())],
+    ["mem_fragmentation_ratio", (rss / used).toFixed(2)],
     ["crema_dataset_bytes", gauges.cache_accounted_bytes ?? 0],
     ["crema_dataset_keys", gauges.cache_replica_keys ?? 0],
     ["number_of_cached_scripts", services.scripts.count],
@@ -236,11 +264,12 @@ function memoryFields(services: RespServices): readonly Field[] {
   ];
 }
 
-function statsFields({ stats, admin, messages, trackingTable }: RespServices): readonly Field[] {
+function statsFields({ stats, rate, clock, admin, messages, trackingTable }: RespServices): readonly Field[] {
   const { counters } = admin.metrics();
   return [
     ["total_connections_received", stats.connectionsAccepted],
     ["total_commands_processed", stats.requests],
+    ["instantaneous_ops_per_sec", rate.perSecond(stats.requests, clock.nowMs())],
     ["crema_byte_path_commands", stats.bytePathRequests],
     ["total_net_input_bytes", stats.bytesRead],
     ["total_net_output_bytes", stats.bytesWritten],

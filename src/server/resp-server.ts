@@ -34,7 +34,9 @@ import { listen, type SharedListen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
+import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
+import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
 import { type ConnectionOwner, RespConnection } from "./resp-connection.ts";
 import { type RespLimits, resolveRespLimits } from "./resp-options.ts";
 import type { RespServices } from "./resp-services.ts";
@@ -168,6 +170,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   #toFlush: RespConnection[] = [];
   #flushScheduled = false;
   #address: Address = { host: "", port: 0 };
+  #sampler: NodeJS.Timeout | undefined;
   #lastClientId = 0;
   #closing: Promise<void> | null = null;
   #onEmpty: () => void = () => {};
@@ -219,6 +222,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
         },
       ),
       stats: this.stats,
+      rate: new RequestRate(clock.nowMs()),
       moments: new AbsoluteExpiries(),
       scripts: new KnownScripts(),
       turns,
@@ -276,6 +280,13 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     this.#address = await (shared ?? listen)(this.#server, { host, port }, flag);
     if (shared === undefined)
       this.#accepting = new Accepting(this.#server, (message) => this.logger.warn({}, message));
+    if (sentinel === undefined) this.#sampler = setInterval(() => this.#sample(), SAMPLE_INTERVAL_MS).unref();
+  }
+
+  /** For the request rate and the peak memory in INFO. */
+  #sample(): void {
+    this.services.rate.sample(this.stats.requests, this.services.clock.nowMs());
+    processMemory();
   }
 
   close(options: RespCloseOptions = {}): Promise<void> {
@@ -375,6 +386,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   }
 
   async #close(graceful: boolean, timeoutMs: number): Promise<void> {
+    clearInterval(this.#sampler);
     this.#accepting?.end();
     this.#releaseHeld();
     const stopped = new Promise<void>((resolve) => this.#server.close(() => resolve()));

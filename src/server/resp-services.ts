@@ -6,6 +6,7 @@ import type { UserStore } from "../access/user-store.ts";
 import type { Users } from "../access/users.ts";
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
+import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-version.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
@@ -23,6 +24,7 @@ import type { MessageTexts } from "./messages/message-texts.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
 import type { ReplicationStreams } from "./replicas/replication-stream.ts";
+import type { RequestRate } from "./request-rate.ts";
 import type { RespStats } from "./resp-stats.ts";
 import type { KnownScripts } from "./scripts/known-scripts.ts";
 import type { ServerSettings } from "./server-settings.ts";
@@ -31,7 +33,7 @@ import type { TrackingTable } from "./tracking/tracking-table.ts";
 
 /** The newest Redis whose data commands the cluster has. Client libraries choose features by it. */
 export function redisVersionOf(gate: VersionGate): string {
-  return gate.allows(SINCE.fieldExpiry) ? "8.2.0" : "7.0.15";
+  return gate.allows(SINCE.fieldExpiry) ? REDIS_VERSION.text : FORMER_REDIS_VERSION.text;
 }
 
 export interface RespServices {
@@ -54,6 +56,7 @@ export interface RespServices {
   readonly accessLog: AccessLog;
   readonly settings: ServerSettings;
   readonly stats: RespStats;
+  readonly rate: RequestRate;
   readonly moments: AbsoluteExpiries;
   readonly scripts: KnownScripts;
   readonly turns: TurnNotes;

@@ -22,12 +22,12 @@ describe("a script that publishes", () => {
     await client.ask("SUBSCRIBE", "news");
     const script =
       "redis.call('set','k',1) local n = redis.call('publish','news',ARGV[1]) if ARGV[2] then error(ARGV[2]) end return n";
-    expect(await fixture.ask("EVAL", script, "1", "k", "one")).toBe(0);
+    expect(await fixture.ask("EVAL", script, "1", "k", "one")).toBe(1);
     expect(await fixture.ask("EVAL", script, "1", "k", "two", "stop")).toEqual(refused("stop script: "));
     await fixture.ask("MULTI");
     await fixture.ask("EVAL", script, "1", "k", "three");
     await fixture.ask("PUBLISH", "news", "four");
-    expect(await fixture.ask("EXEC")).toEqual([0, 1]);
+    expect(await fixture.ask("EXEC")).toEqual([1, 1]);
     await fixture.ask("PUBLISH", "news", "end");
     for (const text of ["one", "two", "three", "four", "end"])
       expect(await client.reply()).toEqual(["message", "news", text]);

@@ -141,7 +141,7 @@ describe("large values", () => {
 });
 
 describe("keys", () => {
-  test("have 1 to 65,535 bytes", async () => {
+  test("have at most 65,535 bytes", async () => {
     await open();
     const longest = "k".repeat(65_535);
     expect(await fixture.ask("SET", longest, "v")).toEqual(OK);
@@ -149,10 +149,6 @@ describe("keys", () => {
     const tooLong = new ErrorReply("ERR a key of 65536 bytes is too long: at most 65535 are allowed");
     expect(await fixture.ask("SET", `${longest}k`, "v")).toEqual(tooLong);
     expect(await fixture.ask("MGET", "a", `${longest}k`)).toEqual(tooLong);
-    expect(await fixture.ask("GET", "")).toEqual(new ErrorReply("ERR a key must have at least 1 byte"));
-    expect(await fixture.ask("RENAME", "a", "")).toEqual(
-      new ErrorReply("ERR a key must have at least 1 byte"),
-    );
   });
 });
 

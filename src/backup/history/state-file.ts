@@ -27,7 +27,7 @@ export async function* stateFile(
   const shard = shardId(0);
   const writer = new BackupEntriesWriter();
   let blocks = 0;
-  let lastKey = "";
+  let lastKey: string | null = null;
   const place = () => ({ shard, sequence: blocks++, entries: writer.count });
   const pack = () => encodeBackupBlock({ ...place(), continues: writer.continues, packed: writer.pack() });
 

@@ -11,7 +11,6 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
-import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 
@@ -36,7 +35,7 @@ export const KEYS = defineCommand({
   summary: "Returns all key names that match a pattern.",
   differences:
     "Refused if more than 1,000,000 keys or 64 MiB match. Examines 5,000 keys at a time, so the result is not a snapshot.",
-  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  listsKeys: true,
   run(context) {
     const walk = new KeysWalk(context, context.arg(1));
     if (context.arg(1) !== "*") {

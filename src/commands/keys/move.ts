@@ -33,7 +33,7 @@ export const MOVE = defineCommand({
       context.refuse(SAME_OBJECTS);
       return;
     }
-    const tooLong = refusalOfKey(keyOf(from), target);
+    const tooLong = refusalOfKey(keyOf(from), target, shardApi);
     if (tooLong !== null) {
       context.refuse(tooLong);
       return;

@@ -5,7 +5,6 @@ import type { Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
-import { NOT_AT_ONE_MOMENT } from "../replies/error-text.ts";
 import { bulkForm, replyNumber } from "../replies/reply-forms.ts";
 import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
 
@@ -22,7 +21,7 @@ export const RANDOMKEY = defineCommand({
   group: "generic",
   syntax: "",
   summary: "Returns a random key name from the database.",
-  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  listsKeys: true,
   run: (context) => draw(context, DRAWS_MAX),
 });
 

@@ -11,7 +11,7 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
-import { NOT_AN_INTEGER, NOT_AT_ONE_MOMENT, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
@@ -39,7 +39,7 @@ export const SCAN = defineCommand({
   summary: "Iterates over the key names in the database.",
   differences:
     "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
-  refusedInMulti: () => NOT_AT_ONE_MOMENT,
+  listsKeys: true,
   run(context) {
     const cursor = parseCursor(context.arg(1));
     if (cursor === null) {

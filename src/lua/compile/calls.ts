@@ -44,13 +44,20 @@ export function append(interpreter: Interpreter, list: LuaValue[], results: LuaR
   for (const value of results) list.push(value);
 }
 
-export function call(interpreter: Interpreter, callee: Evaluate, args: Arguments, site: Site): EvaluateMany {
+export function call(
+  interpreter: Interpreter,
+  callee: Evaluate,
+  args: Arguments,
+  site: Site,
+  isStatement = false,
+): EvaluateMany {
   const { line } = site;
   const list = listOfArguments(args);
   return (frame) => {
     const target = callee(frame);
     const values = list(frame);
     interpreter.line = line;
+    if (isStatement) interpreter.statementArgs = values;
     if (target instanceof LuaFunction) return target.invoke(values);
     return callByMetatable(interpreter, target, values, site.subject);
   };

@@ -22,9 +22,14 @@ export function compileExpression(compilation: Compilation, expression: Expressi
 }
 
 /** Code for all values of a call or `...`; of anything else for its one. */
-export function compileMany(compilation: Compilation, expression: Expression): EvaluateMany {
+export function compileMany(
+  compilation: Compilation,
+  expression: Expression,
+  isStatement = false,
+): EvaluateMany {
   return hasMany(expression)
-    ? (compilation.evaluated?.get(expression) ?? compilation.node(() => buildMany(compilation, expression)))
+    ? (compilation.evaluated?.get(expression) ??
+        compilation.node(() => buildMany(compilation, expression, isStatement)))
     : compileExpression(compilation, expression);
 }
 
@@ -47,7 +52,7 @@ function hasMany(expression: Expression): expression is ManyExpression {
   return expression.type === "call" || expression.type === "method" || expression.type === "varargs";
 }
 
-function buildMany(compilation: Compilation, expression: ManyExpression): EvaluateMany {
+function buildMany(compilation: Compilation, expression: ManyExpression, isStatement = false): EvaluateMany {
   const { interpreter } = compilation;
   switch (expression.type) {
     case "varargs":
@@ -60,10 +65,16 @@ function buildMany(compilation: Compilation, expression: ManyExpression): Evalua
     case "call": {
       const callee = compileExpression(compilation, expression.callee);
       const args = compileArguments(compilation, expression.args);
-      return call(interpreter, callee, args, {
-        line: expression.line,
-        subject: subjectOf(expression.callee),
-      });
+      return call(
+        interpreter,
+        callee,
+        args,
+        {
+          line: expression.line,
+          subject: subjectOf(expression.callee),
+        },
+        isStatement,
+      );
     }
     case "method": {
       const { line, name } = expression;

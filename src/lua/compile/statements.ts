@@ -55,7 +55,7 @@ function compileStatement(compilation: Compilation, statement: Statement): Execu
     case "assign":
       return compileAssignment(compilation, statement.targets, statement.values);
     case "call-statement": {
-      const call = compileMany(compilation, statement.call);
+      const call = compileMany(compilation, statement.call, true);
       return (frame) => {
         call(frame);
         return GO_ON;

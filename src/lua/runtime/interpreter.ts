@@ -73,6 +73,8 @@ export class Interpreter implements TailCall {
   globals = new LuaTable();
   tailFunction: Closure | null = null;
   tailArgs: LuaValue[] = [];
+  /** The arguments of the latest call statement. A native function that is given this very array knows that its result is not used. */
+  statementArgs: readonly LuaValue[] | null = null;
   #seed = 0;
   /** null: the script has drawn none yet, as most never do. */
   #random: Random | null = null;
@@ -114,6 +116,7 @@ export class Interpreter implements TailCall {
   release(): void {
     this.frame = this.#outermost;
     this.lastWalk = null;
+    this.statementArgs = null;
     this.tailFunction = null;
     if (this.tailArgs.length !== 0) this.tailArgs = [];
     this.#addresses = null;

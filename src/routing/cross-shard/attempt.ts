@@ -111,7 +111,7 @@ export class Attempt {
     if (this.#outgrowsHolds) await this.#extendHolds();
     for (const [at, part] of parts.entries()) {
       const isStaged = this.#staging?.isNeeded(part) === true;
-      const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands);
+      const refused = limitError(wholeOf(isStaged ? { ...part, steps: [] } : part), commands, router);
       if (refused !== null) throw refused;
       if (isStaged) parts[at] = await this.#staging.stage(part, this.#deadlineMs);
     }

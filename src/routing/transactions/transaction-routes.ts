@@ -80,7 +80,7 @@ export function startTransaction(
     return execute(router, job, false, timeoutMs, sink);
   } else {
     for (const part of parts) {
-      const refused = limitError(wholeOf(part), router.commands);
+      const refused = limitError(wholeOf(part), router.commands, router);
       if (refused !== null) return refused;
     }
     router.counters.writes++;

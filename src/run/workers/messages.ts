@@ -10,6 +10,7 @@ export interface Launch {
   readonly number: number;
   readonly count: number;
   readonly restarts: number;
+  readonly runId: string;
   /** null: the first worker reads it from the data directory, or draws it. */
   readonly machine: NodeId | null;
   readonly options: Partial<NodeOptions>;

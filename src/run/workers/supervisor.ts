@@ -3,6 +3,7 @@
  * and is no member. The first worker starts alone, because it takes the directory's lock and the machine's part in a founding.
  * @see docs/decisions/0063-workers.md
  */
+import { randomBytes } from "node:crypto";
 import type { NodeId } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import { removeWorkerFolder } from "../../disk/worker-folders.ts";
@@ -41,6 +42,7 @@ export class Supervisor {
   #slots: readonly WorkerSlot[];
   #phase: "starting" | "running" | "leaving" | "stopping" = "starting";
   #files: AcceptedFiles = {};
+  readonly #runId = randomBytes(20).toString("hex");
   #machine: NodeId | null = null;
   #lost: readonly NodeId[] = [];
   /** The worker that is told of the lost ones. */
@@ -131,6 +133,7 @@ export class Supervisor {
       number,
       count,
       restarts: slot.starts,
+      runId: this.#runId,
       machine: this.#machine,
       options: workerOptions(options, {
         number,

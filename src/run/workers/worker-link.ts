@@ -62,6 +62,10 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
     return this.launch.restarts;
   }
 
+  get runId(): string {
+    return this.launch.runId;
+  }
+
   get counts(): OtherWorkers["counts"] {
     return { wanted: this.count, running: this.machineState.running };
   }

@@ -2,12 +2,15 @@
  * EVAL and its variants: a script runs on the shard of its keys, as one entry of its log. All replicas carry it out.
  */
 import { SINCE } from "../../base/cluster-version.ts";
+import { NO_SHARD } from "../../base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { CROSS_SLOT, NOT_AN_INTEGER } from "../../commands/replies/error-text.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
+import { storeScript, withScripts } from "../scripts/script-lookup.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
+import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
 export const EVAL_RO = evalSpec("eval_ro", true, "Executes a read-only server-side Lua script.");
@@ -26,7 +29,12 @@ function evalSpec(name: string, isReadOnly: boolean, summary: string): CommandSp
     syntax: `${isNamed ? "sha1" : "script"} numkeys:integer [key [key ...]] [arg [arg ...]]`,
     summary,
     since: SINCE.scripts,
-    run: (request) => evaluate(request, isNamed, isReadOnly),
+    run(request) {
+      // Only a request that runs alone may wait before it is sent. EXEC looks up the scripts of its transaction.
+      if (isNamed && !(request instanceof QueuedRequest) && request.scriptRoute === "unknown")
+        withScripts(request, [request.arg(1)], () => evaluate(request, isNamed, isReadOnly));
+      else evaluate(request, isNamed, isReadOnly);
+    },
   });
 }
 
@@ -44,6 +52,13 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
     request.refuse(CROSS_SLOT);
     return;
   }
+  // Cross-shard execution stores no scripts, and other nodes must be able to find this one.
+  const maySkipShard =
+    !isNamed &&
+    order.shard !== NO_SHARD &&
+    (request instanceof QueuedRequest || request.scriptRoute === "cross-shard");
+  if (maySkipShard && scripts.markStored(name))
+    void storeScript(request.client.services, order.shard, name, text);
   sendScript(request, {
     order,
     commandOf: (placed, shard) => ({

@@ -51,7 +51,7 @@ export const HELLO = defineCommand<Request>({
 });
 
 function answerWhoIsThere(request: Request, version: number): void {
-  const { mode } = request.client.services;
+  const { mode, admin } = request.client.services;
   request.answer(mapForm, [
     "server",
     "redis",
@@ -63,7 +63,7 @@ function answerWhoIsThere(request: Request, version: number): void {
     request.client.id,
     "mode",
     mode,
-    ...(mode === "sentinel" ? [] : ["role", "master"]),
+    ...(mode === "sentinel" ? [] : ["role", admin.replica === undefined ? "master" : "replica"]),
     "modules",
     [],
   ]);

@@ -11,11 +11,10 @@ import type { ReplySink } from "../../shard/shard-api.ts";
 import {
   type DatabaseCounts,
   human,
-  INFO_DEFAULT_SECTIONS,
-  INFO_SECTIONS,
   type InfoSection,
   infoText,
   shardCountOf,
+  wantedSections,
 } from "../info-text.ts";
 import type { Request } from "../request.ts";
 import { machineInfo, SUMMED_SECTIONS } from "../workers/machine-info.ts";
@@ -73,18 +72,6 @@ function reply(
     const others = answers.map(([, text]) => text);
     request.answer(verbatimForm, machineInfo(own, others, human));
   });
-}
-
-function wantedSections(words: readonly string[]): ReadonlySet<InfoSection> {
-  const wanted = new Set<InfoSection>(words.length === 0 ? INFO_DEFAULT_SECTIONS : []);
-  for (const word of words) {
-    const name = word.toLowerCase();
-    if (name === "default") for (const section of INFO_DEFAULT_SECTIONS) wanted.add(section);
-    else if (name === "all" || name === "everything")
-      for (const section of INFO_SECTIONS) wanted.add(section);
-    else for (const section of INFO_SECTIONS) if (section === name) wanted.add(section);
-  }
-  return wanted;
 }
 
 /** Adds up the shards' counts as far as they can be had; one that cannot leaves the total unknown. */

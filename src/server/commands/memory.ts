@@ -1,33 +1,20 @@
 /** MEMORY: what this node and single keys take. */
 
 import v8 from "node:v8";
-import { SINCE } from "../../base/cluster-version.ts";
 import type { Subcommands } from "../../commands/command-spec.ts";
 import { defineCommand } from "../../commands/define-command.ts";
-import { bulkForm, integerForm, replyArray, verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { verbatimForm } from "../../commands/replies/reply-forms.ts";
+import { answerUsage, MEMORY_FACTS, USAGE } from "../../commands/server/memory.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import { processMemory } from "../process-memory.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
 
 export const MEMORY = defineCommand<Request>({
-  name: "memory",
-  executes: "node",
-  arity: -2,
-  flags: [],
-  keys: {
-    find: (args) => (args[1]?.toLowerCase() === "usage" && args.length > 2 ? [2] : []),
-    flags: "RO",
-    access: "read",
-  },
-  family: "server",
-  order: "keys",
-  group: "server",
-  syntax: "",
-  summary: "A container for memory diagnostics commands.",
+  ...MEMORY_FACTS,
   differences: "STATS has different fields. USAGE counts as the [limits](limits.md) do.",
   subcommands: () => SUBCOMMANDS,
-  run: (request) => runSubcommand(request, SUBCOMMANDS),
+  run: (request: Request) => runSubcommand(request, SUBCOMMANDS),
 });
 
 const SUBCOMMANDS: Subcommands<Request> = {
@@ -60,37 +47,9 @@ const SUBCOMMANDS: Subcommands<Request> = {
     summary: "Return the memory usage of the node.",
     run: answerStatistics,
   },
-  usage: {
-    arity: -3,
-    usage: "USAGE <key> [SAMPLES <count>]",
-    summary: "Return the accounted bytes of a <key> and its value, including all members.",
-    reads: true,
-    run: answerUsage,
-  },
+  // Inside MULTI it is asked after the transaction.
+  usage: { ...USAGE, run: (request) => answerUsage(request, request.client.shardApi) },
 };
-
-function answerUsage(request: Request): void {
-  const [, , key = "", option, samples, ...more] = request.args;
-  const isSampled = option?.toLowerCase() === "samples" && /^[0-9]+$/.test(samples ?? "");
-  if (more.length > 0 || (option !== undefined && !isSampled)) {
-    request.refuse("ERR syntax error");
-    return;
-  }
-  const { consistency, timeoutMs, client } = request;
-  // Inside MULTI it is asked behind the transaction.
-  const { shardApi } = client;
-  if (!shardApi.allows(SINCE.collections)) {
-    request.refuse("ERR MEMORY USAGE needs a cluster whose members all run 0.2.0");
-    return;
-  }
-  shardApi.read(shardApi.shardOf(key), { type: "object", key, limits: null }, consistency, timeoutMs, {
-    reply: (value) =>
-      Array.isArray(value)
-        ? request.answer(integerForm, replyArray(value)[3] ?? null)
-        : request.answer(bulkForm, value),
-    fail: (error) => request.fail(error),
-  });
-}
 
 function answerStatistics(request: Request): void {
   const { heapUsed, external, rss } = processMemory();

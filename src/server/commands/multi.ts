@@ -5,6 +5,7 @@ import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { needsRelease } from "../../commands/replies/error-text.ts";
 import { SEE_TRANSACTIONS } from "../../commands/shared/differences.ts";
 import type { Request } from "../request.ts";
+import { withScripts } from "../scripts/script-lookup.ts";
 import { Execution } from "../transactions/execution.ts";
 import { Transaction } from "../transactions/transaction.ts";
 
@@ -63,8 +64,12 @@ export const EXEC = defineCommand<Request>({
       return;
     }
     client.endTransaction();
+    const { commands } = transaction;
+    const scripts = commands
+      .filter(({ entry }) => entry.name.startsWith("evalsha"))
+      .map(({ args }) => args[1] ?? "");
     if (transaction.isSpoilt) request.refuse("EXECABORT Transaction discarded because of previous errors.");
-    else new Execution(request, transaction.commands).begin(conditions);
+    else withScripts(request, scripts, () => new Execution(request, commands).begin(conditions));
   },
 });
 

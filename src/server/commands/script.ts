@@ -24,7 +24,7 @@ export const SCRIPT = defineCommand<Request>({
   syntax: "",
   summary: "A container for Lua scripts management commands.",
   differences:
-    "LOAD reaches all shards, and a script exists once all of them have it. KILL never finds a running script, because a script runs within one turn.",
+    "LOAD reaches all shards. KILL never finds a running script, because a script runs within one turn.",
   since: SINCE.scripts,
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
@@ -77,7 +77,7 @@ function load(request: Request): void {
   );
 }
 
-/** A script exists when it runs for all keys: each shard knows it, or would be told by this node. */
+/** A script exists when it runs for all keys: each shard knows it, or would get it from this node or another shard. */
 function tellKnown(request: Request): void {
   const { shardApi, consistency, timeoutMs, client } = request;
   const { scripts } = client.services;
@@ -90,6 +90,7 @@ function tellKnown(request: Request): void {
     (answers) => {
       const known = answers.map(replyArray);
       const runs = (name: string, at: number): boolean =>
+        (scripts.needsLookup(name, shardApi) && known.some((ofShard) => ofShard[at] === 1)) ||
         shards.every((shard) => known[shard]?.[at] === 1 || scripts.textFor(name, shard) !== null);
       request.answer(
         plainForm,

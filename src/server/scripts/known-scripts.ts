@@ -3,6 +3,7 @@
  * is not told to send it again.
  */
 
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../base/limits.ts";
 import { sha1 } from "../../base/sha1.ts";
@@ -10,11 +11,14 @@ import { type CommandCount, countsOf } from "../../commands/replies/script-reply
 import { usesOnlyDeclaredKeys } from "../../scripts/key-analysis.ts";
 import { ScriptRoutes } from "./script-routes.ts";
 
+const SHA1_DIGITS = 40;
+
 interface KnownScript {
   readonly name: string;
   readonly source: string;
   /** Shards that should know it. */
   readonly shards: Set<ShardId>;
+  isStored?: true;
   /** Absent until it is first needed. */
   usesOnlyDeclaredKeys?: boolean;
 }
@@ -26,6 +30,8 @@ export class KnownScripts {
   readonly #byName = new Map<string, KnownScript>();
   /** Clients send the same text again and again: finding it is quicker than its sum. */
   readonly #bySource = new Map<string, KnownScript>();
+  /** Names of scripts from other nodes that all shards should have. Their texts are not kept, so that a flush elsewhere removes them. */
+  readonly #copied = new Set<string>();
   /** The one that was found last. */
   #latest: KnownScript | undefined;
   #bytes = 0;
@@ -66,11 +72,38 @@ export class KnownScripts {
     return script === undefined || script.shards.has(shard) ? null : script.source;
   }
 
+  /** Whether only some shards may have the script with this SHA-1, and this node could not send it to the others. */
+  needsLookup(name: string, gate: VersionGate): boolean {
+    if (this.#byName.has(name) || !gate.allows(SINCE.crossShardExecution)) return false;
+    return (
+      name.length === SHA1_DIGITS &&
+      !this.#copied.has(name.toLowerCase()) &&
+      !this.#byName.has(name.toLowerCase())
+    );
+  }
+
+  /** Returns true once, if no shard is known to have the script called `name`. The caller then stores it. */
+  markStored(name: string): boolean {
+    const script = this.#byName.get(name);
+    if (script === undefined || script.isStored || script.shards.size > 0) return false;
+    script.isStored = true;
+    return true;
+  }
+
+  /** The script called `name` was sent to all shards that lacked it. */
+  noteCopied(name: string): void {
+    if (this.#copied.size >= SCRIPTS_KEPT_MAX) this.#copied.clear();
+    this.#copied.add(name);
+  }
+
   /** `shard` has run the script called `name`; or it does not know it. */
   note(name: string, shard: ShardId, isKnown: boolean): void {
     const shards = this.#byName.get(name)?.shards;
     if (isKnown) shards?.add(shard);
-    else shards?.delete(shard);
+    else {
+      shards?.delete(shard);
+      this.#copied.delete(name);
+    }
   }
 
   /** What a script tells of its commands. Most runs tell the same as the one before. */
@@ -84,6 +117,7 @@ export class KnownScripts {
 
   clear(): void {
     this.#latest = undefined;
+    this.#copied.clear();
     this.#byName.clear();
     this.#bySource.clear();
     this.#bytes = 0;

@@ -13,6 +13,7 @@ import { ErrorReply, isOutOfTurn, needsOtherShards, type Reply } from "../../sha
 import type { CommandNumber } from "../../shard/shard-api.ts";
 import type { Request } from "../request.ts";
 import { keysReadBy } from "../tracking/script-reads.ts";
+import { inspectorFor } from "./script-inspection.ts";
 import { rightsInScripts } from "./script-rights.ts";
 
 type Order = Extract<LogOp, { readonly type: "call-function" }>["order"];
@@ -42,10 +43,15 @@ export function refusalOfKeyCount({ args }: Request, notANumber: string): string
 
 /**
  * An order to run what is called `name`, on the shard of its first key; without keys on that of the name. null: its keys are on several shards,
- * and the cluster cannot run it.
+ * and the cluster cannot run it. `args`: in the form of EVAL.
  */
-export function orderOf(request: Request, name: string, isReadOnly: boolean): PlacedOrder | null {
-  const { args, database, shardApi, client } = request;
+export function orderOf(
+  request: Request,
+  name: string,
+  isReadOnly: boolean,
+  args = request.args,
+): PlacedOrder | null {
+  const { database, shardApi, client } = request;
   const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
   // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
   const target =
@@ -64,6 +70,7 @@ export function orderOf(request: Request, name: string, isReadOnly: boolean): Pl
     shard,
     ...shardApi.shardMap.layout,
     rights: client.services.scripts.mayDebug && client.user.mayRun("debug") ? withDebug(rights) : rights,
+    inspect: inspectorFor(client),
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
   };

@@ -2,7 +2,7 @@
  * What this node has learned about where scripts run. A script may use keys that it has not declared, so its shard is only known afterwards.
  * The choice affects only speed.
  */
-import { SINCE } from "../../base/cluster-version.ts";
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { SCRIPTS_KEPT_BYTES_MAX, SCRIPTS_KEPT_MAX } from "../../base/limits.ts";
 import type { CommandContext } from "../../commands/command-context.ts";
@@ -11,7 +11,7 @@ import type { ShardMap } from "../../placement/shard-map.ts";
 
 /**
  * `declared`: it uses only its declared keys, which are on one shard.
- * `confined`: it cannot leave its shard, because there is no other or the cluster has no cross-shard execution.
+ * `confined`: it cannot leave its shard, because of the cluster version.
  * `one-shard`: it is sent to the shard of its keys, where it has stayed so far.
  * `unknown`: it has not run yet, or declares no key.
  * `cross-shard`: it has needed other shards before.
@@ -59,6 +59,7 @@ interface ScriptRequest extends CommandContext {
     readonly services: {
       readonly scripts: {
         readonly routes: ScriptRoutes;
+        needsLookup(name: string, gate: VersionGate): boolean;
         usesOnlyDeclaredKeys(text: string, isNamed: boolean): boolean;
       };
     };
@@ -75,7 +76,8 @@ export function routeOfScript(request: ScriptRequest): ScriptRoute {
   const mayBeDeclared = !isKeyless && !areApart && spec.name.startsWith("eval");
   if (mayBeDeclared && scripts.usesOnlyDeclaredKeys(args[1] ?? "", spec.name.startsWith("evalsha")))
     return "declared";
-  if (shardMap.count === 1) return "confined";
+  if (spec.name.startsWith("evalsha") && scripts.needsLookup(args[1] ?? "", shardApi)) return "unknown";
+  if (shardMap.count === 1 && !shardApi.allows(SINCE.scriptInspection)) return "confined";
   if (!shardApi.allows(SINCE.crossShardExecution)) return isKeyless ? "unknown" : "confined";
   if (areApart) return "cross-shard";
   const route = scripts.routes.routeOf(shardMap, args);

@@ -13,6 +13,7 @@ import type { ReplySink, TransactionCondition } from "../../shard/shard-api.ts";
 import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
 import { refusalInExec } from "../access-check.ts";
 import type { Request, RequestOwner } from "../request.ts";
+import { recordListing } from "./listings.ts";
 import { QueuedRequest } from "./queued-request.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
@@ -116,8 +117,9 @@ function asksShards({ spec }: Request): boolean {
 
 function run(request: QueuedRequest): void {
   const refusal = refusalInExec(request);
-  if (refusal === null) request.spec.run(request);
-  else request.refuse(refusal);
+  if (refusal !== null) request.refuse(refusal);
+  else if (request.spec.listsKeys === true) recordListing(request);
+  else request.spec.run(request);
 }
 
 function attempt(request: QueuedRequest): void {

@@ -1,4 +1,6 @@
+import { SINCE } from "../../base/cluster-version.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
+import { NOT_AT_ONE_MOMENT } from "../../commands/replies/error-text.ts";
 import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
 import { SELECT } from "../../commands/server/select.ts";
 import { refusalOfMember } from "../../commands/subcommands.ts";
@@ -74,7 +76,8 @@ export class Transaction {
     request.answer(queuedForm, null);
   }
 
-  #limitOf({ spec, args }: Request): string | null {
+  #limitOf({ spec, args, shardApi }: Request): string | null {
+    if (spec.listsKeys === true && !shardApi.allows(SINCE.crossShardExecution)) return NOT_AT_ONE_MOMENT;
     if (spec.firstKey > 0 && args.length > KEYS_AT_ONCE_MAX && keysOf(spec, args).count > KEYS_AT_ONCE_MAX)
       return `ERR a command in a transaction may have at most ${KEYS_AT_ONCE_MAX} keys`;
     if (this.#commands.length >= COMMANDS_MAX)

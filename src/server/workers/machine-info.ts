@@ -21,6 +21,11 @@ export function machineInfo(
       if (!NOT_SUMMED.test(name)) total?.set(name, before === undefined ? value : sum(before, value));
     }
   }
+  const memory = sections.get("# Memory");
+  if (memory?.has("mem_fragmentation_ratio")) {
+    const ratio = Number(memory.get("used_memory_rss")) / Number(memory.get("used_memory"));
+    memory.set("mem_fragmentation_ratio", ratio.toFixed(2));
+  }
   const text = (title: string, fields: ReadonlyMap<string, string>): string => {
     const lines = [...fields].map(([name, value]) => {
       const shown = name.endsWith("_human") ? human(Number(fields.get(name.replace(/_human$/, "")))) : value;

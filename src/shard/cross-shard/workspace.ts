@@ -208,7 +208,7 @@ export class Workspace {
         valueOf: (key) => {
           if (this.copies.keys.get(key)?.isUsed === true && !this.copies.isRemote(key))
             return scratch.keyspace.get(key)?.value;
-          if (fitsKeyLimit(key) && key !== "") missing.add(key);
+          if (fitsKeyLimit(key) && (key !== "" || this.deps.version >= SINCE.emptyKey)) missing.add(key);
           return undefined;
         },
         nextSeed: () => 0,

@@ -42,8 +42,19 @@ export interface ScriptOrder {
    * `canSuspend`, it may return undefined, and is asked again when the script is resumed.
    */
   readonly execute?: (shard: ShardId, step: ScriptStep, canSuspend: boolean) => Reply | undefined;
+  /**
+   * Set by the node that received the script, and never encoded: its reply to `INFO`, `PUBSUB`, or `PUBLISH` without the message, and the
+   * steps that this costs. Equal arguments get equal results. Only a run with `execute` may use it, because no replica repeats that run.
+   */
+  readonly inspect?: (args: readonly string[]) => Inspection;
   /** With `execute`: the size of the keys that have been copied. */
   readonly copiedBytes?: () => number;
+}
+
+/** @see ScriptOrder.inspect */
+export interface Inspection {
+  readonly reply: Reply;
+  readonly steps: number;
 }
 
 /** A step of a transaction. Its type cannot be named here, because steps include scripts. */

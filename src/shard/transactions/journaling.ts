@@ -17,7 +17,9 @@ export function needsJournal(shard: ShardState, steps: readonly Step[]): boolean
 /** Whether the part has a script, and no write that the journal cannot undo. */
 function canUndoScripts({ entry, commands }: ShardState, steps: readonly Step[]): boolean {
   const mayLeave = ({ command }: Step): boolean =>
-    command !== null && "order" in command && command.order.shardCount > 1;
+    command !== null &&
+    "order" in command &&
+    (command.order.shardCount > 1 || entry.allows(SINCE.scriptInspection));
   if (!entry.allows(SINCE.crossShardExecution) || !steps.some(mayLeave)) return false;
   return steps.every(
     (step) => step.command === null || isScript(step) || keysOfSteps([step], commands) !== null,

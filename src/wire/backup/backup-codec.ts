@@ -410,7 +410,6 @@ function readEntry(reader: ByteReader): BackupEntry {
   }
   const isString = kind !== COLLECTION && kind !== COLLECTION_EXPIRING;
   const key = readKey(reader);
-  if (key === "") throw new WireError("empty key", reader.offset);
   const from = isString ? 0 : reader.varint();
   const value = isString ? reader.latin1(VALUE_BYTES_MAX) : readCollection(reader);
   const expires = kind !== STRING && kind !== COLLECTION && kind !== STRING_ELSEWHERE;

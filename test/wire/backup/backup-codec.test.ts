@@ -65,8 +65,7 @@ describe("a block of a backup", () => {
     }
   });
 
-  it("with an empty key, or a time to live that is over, is refused", () => {
-    expect(() => entriesOf(blockOf(0, 0, [entry("")]))).toThrow(WireError);
+  it("with a time to live that is over is refused", () => {
     expect(() => entriesOf(blockOf(0, 0, [entry("a", "b", 0)]))).toThrow(WireError);
   });
 });

@@ -172,3 +172,29 @@ describe.each([
     }
   });
 });
+
+it.each([
+  ["+@pubsub &news &news:*", true],
+  ["+@all -@pubsub &*", false],
+  ["+@all &new &news:?", false],
+])("messages are allowed by %s: %s", async (rules, isAllowed) => {
+  const user = `user${++users}`;
+  await ask(servers(), "default", ["ACL", "SETUSER", user, "on", `>${user}'s`, ...rules.split(" ")]);
+  const hear = (name, channel) =>
+    typed(async (client) => {
+      const subscription = client.subscribe(name);
+      await subscription.started;
+      await root.publish(channel, "m");
+      expect((await subscription.next()).value.channel).toBe(channel);
+    });
+  const ways = [
+    ...["PUBLISH news m", "SUBSCRIBE news", "PSUBSCRIBE news:*"].map((line) => redis(line)),
+    typed((client) => client.publish("news", "m")),
+    hear("news", "news"),
+    hear("news:*", "news:1"),
+  ];
+  for (const way of ways) {
+    if (isAllowed) await way(user);
+    else await expect(way(user)).rejects.toThrow(/NOPERM|permission denied/);
+  }
+});

@@ -19,6 +19,7 @@ export interface ReadyLine {
   readonly cluster: string;
   readonly resp: string;
   readonly http: string;
+  readonly sentinel?: string;
 }
 
 export interface ExitStatus {

@@ -109,3 +109,11 @@ it("scripts and transactions end at the limits of 0.3.0 in entries of its versio
     ]),
   );
 });
+
+it("scripts learn as little of their server as on 0.3.0 in entries of its version", async (context) => {
+  const commands = ["publish c m", "info", "pubsub numpat", "memory usage k", "incr "];
+  const source = "return {redis.REDIS_VERSION, redis.acl_check_cmd(unpack(ARGV)), redis.pcall(unpack(ARGV))}";
+  const requests = commands.map((command) => ["EVAL", source, "0", ...command.split(" ")]);
+  const restrict = ["ACL", "SETUSER", "default", "-del"];
+  await compare(context, "0.3.0", [["SET", "", "v"], ...requests, restrict, ...requests]);
+});

@@ -113,6 +113,7 @@ it("TLS works on the shared ports of every worker", async () => {
   const { cert, key } = authority.sign("node", "IP:127.0.0.1");
   const machine = new TestCluster().launch({
     ...TWO,
+    "sentinel-port": "0",
     "resp-tls-cert": cert,
     "resp-tls-key": key,
     "server-cert": cert,
@@ -121,14 +122,24 @@ it("TLS works on the shared ports of every worker", async () => {
   await machine.untilReady();
   const ca = readFileSync(authority.cert);
   const workers = new Set<string>();
+  const runIds = new Set<string>();
+  const sentinels = [{ host: "127.0.0.1", port: Number(machine.ready.sentinel.split(":")[1]) }];
   for (let count = 0; count < 4; count++) {
-    const redis = new Redis({ host: "127.0.0.1", port: machine.respPort, tls: { ca } });
+    const redis = new Redis({
+      name: "mymaster",
+      sentinels,
+      sentinelTLS: { ca },
+      tls: { ca },
+      enableTLSForSentinelMode: true,
+    });
+    runIds.add(/run_id:(\w+)/.exec(await redis.info("server"))[1]);
     workers.add(/crema_worker:(\d)/.exec(await redis.info("server"))?.[1] ?? "");
     redis.disconnect();
     const health = await crema(machine, "health", "--server-ca", authority.cert);
     expect(health).toMatchObject({ code: 0 });
   }
   expect([...workers].toSorted()).toEqual(["1", "2"]);
+  expect(runIds.size).toBe(1);
 });
 
 it("backups, restores, the final automatic backup and the debug archive cover all workers", async () => {
@@ -141,6 +152,7 @@ it("backups, restores, the final automatic backup and the debug archive cover al
   await untilLogged(machine, "completed the full backup");
   const client = await connect(machine);
   await fill(client, 300);
+  await client.ask("RPUSH", "", "empty key");
   const file = join(folder, "all.crema");
   expect(await crema(machine, "backup", "--out", file)).toMatchObject({ code: 0 });
   await client.ask("FLUSHALL");
@@ -160,4 +172,5 @@ it("backups, restores, the final automatic backup and the debug archive cover al
   const restored = cluster.launch(flags);
   await restored.untilReady();
   expect(await kept(await connect(restored), 500)).toBe(500);
+  expect(await (await connect(restored)).ask("LPOP", "")).toBe("empty key");
 });

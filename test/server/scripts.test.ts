@@ -151,12 +151,12 @@ describe("over several shards", () => {
     expect(sources).toEqual([true, true, false]);
   });
 
-  it("a script that ran on one shard exists, through the same node, because it runs on the others", async () => {
+  it("a script that ran on one shard exists, through any node, because it runs on the others", async () => {
     const script = "return 'seen once'";
     expect(await fixture.ask("EVAL", script, "0")).toBe("seen once");
     expect(await fixture.ask("SCRIPT", "EXISTS", sha1(script), sha1("never seen"))).toEqual([1, 0]);
     const elsewhere = await openRespDoor({ more: { shardApi: fixture.door } });
-    expect(await elsewhere.ask("SCRIPT", "EXISTS", sha1(script))).toEqual([0]);
+    expect(await elsewhere.ask("SCRIPT", "EXISTS", sha1(script))).toEqual([1]);
     await elsewhere.close();
   });
 

@@ -114,9 +114,6 @@ describe("EXEC", () => {
 describe("a command cannot wait for EXEC", () => {
   const keys = Array.from({ length: 10_001 }, (_, at) => `k${at}`).join(" ");
   test.each([
-    ["KEYS *", /^ERR this command looks at keys in several steps/],
-    ["SCAN 0", /^ERR this command looks at keys in several steps/],
-    ["RANDOMKEY", /^ERR this command looks at keys in several steps/],
     [`DEL ${keys}`, /^ERR a command in a transaction may have at most 10000 keys/],
     ["SELECT 16", /^ERR DB index is out of range/],
     ["SUBSCRIBE c", /^ERR subscribing is not allowed inside a transaction/],

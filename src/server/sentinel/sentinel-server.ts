@@ -1,7 +1,7 @@
 /**
  * The Sentinel port: a second Redis server with the same users and certificate, but with Sentinel's commands and channels. It follows the
  * cluster, publishes changes to its subscribers, and moves the clients of the Redis port.
- * @see docs/decisions/0066-sentinel.md
+ * @see docs/decisions/0067-sentinel.md
  */
 import type { Address } from "../../base/address.ts";
 import { Glob } from "../../base/glob.ts";

@@ -44,6 +44,7 @@ itOnHosts(
     tell(`soak: seed ${SEED}`);
     await fleet.start(undefined, oldRelease(context, "0.3.0"));
     await fleet.createUsers();
+    await fleet.crema(["placement", "add", "bull:*:"]);
     await fleet.untilSettled();
     await growTo(DATA_MIB / 2);
     await fleet.startReplica();

@@ -1,6 +1,6 @@
 /**
  * Which members answer the Sentinel protocol, and which of them should get clients. A node reports its port and state to each member once
- * per change, so a quiet cluster sends nothing. Gossip supplies liveness. The result is only advice: every member serves every key.
+ * per change, and never polls. Gossip and the links supply liveness. The result is only advice: every member serves every key.
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
@@ -110,11 +110,19 @@ export class SentinelDirectory implements SentinelApi {
       .finally(() => this.#inFlight.delete(peer));
   }
 
+  /** A closed link shows a killed process a second before gossip does. Celery gives up publishing in that time. */
+  #livenessOf(member: NodeId): string {
+    const { nodeId, gossip, links } = this.#node;
+    if (member === nodeId) return "alive";
+    const state = gossip.member(member)?.state ?? "dead";
+    return state === "alive" && links.channel(member) === null ? "suspect" : state;
+  }
+
   #candidateOf({ nodeId, boot, address, respPort, worker, state }: MapMember): Candidate {
     const node = this.#node;
-    const liveness = nodeId === node.nodeId ? "alive" : (node.gossip.member(nodeId)?.state ?? "dead");
     const latest = this.#reports.get(nodeId);
     const report = latest?.boot === boot ? latest : undefined;
+    const liveness = this.#livenessOf(nodeId);
     if (report !== undefined && liveness === "alive") report.aliveAtMs = node.clock.nowMs();
     const id = worker?.machine ?? nodeId;
     return {

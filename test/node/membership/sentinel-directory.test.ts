@@ -38,7 +38,7 @@ it("a dead node is not named, and the elections that follow move no other client
   const { cluster, primaries, untilNamed } = await sentinels(1, ["a", "a", "a"]);
   await untilNamed("123 123 123", 1_000);
   cluster.kill(cluster.members[0]);
-  await untilNamed("23 23", 3_000);
+  await untilNamed("23 23", 200);
   expect(await cluster.until(() => primaries() !== "23 23", 20_000)).toBe(false);
 });
 

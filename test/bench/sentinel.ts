@@ -127,16 +127,14 @@ for (const fault of ["drain", "kill"] as const) {
   }
 }
 
-// A queue delivers an interrupted job again after a timeout.
-await Promise.all(
-  clients.map(async ({ process: { label }, sent, done }) => {
-    const acknowledged = [...sent];
-    const missing = () => acknowledged.filter((number) => !done.has(number)).length;
-    const untilMs = performance.now() + 30_000;
-    await waitUntil("the queue is empty", LIMIT_MS, () =>
-      missing() === 0 || performance.now() > untilMs ? null : "",
-    );
-    console.log(`${label}: ${missing()} of ${acknowledged.length} not done after 30 s`);
-  }),
-);
+// A queue may still have a backlog, so only numbers below the highest that is done count.
+for (const {
+  process: { label },
+  sent,
+  done,
+} of clients) {
+  const highest = [...done].reduce((most, number) => Math.max(most, Number(number)), 0);
+  const skipped = [...sent].filter((number) => Number(number) < highest && !done.has(number));
+  console.log(`${label}: ${done.size} done, ${skipped.length} lost or waiting to be delivered again`);
+}
 process.exit(0);

@@ -79,12 +79,27 @@ test("a consumer that is cut off gets the entry that was delivered meanwhile", a
   const entries = new Stream<{ to: string }>(() => client, "outbox")
     .group("senders", "one")
     [Symbol.asyncIterator]();
+  await cluster.settle(Promise.all([entries.next(), outbox.add({ to: "earlier" })]));
   const first = entries.next();
   await cluster.run(500);
   await Promise.all([cutOff(8_000), outbox.add({ to: "ann" })]);
   await cluster.settle(outbox.add({ to: "ben" }));
   expect((await cluster.settle(first)).value?.fields).toEqual({ to: "ann" });
   expect((await cluster.settle(entries.next())).value?.fields).toEqual({ to: "ben" });
+});
+
+test.each([1, 2])("a restarted consumer gets what its abandoned read took (%i entries)", async (count) => {
+  const { cluster, node, client } = await setUp(7);
+  const abandoned = new Stream(() => client, "outbox").group("senders", "one")[Symbol.asyncIterator]().next();
+  await cluster.run(500);
+  const outbox = new Stream<{ at: number }>(() => node, "outbox");
+  const entries = outbox.group("senders", "one")[Symbol.asyncIterator]();
+  const received = Array.from({ length: count }, () => entries.next());
+  await cluster.run(500);
+  for (let at = 0; at < count; at++) await cluster.settle(outbox.add({ at }));
+  await cluster.settle(abandoned);
+  for (const [at, entry] of received.entries())
+    expect((await cluster.settle(entry)).value?.fields).toEqual({ at });
 });
 
 test("a blocking XREAD from $ that the shard has dropped fails instead of skipping entries", async () => {

@@ -31,6 +31,8 @@ const OPTIONS: Readonly<Record<keyof GroupOptions, true>> = Object.freeze({
   signal: true,
 });
 const READ_AT_ONCE = 10;
+/** Twice the time for which a shard keeps the blocked reads of a silent process. */
+const ABANDONED_READ_MS = 10_000;
 const FIRST = "0";
 const NEW = ">";
 
@@ -62,13 +64,18 @@ export class StreamGroup<Fields extends object> {
     /** The newest entry that a read has returned. Pending entries after it have not been yielded. */
     let last = FIRST;
     let readsPending = true;
+    /** Unless claims will find them, the first wait looks out for entries that an earlier run's blocked read has taken. */
+    let isFirstWait = takeOverMs === undefined;
     while (signal?.aborted !== true) {
       const left = readsPending || takeOverMs === undefined ? [] : await this.#takeOver(takeOverMs);
       yield* this.#existing(left);
       if (left.length > 0) continue;
-      const found: readonly Reply[] | null = readsPending
-        ? await this.#read(last, [])
-        : await this.#readNew();
+      let found: readonly Reply[] | null;
+      if (readsPending) found = await this.#read(last, []);
+      else {
+        found = await (isFirstWait ? this.#readFirstNew(last) : this.#readNew(takeOverMs ?? 0));
+        isFirstWait = false;
+      }
       readsPending = found === null || (readsPending && found.length > 0);
       if (found === null || found.length === 0) continue;
       last = idOf(found.at(-1));
@@ -76,10 +83,24 @@ export class StreamGroup<Fields extends object> {
     }
   }
 
-  /** Waits for new entries. null: the reply is lost, so entries may be pending that this consumer has not seen. */
-  async #readNew(): Promise<readonly Reply[] | null> {
+  /** As `#readNew`. A read of an aborted or crashed run under this name may still be blocked on the shard, and is served first. */
+  async #readFirstNew(last: string): Promise<readonly Reply[] | null> {
+    const found = await this.#readNew(ABANDONED_READ_MS);
+    if (found === null || found.length === 0) return null;
     try {
-      return await this.#read(NEW, ["BLOCK", String(Math.ceil(this.#options.takeOverMs ?? 0))]);
+      const between = [this.#name, `(${last}`, `(${idOf(found[0])}`, "1", this.#consumer];
+      return listOf(await this.#at.ask("xpending", between)).length === 0 ? found : null;
+    } catch (error) {
+      // Reading the pending entries again needs no further right, but raises their delivery count.
+      if (error instanceof CremaError && error.code === "CREMA_NOT_ALLOWED") return null;
+      throw error;
+    }
+  }
+
+  /** Waits for new entries. null: the reply is lost, so entries may be pending that this consumer has not seen. */
+  async #readNew(blockMs: number): Promise<readonly Reply[] | null> {
+    try {
+      return await this.#read(NEW, ["BLOCK", String(Math.ceil(blockMs))]);
     } catch (error) {
       if (error instanceof CremaError && error.code === "CREMA_TIMEOUT" && error.ambiguous) return null;
       throw error;

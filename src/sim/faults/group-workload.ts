@@ -79,6 +79,8 @@ export class GroupWorkload implements CheckedWorkload {
     const { process } = program;
     const stream = `${SHARED_STREAM}-${++this.#lastNumber}`;
     const consuming = this.#consume(program, stream, "stalled", STALL_MS + 10 * START_MS, true);
+    // The first wait checks for skipped entries anyway, so a later one must stall.
+    await this.#add(program, stream);
     await sleep(process, START_MS);
     const added = this.#add(program, stream);
     this.#world().setTimer(0.01, () => process.pause());

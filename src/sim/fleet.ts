@@ -73,6 +73,8 @@ export class Fleet {
   readonly #byName = new Map<string, Machine>();
   /** Names cannot be looked up now. */
   resolverFails = false;
+  /** Until this time, some process waits for the lookup of a member's name to time out. */
+  lookupsHangUntilMs = 0;
   /** When a machine was given another address last, under a running process. */
   movedAtMs = Number.NEGATIVE_INFINITY;
   #touched: FleetLife | null = null;
@@ -366,6 +368,7 @@ export class Fleet {
   #namesKnownTo(process: VirtualProcess): NameCache {
     const lookUp = (name: string, done: NameDone): void => {
       const { clock } = this;
+      if (this.resolverFails) this.lookupsHangUntilMs = this.nowMs + RESOLVER_TIMEOUT_MS;
       clock.setTimer(this.resolverFails ? RESOLVER_TIMEOUT_MS : this.network.drawDelayMs(), () => {
         const machine = this.machines[Number(name.slice(1, name.indexOf("."))) - 1];
         if (this.resolverFails || machine === undefined) done(new Error(`getaddrinfo EAI_AGAIN ${name}`), []);

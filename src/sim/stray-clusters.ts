@@ -65,7 +65,8 @@ export class StrayClusters {
   }
 
   #isReached({ address, process }: FleetLife): boolean {
-    const { members, network } = this.#fleet;
+    const { members, network, nowMs, lookupsHangUntilMs } = this.#fleet;
+    if (nowMs < lookupsHangUntilMs) return false;
     const to = formatAddress(address);
     const reaches = (member: FleetLife): boolean =>
       member.process.running && network.reaches(formatAddress(member.address), to);

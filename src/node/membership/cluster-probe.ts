@@ -35,7 +35,7 @@ export interface ClusterProbeDeps {
   readonly preset: SwimPreset;
   readonly clock: Clock;
   readonly random: Random;
-  readonly gossip: Pick<Gossip, "livingAt" | "livingCount" | "look" | "member">;
+  readonly gossip: Pick<Gossip, "livingAt" | "livingCount" | "look" | "member" | "members">;
   /** null: nobody is looked for yet. */
   readonly clusterId: () => ClusterId | null;
 }
@@ -115,6 +115,12 @@ export class ClusterProbe {
     if (own !== undefined && sameAddress(own.address, place.address)) return;
     const living = gossip.livingAt(place.address);
     if (living !== undefined && living.meta.clusterId === clusterId()) place.resident = living.id;
+    // A node that joined later knows the resident only from gossip's record of its death.
+    place.resident ??=
+      gossip
+        .members()
+        .find(({ address, meta }) => sameAddress(address, place.address) && meta.clusterId === clusterId())
+        ?.id ?? null;
     if (place.foreignUntilMs > nowMs && place.resident === null) return;
     this.counters.looks++;
     gossip.look(place.address, place.resident ?? self);

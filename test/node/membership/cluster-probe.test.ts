@@ -33,7 +33,8 @@ class Watchers {
         clusterId: () => OURS,
         gossip: {
           livingCount: size,
-          livingAt: () => this.resident,
+          livingAt: () => (this.resident?.state === "dead" ? undefined : this.resident),
+          members: () => (this.resident === undefined ? [] : [this.resident]),
           member: () => undefined,
           look: (_address, target) =>
             void this.looks.push({ atMs: this.clock.nowMs(), for: target === self ? "anybody" : target }),
@@ -102,6 +103,13 @@ describe("a cluster that watches a seed's address", () => {
       expect(watchers.looks.length).toBeGreaterThan(20);
       expect(new Set(watchers.looks.map((look) => look.for))).toEqual(new Set([RESIDENT]));
     }
+  });
+
+  test("names a member that died before the watchers joined", async () => {
+    const watchers = new Watchers(3, 2);
+    watchers.resides("dead");
+    await watchers.clock.runFor(1_000);
+    expect(new Set(watchers.looks.map((look) => look.for))).toEqual(new Set([RESIDENT]));
   });
 
   test("leaves another cluster alone, unless a member of its own lived there", async () => {

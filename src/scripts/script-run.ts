@@ -300,7 +300,8 @@ export class ScriptRun {
     interpreter.spend(COMMAND_STEPS);
     interpreter.allocate(channel.length + text.length);
     this.messages.push([name, channel, text]);
-    const staysOnShard = this.#ignoresReply && this.#command.execute === undefined;
+    const { isConfined, execute } = this.#command;
+    const staysOnShard = (this.#ignoresReply || isConfined === true) && execute === undefined;
     if (staysOnShard || !this.#shardApi.allows(SINCE.scriptInspection)) return 0;
     return this.#inspect([name, channel], interpreter);
   }

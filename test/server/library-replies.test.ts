@@ -31,6 +31,18 @@ describe.each([1, 4])("two nodes with %i shards", (shards) => {
   beforeEach(async () => void (await one.ask("FLUSHALL")));
   afterAll(() => Promise.all(nodes.map((node) => node.terminate())));
 
+  it.each([[["SCRIPT", "LOAD", "return 1"]], ["SWAPDB 1 2"], ["FUNCTION FLUSH"]])(
+    "publish from a script in a transaction with %s",
+    async (command) => {
+      const news = nodes[1].subscribe(["confined"]);
+      await news.started;
+      const source = "redis.call('incr', KEYS[1]) return redis.call('publish', 'confined', 'm')";
+      expect(await multi(one, command, ["EVAL", source, "1", "runs"])).toEqual([expect.any(String), 0]);
+      expect(await other.ask("GET", "runs")).toBe("1");
+      for await (const { message } of news) if (message === "m") break;
+    },
+  );
+
   it("count the subscribers for a script, which runs once and in its turn", async () => {
     const news = nodes[1].subscribe(["news", "new?"]);
     await news.started;

@@ -8,7 +8,7 @@ import { commandBytes, limitError } from "../../replica/request-limits.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import { needsOtherShards } from "../../shard/reply.ts";
-import type { ReplySink } from "../../shard/shard-api.ts";
+import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
 import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
 import { isBounded } from "../../shard/transactions/journaling.ts";
 import type { PartOptions } from "../../shard/transactions/part-options.ts";
@@ -42,13 +42,14 @@ export function startTransaction(
   if (!router.allows(SINCE.transactions)) return needsUpgrade();
   const { steps, conditions } = job;
   if (steps.some(({ shard }) => shard === ANY_SHARD)) return execute(router, job, false, timeoutMs, sink);
-  const parts = partsOf(steps, conditions);
-  const [first, second] = parts;
   // A script may use keys of any shard. A single shard can undo the transaction then, and a prepared part cannot.
   const mayLeave =
     steps.some(isScript) &&
     router.allows(SINCE.crossShardExecution) &&
     router.crossShard?.canRun(steps) === true;
+  const isConfined = !mayLeave && steps.some(isScript) && router.allows(SINCE.scriptInspection);
+  const parts = partsOf(isConfined ? steps.map(confineScript) : steps, conditions);
+  const [first, second] = parts;
   const sizes = parts.map((part) => commandBytes(wholeOf(part)));
   const needsStaging =
     sizes.some((bytes) => bytes > COMMAND_BYTES_MAX) &&
@@ -91,6 +92,12 @@ export function startTransaction(
     new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
   return null;
+}
+
+function confineScript(step: TransactionStep): TransactionStep {
+  const { command } = step;
+  if (command?.type !== "run-script" && command?.type !== "call-function") return step;
+  return { ...step, command: { ...command, order: { ...command.order, isConfined: true } } };
 }
 
 function optionsOf(steps: readonly Step[], partSizes: readonly number[]): Partial<PartOptions> {

@@ -19,6 +19,7 @@ import type { ScriptOrder } from "./script-runner.ts";
 const TOLD = ["counts", "calls"] as const;
 /** Flag in the last byte: the number of the predecessor follows. */
 const HAS_PREDECESSOR = 0x80;
+const IS_CONFINED = 0x40;
 
 export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
   const { keys, args, database, isReadOnly, seed, atMs, shard, shardCount, keyHash, rights } = order;
@@ -36,7 +37,9 @@ export function writeOrder(writer: FieldWriter, order: ScriptOrder): void {
   writer.bool(order.isShortOfMemory === true);
   const { tells, after } = order;
   writer.u8(
-    (tells === undefined ? 0 : TOLD.indexOf(tells) + 1) | (after === undefined ? 0 : HAS_PREDECESSOR),
+    (tells === undefined ? 0 : TOLD.indexOf(tells) + 1) |
+      (after === undefined ? 0 : HAS_PREDECESSOR) |
+      (order.isConfined === true ? IS_CONFINED : 0),
   );
   if (after === undefined) return;
   writer.varint(after.session);
@@ -64,9 +67,10 @@ export function readOrder(reader: FieldReader, name: string): ScriptOrder {
     after: undefined,
   };
   const flags = reader.u8();
-  const told = flags & ~HAS_PREDECESSOR;
+  const told = flags & ~(HAS_PREDECESSOR | IS_CONFINED);
   if (told !== 0) order.tells = choiceAt(reader, TOLD, told - 1);
-  if (told !== flags) order.after = { session: reader.varint(), sequence: reader.varint() };
+  if ((flags & IS_CONFINED) !== 0) order.isConfined = true;
+  if ((flags & HAS_PREDECESSOR) !== 0) order.after = { session: reader.varint(), sequence: reader.varint() };
   return order;
 }
 

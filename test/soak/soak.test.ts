@@ -17,9 +17,9 @@ import { expectLevel, peakUsage } from "./resources.ts";
 import { Traffic, verifyLedger } from "./traffic.ts";
 import { scaleToZero, TRANSITIONS, upgrade } from "./transitions.ts";
 
-const SEED = setting("CREMA_SOAK_SEED", LONG ? randomInt(1e6) : 1);
-const MINUTES = setting("CREMA_SOAK_MINUTES", LONG ? 15 : 0);
-const DATA_MIB = setting("CREMA_SOAK_MIB", LONG ? 1024 : 4);
+const SEED = setting(process.env.CREMA_SOAK_SEED, LONG ? randomInt(1e6) : 1);
+const MINUTES = setting(process.env.CREMA_SOAK_MINUTES, LONG ? 15 : 0);
+const DATA_MIB = setting(process.env.CREMA_SOAK_MIB, LONG ? 1024 : 4);
 const PAUSE_MS = LONG ? 50 : 200;
 /** Between the full comparisons, every 47th key is compared. A prime reaches all types. */
 const SAMPLE_STRIDE = 47;
@@ -110,8 +110,9 @@ async function verify({ fleet, dataset, traffic, jobs }, stride) {
   });
 }
 
-function setting(name, usual) {
-  const text = process.env[name] ?? `${usual}`;
-  if (!/^\d+$/.test(text)) throw new RangeError(`${name} must be a whole number, got "${text}"`);
+function setting(given, usual) {
+  const text = given ?? `${usual}`;
+  if (!/^\d+$/.test(text))
+    throw new RangeError(`a setting of the soak test must be a whole number, got "${text}"`);
   return Number(text);
 }

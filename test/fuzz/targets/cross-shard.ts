@@ -52,6 +52,8 @@ function drawCommand(random: Random, mayWait: boolean): string[] {
     const spec = SPECS.find(({ name }) => name === args[0]);
     const isSortOfSet = args[0].startsWith("sort") && args.includes("BY") && args[1].startsWith("set");
     if (args.includes("") && spec?.firstKey !== spec?.lastKey) continue;
+    // The other subcommands describe the process.
+    if (args[0] === "memory" && args[1] !== "usage") continue;
     if (!isSortOfSet && (mayWait || spec?.mayWait?.(args) !== true)) return args;
   }
 }

@@ -84,6 +84,8 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
     const why = isReplica ? "does not apply to a read replica" : "needs --replica-of";
     throw new UsageError(`--${NODE_OPTIONS[misplaced].flag} ${why}`);
   }
+  if (values["trust-seed-provider"] === true && values["auto-recover"] === undefined)
+    throw new UsageError("--trust-seed-provider needs --auto-recover, which sets its period");
   if (values["sentinel-port"] !== undefined && values["no-resp"] === true)
     throw new UsageError("--no-resp conflicts with --sentinel-port, which sends clients to the Redis port");
   return {

@@ -5,13 +5,13 @@
  * @see docs/decisions/0015-forced-recovery.md
  */
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { ballotOf, type Recovery, type Survey } from "./recovery.ts";
+import { RecoveryLoop } from "./recovery-loop.ts";
 import type { RecoveryStep } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 500;
@@ -35,30 +35,20 @@ export class AutoRecovery {
   #lostSinceMs: ReadonlyMap<string, number> = new Map();
   /** The last survey that found nothing to do. */
   #quiet = { ballot: 0, absent: "", atMs: 0 };
-  #timer: Timer | null;
+  readonly #loop: RecoveryLoop;
 
   constructor(deps: AutoRecoveryDeps) {
     this.#deps = deps;
-    this.#timer = this.#schedule();
+    this.#loop = new RecoveryLoop({
+      clock: deps.clock,
+      warn: deps.warn,
+      intervalMs: CHECK_EVERY_MS,
+      check: () => this.#check(),
+    });
   }
 
   close(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #schedule(): Timer {
-    return this.#deps.clock.setTimer(CHECK_EVERY_MS, () => {
-      void this.#check()
-        .catch((error: unknown) => {
-          const isExpected = error instanceof CremaError && error.code === "CREMA_RECOVERY_REFUSED";
-          if (this.#timer !== null && !isExpected)
-            this.#deps.warn(`automatic recovery is incomplete and will be retried: ${String(error)}`);
-        })
-        .finally(() => {
-          if (this.#timer !== null) this.#timer = this.#schedule();
-        });
-    });
+    this.#loop.close();
   }
 
   async #check(): Promise<void> {
@@ -82,7 +72,7 @@ export class AutoRecovery {
     // A leader that has lost its followers takes a moment to step down.
     const mayStillLoseLeader = lost.some((node) => findMember(survey.map, node)?.state === "alive");
     if (steps.length === 0 && !mayStillLoseLeader) this.#quiet = { ...situation, atMs: nowMs };
-    if (steps.length === 0 || this.#timer === null) return;
+    if (steps.length === 0 || this.#loop.isClosed) return;
     if (steps.some((step) => !before.has(lossOf(step))))
       warn(
         `${steps.length} shards have lost their majority: recovering them in ${afterMs / 1_000} s unless their nodes return`,

@@ -5,15 +5,15 @@
  */
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { machineAddress, machineCount } from "../machine-members.ts";
 import type { LossClaim, LossVote, LossWitness } from "./loss-witness.ts";
 import type { Survey } from "./recovery.ts";
+import { RecoveryLoop } from "./recovery-loop.ts";
 import { planRecovery } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 1_000;
@@ -39,32 +39,22 @@ export class SystemRecovery {
   /** The loss that an unbroken series of surveys has found. */
   #loss: { readonly key: string; readonly sinceMs: number } | null = null;
   #loggedObstacle: string | null = null;
-  #timer: Timer | null;
+  readonly #loop: RecoveryLoop;
 
   constructor(deps: SystemRecoveryDeps) {
     this.#deps = deps;
-    this.#timer = this.#schedule();
+    this.#loop = new RecoveryLoop({
+      clock: deps.clock,
+      warn: deps.warn,
+      intervalMs: CHECK_EVERY_MS,
+      check: () => this.#check(),
+      // Without a leader, nothing else brings a newer map that another survivor has.
+      onRefused: () => deps.control.askForMap(),
+    });
   }
 
   close(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #schedule(): Timer {
-    return this.#deps.clock.setTimer(CHECK_EVERY_MS, () => {
-      void this.#check()
-        .catch((error: unknown) => {
-          if (this.#timer === null) return;
-          // Without a leader, nothing else brings a newer map that another survivor has.
-          if (error instanceof CremaError && error.code === "CREMA_RECOVERY_REFUSED")
-            this.#deps.control.askForMap();
-          else this.#deps.warn(`automatic recovery is incomplete and will be retried: ${String(error)}`);
-        })
-        .finally(() => {
-          if (this.#timer !== null) this.#timer = this.#schedule();
-        });
-    });
+    this.#loop.close();
   }
 
   async #check(): Promise<void> {
@@ -79,14 +69,14 @@ export class SystemRecovery {
     const askedAtMs = clock.nowMs();
     if (this.#loss?.key !== key) this.#loss = { key, sinceMs: askedAtMs };
     const obstacle = await this.#collectVotes(survey);
-    if (this.#timer === null) return;
+    if (this.#loop.isClosed) return;
     if (obstacle !== null && obstacle !== this.#loggedObstacle)
       warn(`automatic recovery of the system group is waiting: ${obstacle}`);
     this.#loggedObstacle = obstacle;
     if (obstacle !== null || askedAtMs - this.#loss.sinceMs < periodMs) return;
 
     const latest = await control.recovery.survey();
-    if (this.#timer === null || this.#lossIn(latest) !== key || clock.nowMs() - askedAtMs > ROUND_MS_MAX)
+    if (this.#loop.isClosed || this.#lossIn(latest) !== key || clock.nowMs() - askedAtMs > ROUND_MS_MAX)
       return;
     const lost = latest.map.members.filter(({ nodeId }) => latest.plan.lost.includes(nodeId));
     warn(

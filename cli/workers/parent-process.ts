@@ -1,8 +1,7 @@
 /** The life of the parent process of `crema-node --workers`. It loads no node, and has the exit codes of one. */
 import cluster from "node:cluster";
-import { type AddressInfo, createServer } from "node:net";
 import { formatAddress } from "../../src/base/address.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/config/options.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
 import { Supervisor } from "../../src/run/workers/supervisor.ts";
 import { exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { openLog } from "../daemon/log.ts";
@@ -12,9 +11,8 @@ import { StopRequest } from "../daemon/stop-request.ts";
 import { WORKER_PROGRAM } from "../daemon-program.ts";
 import { forkWorker } from "./fork-worker.ts";
 import { MachineLog } from "./machine-log.ts";
+import { reserveSharedPorts } from "./shared-ports.ts";
 import type { WorkerPlan } from "./worker-plan.ts";
-
-const SHARED_PORTS = ["respPort", "httpPort", "changesPort", "sentinelPort"] as const;
 
 export async function runParent(settings: DaemonSettings, { count, stored }: WorkerPlan): Promise<never> {
   const { logFormat, logLevel } = settings;
@@ -29,7 +27,7 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   cluster.schedulingPolicy = cluster.SCHED_RR;
   cluster.setupPrimary({ exec: WORKER_PROGRAM, args: [] });
 
-  const options = await withChosenPorts(settings.node).catch((error: unknown) => startFailed(log, error));
+  const options = await reserveSharedPorts(settings.node).catch((error: unknown) => startFailed(log, error));
   const { host, respPort, httpPort, sentinelPort, serverCert } = { ...DEFAULT_NODE_OPTIONS, ...options };
   const at = (port: number | null): string | null => (port === null ? null : formatAddress({ host, port }));
   log.info(`starting ${count} ${count === 1 ? "worker" : "workers"}`);
@@ -63,22 +61,4 @@ export async function runParent(settings: DaemonSettings, { count, stored }: Wor
   const code = await supervisor.ended;
   if (code === 0) log.info("stopped");
   process.exit(code);
-}
-
-/** Replaces each shared port 0 by one that is free now, so that all workers name the same, also after a restart. */
-async function withChosenPorts(options: Partial<NodeOptions>): Promise<Partial<NodeOptions>> {
-  const host = options.host ?? DEFAULT_NODE_OPTIONS.host;
-  const probes = SHARED_PORTS.filter((name) => options[name] === 0).map((name) => ({
-    name,
-    server: createServer(),
-  }));
-  const chosen: Record<string, number> = {};
-  for (const { name, server } of probes) {
-    await new Promise<void>((resolve, reject) =>
-      server.once("error", reject).listen({ host, port: 0 }, resolve),
-    );
-    chosen[name] = (server.address() as AddressInfo).port;
-  }
-  await Promise.all(probes.map(({ server }) => new Promise((resolve) => server.close(resolve))));
-  return { ...options, ...chosen };
 }

@@ -33,3 +33,11 @@ it.each(["without", "with"])(
     expect(cluster.nodes.flatMap(({ lines }) => lines).filter((line) => !line.startsWith("{"))).toEqual([]);
   },
 );
+
+it("workers take over the free ports that their parent has reserved", async () => {
+  const machine = new TestCluster().launch({ workers: "2", shards: "2" });
+  await machine.untilReady();
+  const redis = await RespClient.open(machine.respPort);
+  onTestFinished(() => redis.close());
+  expect(await redis.ask("PING")).toBe("PONG");
+});

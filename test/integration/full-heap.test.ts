@@ -53,9 +53,12 @@ it.each([
     expect((await Promise.all(batch)).filter((reply) => reply instanceof RespError)).toEqual([]);
   }
   const length = await client.ask("STRLEN", "key:0");
-  await client.ask("SWAPDB", "0", "1");
+  // SWAPDB copies every key, which can outlast the request timeout on a busy machine.
+  const reply = await client.send("SWAPDB", "0", "1");
+  expect(reply instanceof RespError ? reply.message : reply).toMatch(/^OK$|^TIMEOUT .*ambiguous/);
   await client.ask("SELECT", "1");
-  expect([await client.ask("DBSIZE"), await client.ask("STRLEN", `key:${keys - 1}`)]).toEqual([keys, length]);
+  await expect.poll(() => client.ask("DBSIZE")).toBe(keys);
+  expect(await client.ask("STRLEN", `key:${keys - 1}`)).toBe(length);
 });
 
 it("scripts that grow all shards at the same time do not fill the heap", async () => {

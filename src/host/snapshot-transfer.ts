@@ -152,6 +152,7 @@ export class SnapshotTransfer {
     const writer = isCopy ? null : this.#parts.groups.keepSnapshot(group);
     let aborted = false;
     const arrived: Promise<void>[] = [];
+    let backlog: Promise<void> | undefined;
     const slices: Uint8Array<ArrayBuffer>[] = [];
     const joiner = new SliceJoiner((received) => {
       slices.push(received);
@@ -170,7 +171,9 @@ export class SnapshotTransfer {
     return {
       write: (piece) => {
         joiner.write(piece);
-        return arrived.length === 0 ? undefined : Promise.all(arrived.splice(0)).then(() => {});
+        if (arrived.length > 0) backlog = Promise.all(arrived.splice(0)).then(() => {});
+        // A piece that completes no slice waits too. Otherwise the window would limit only the last piece of each slice.
+        return backlog;
       },
       finish: async () => {
         joiner.finish();

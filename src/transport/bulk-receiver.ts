@@ -28,6 +28,9 @@ import {
 } from "./bulk-stream.ts";
 import type { Channel } from "./channel.ts";
 
+/** Each credit costs a socket write, so credits are merged while the sink has enough to do. */
+const CREDIT_INTERVAL_MS = 50;
+
 /** receiving -> finishing (all received) -> finished (the result is known) -> over. */
 type ReceiverState = "receiving" | "finishing" | "finished" | "over";
 
@@ -45,6 +48,7 @@ export class BulkReceiver {
   #pendingWrites = 0;
   #result: unknown = null;
   #lastProgressMs = 0;
+  #creditedAtMs = Number.NEGATIVE_INFINITY;
   #stallTimer: Timer | null = null;
   #graceTimer: Timer | null = null;
 
@@ -140,7 +144,11 @@ export class BulkReceiver {
 
   #grant(bytes: number): void {
     this.#digestedBytes += bytes;
-    if (this.#channel !== null) sendOffset(this.#channel, FRAME_BULK_CREDIT, this.#digestedBytes);
+    const nowMs = this.#shared.links.clock.nowMs();
+    const isBacklogged = this.#takenBytes - this.#digestedBytes > BULK_WINDOW_BYTES / 2;
+    if (this.#channel === null || (isBacklogged && nowMs - this.#creditedAtMs < CREDIT_INTERVAL_MS)) return;
+    this.#creditedAtMs = nowMs;
+    sendOffset(this.#channel, FRAME_BULK_CREDIT, this.#digestedBytes);
   }
 
   /** Told again on every connection on which no result came. The sink hears of it the first time only. */

@@ -127,6 +127,7 @@ function nodeFlags(group: OptionGroup): readonly FlagName[] {
 
 function nodeFlagTable(): Readonly<Record<keyof NodeFlagValues, Flag<unknown>>> {
   const ports = new Map<OptionDescription, string>([
+    [NODE_OPTIONS.snapshotBytesPerSecondMax, "0"],
     [NODE_OPTIONS.respPort, String(DEFAULT_RESP_PORT)],
     [NODE_OPTIONS.httpPort, String(DEFAULT_HTTP_PORT)],
   ]);

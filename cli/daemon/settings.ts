@@ -89,6 +89,8 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
   if (values["sentinel-port"] !== undefined && values["no-resp"] === true)
     throw new UsageError("--no-resp conflicts with --sentinel-port, which sends clients to the Redis port");
   return {
+    // A drain must end before the machine does, so the daemon limits transfers only by the latency that they cause.
+    ...(isReplica ? {} : { snapshotBytesPerSecondMax: 0 }),
     ...options,
     respPort: doorPort(values, "no-resp", "resp-port", DEFAULT_RESP_PORT),
     httpPort: doorPort(values, "no-http", "http-port", DEFAULT_HTTP_PORT),

@@ -279,7 +279,7 @@ export const NODE_OPTIONS = Object.freeze({
   ...RECOVERY_OPTIONS,
   /**
    * Total bandwidth for snapshots that this node sends, in bytes per second; 0 = no limit. The default leaves half of a 1
-   * Gbit/s network for requests and moves a 1 GiB shard in 16 s.
+   * Gbit/s network to the embedding program and moves a 1 GiB shard in 16 s. `crema-node` has no limit by default.
    */
   snapshotBytesPerSecondMax: bytes(64 * MIB, [65_536, 2 ** 40], {
     flag: "snapshot-bandwidth",

@@ -9,9 +9,11 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Background } from "../scheduler/background.ts";
 import { BULK_CHUNK_BYTES_MAX } from "./bulk-stream.ts";
 
-/** Pieces are cut so that about so many leave in a second; the bucket holds as much as one of them. */
+/** Pieces are cut so that about so many leave in a second. */
 const PIECES_PER_SECOND = 10;
 const PIECE_BYTES_MIN = 1_024;
+/** The bucket holds one piece, or the bytes of this time if that is more, so that late timers do not lower the rate. */
+const BURST_MS = 20;
 /** With fewer a smallest piece per second would look like a stall. */
 export const BULK_BYTES_PER_SECOND_MIN = PIECE_BYTES_MIN;
 
@@ -112,7 +114,8 @@ export class BandwidthLimit {
     const nowMs = this.#clock.nowMs();
     const gained = ((nowMs - this.#filledAtMs) * this.#bytesPerSecondMax) / 1_000;
     this.#filledAtMs = nowMs;
+    const capacity = Math.max(this.pieceBytesMax, (this.#bytesPerSecondMax * BURST_MS) / 1_000);
     if (this.#bytesPerSecondMax === Number.POSITIVE_INFINITY) this.#tokenBytes = this.pieceBytesMax;
-    else this.#tokenBytes = Math.min(this.pieceBytesMax, this.#tokenBytes + gained);
+    else this.#tokenBytes = Math.min(capacity, this.#tokenBytes + gained);
   }
 }

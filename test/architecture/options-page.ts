@@ -20,7 +20,8 @@ wins over the environment, and the environment over the file:
 \`\`\`
 
 A program gives the same options to \`CremaNode.open\`, under the name in the second column: durations
-in milliseconds, sizes in bytes. There the Redis and the HTTP port are closed unless they are named.
+in milliseconds, sizes in bytes. There the Redis and the HTTP port are closed unless they are named, and
+snapshots are limited to 64 MiB/s.
 
 <!-- Generated from src/config/option-table.ts: \`npx vitest run test/architecture --update\` writes this page anew. -->
 `;

@@ -41,8 +41,8 @@ function refusal(line: string, environment: Record<string, string> = {}): string
 describe("crema-node settings", () => {
   it("are the documented defaults when nothing is said", () => {
     const { node, logLevel, logFormat } = settings("");
-    const { respPort: _, httpPort: __, ...others } = DEFAULT_NODE_OPTIONS;
-    expect(node).toMatchObject({ respPort: 6380, httpPort: 7980 });
+    const { respPort: _, httpPort: __, snapshotBytesPerSecondMax: _limit, ...others } = DEFAULT_NODE_OPTIONS;
+    expect(node).toMatchObject({ respPort: 6380, httpPort: 7980, snapshotBytesPerSecondMax: 0 });
     for (const [name, value] of Object.entries(node)) {
       if (name in others) expect([name, value]).toEqual([name, others[name as keyof typeof others]]);
     }

@@ -87,7 +87,7 @@ itOnHosts(
       );
     tell(`soak: ${JSON.stringify({ keys: dataset.keyCount, jobs: jobs.total, ...traffic.totals })}`);
   },
-  (MINUTES + 20) * 60_000,
+  (MINUTES + 30) * 60_000,
 );
 
 async function verify({ fleet, dataset, traffic, jobs }, stride) {

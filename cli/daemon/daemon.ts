@@ -8,7 +8,6 @@ import { CremaNode, describeEvent, formatAddress, type NodeEvent, type OpenHooks
 import { eventLevel } from "../event-level.ts";
 import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
-import { inlineMore } from "./inlining.ts";
 import { type Logger, openLog } from "./log.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
@@ -25,7 +24,6 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   for (const warning of settings.warnings) log.warn(warning);
   const onFatal = exitOnFailures(log);
 
-  inlineMore();
   const growth = new HeapGrowth();
   growth.watch();
   const stop = new StopRequest(log);

@@ -6,7 +6,6 @@ import { RunningWorker } from "../../src/run/workers/running-worker.ts";
 import { type Order, WorkerLink } from "../../src/run/workers/worker-link.ts";
 import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { HeapGrowth } from "../daemon/heap-growth.ts";
-import { inlineMore } from "../daemon/inlining.ts";
 import { type Logger, openLog } from "../daemon/log.ts";
 import { MemoryWatch } from "../daemon/memory-watch.ts";
 import { STOP_SIGNALS } from "../daemon/stop-request.ts";
@@ -36,7 +35,6 @@ function send(message: unknown): void {
 
 async function run(link: WorkerLink, log: Logger): Promise<void> {
   const onFatal = exitOnFailures(log);
-  inlineMore();
   const growth = new HeapGrowth();
   growth.watch();
   const early: Order[] = [];

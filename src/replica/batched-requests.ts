@@ -43,18 +43,27 @@ export function proposeSingly(
     );
 }
 
-/** A whole batch of such queries is little work. */
-export function isGet(query: Query): query is Extract<Query, { readonly type: "get" | "get-versioned" }> {
-  return query.type === "get" || query.type === "get-versioned";
+/** Whether `query` is one of the frequent reads of named keys. */
+export function isKeyRead({ type }: Query): boolean {
+  return (
+    isGet(type) || type === "call" || type === "get-many" || type === "marked-get-many" || type === "exists"
+  );
 }
 
-/** GETs that share one confirmation of the leadership. */
+/** A whole batch of such queries is little work. */
+function isGet(type: Query["type"]): boolean {
+  return type === "get" || type === "get-versioned";
+}
+
+/** Reads that share one response. Unless all are GETs, each is granted by itself, so that a turn can end between them. */
 export class BatchRead implements ReadSink {
   readonly #service: SingleRequests;
   readonly #shard: ShardId;
   readonly #queries: readonly Query[];
   readonly #sink: BatchSink;
   readonly #readSingly: (query: Query, sink: AttemptSink) => void;
+  readonly #perGrant: number;
+  #next = 0;
 
   /** `readSingly` answers a query whose read has been granted and that may have to wait. */
   constructor(
@@ -69,6 +78,11 @@ export class BatchRead implements ReadSink {
     this.#queries = queries;
     this.#sink = sink;
     this.#readSingly = readSingly;
+    this.#perGrant = queries.every(({ type }) => isGet(type)) ? queries.length : 1;
+  }
+
+  start(group: RaftGroup<Reply>): void {
+    for (let left = this.#queries.length; left > 0; left -= this.#perGrant) group.read(this);
   }
 
   granted(): void {
@@ -80,16 +94,22 @@ export class BatchRead implements ReadSink {
     }
     const nowMs = group.machineClock.nowMs();
     const { cache } = machine;
-    for (const query of this.#queries) {
+    for (let left = this.#perGrant; left > 0; left--) {
+      const query = this.#queries[this.#next++] as Query;
       this.#service.answers(query);
       const reply =
-        cache.hasToWait(query) || isMisplacedQuery(cache, query) ? undefined : cache.query(query, nowMs);
+        cache.hasToWait(query) || cache.takesLong(query) || isMisplacedQuery(cache, query)
+          ? undefined
+          : cache.query(query, nowMs);
       if (reply === undefined || reply instanceof ExpiredFirst) this.#readSingly(query, this.#sink.split());
       else this.#sink.answered(reply, cache.appliedIndex);
     }
   }
 
   dropped(why: "not-leader"): void {
-    for (let left = this.#queries.length; left > 0; left--) this.#sink.dropped(why);
+    for (let left = this.#perGrant; left > 0; left--) {
+      this.#next++;
+      this.#sink.dropped(why);
+    }
   }
 }

@@ -49,9 +49,14 @@ export function limitError(command: LogOp, commands: ShardCommands, gate: Versio
 export function queryLimitError(query: Query): CremaError | null {
   // The commonest one is short, and asked for as often as a Map would be.
   if (query.type === "get") return null;
+  return sizeError(queryBytes(query)) ?? countError(query);
+}
+
+/** Bytes of the keys and arguments that `query` carries. */
+export function queryBytes(query: Query): number {
   measure.begin();
   querySpec(query).carry(query, measure, IGNORE_KEYS);
-  return sizeError(measure.bytes) ?? countError(query);
+  return measure.bytes;
 }
 
 /** Bytes of the keys and values that `command` carries. */

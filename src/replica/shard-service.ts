@@ -29,7 +29,7 @@ import type { ExpiryItem } from "../store/keyspace.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../wire/log-op-codec.ts";
-import { BatchRead, hasLongCommand, isGet, proposeSingly } from "./batched-requests.ts";
+import { BatchRead, hasLongCommand, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
 import type { MissedOwner } from "./long-polls.ts";
@@ -151,15 +151,13 @@ export class ShardService {
   /** As {@link read} for each of `queries`. */
   readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
     const group = this.group(shard);
-    if (group === undefined || group.isHalted || isClosed(group.machine) || !queries.every(isGet)) {
+    if (group === undefined || group.isHalted || awaitsRepair(group.machine) || !queries.every(isKeyRead)) {
       for (const query of queries) this.read(shard, query, sink.split());
       return;
     }
-    group.read(
-      new BatchRead(this, shard, queries, sink, (query, own) =>
-        new LeaderRead(this, shard, query, own).granted(),
-      ),
-    );
+    new BatchRead(this, shard, queries, sink, (query, own) =>
+      new LeaderRead(this, shard, query, own).granted(),
+    ).start(group);
   }
 
   /** The answer to `query` is looked up now. */

@@ -1,8 +1,8 @@
 /** Decides which requests of a node join a batch, and seals the batches of all lanes once per turn. */
 import type { ArgumentBytes, ArgumentEncoder } from "../../base/argument-bytes.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { isGet } from "../../replica/batched-requests.ts";
-import { commandBytes } from "../../replica/request-limits.ts";
+import { isKeyRead } from "../../replica/batched-requests.ts";
+import { commandBytes, queryBytes } from "../../replica/request-limits.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { logOpSpec } from "../../shard/log-op-table.ts";
 import type { Query } from "../../shard/query.ts";
@@ -12,7 +12,7 @@ import type { BatchContext, LaneBatches } from "./lane-batches.ts";
 import type { BatchKind, RequestBatch } from "./request-batch.ts";
 
 /** A request that carries more keys and values gains nothing from a batch. */
-const REQUEST_BYTES_MAX = 8 * 1024;
+const REQUEST_BYTES_MAX = 32 * 1024;
 
 export class Batcher implements BatchContext {
   readonly spares: RequestBatch[] = [];
@@ -51,9 +51,14 @@ export class Batcher implements BatchContext {
   }
 
   read(batches: LaneBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
-    const batch = isGet(query) && query.key.length <= REQUEST_BYTES_MAX ? batches.begin("read") : null;
+    const batch = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX ? batches.begin("read") : null;
     if (batch === null) return false;
-    encodeQuery(batch.writer, query);
+    try {
+      encodeQuery(batch.writer, query);
+    } catch (error) {
+      batch.rollBack();
+      throw error;
+    }
     batches.commit(batch, timeoutMs, sink);
     return true;
   }

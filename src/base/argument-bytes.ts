@@ -5,10 +5,11 @@
  */
 import type { FieldWriter } from "./field-codec.ts";
 import { readLatin1, readName } from "./latin1.ts";
+import { listFor } from "./short-list.ts";
 
 /** A request with more arguments, or with more bytes, is parsed into strings. */
 export const BYTE_ARGUMENTS_MAX = 32;
-export const BYTE_REQUEST_BYTES_MAX = 8 * 1024;
+export const BYTE_REQUEST_BYTES_MAX = 32 * 1024;
 
 /** Longer numbers might not be exact after a conversion from seconds to milliseconds. */
 const DIGITS_MAX = 12;
@@ -75,6 +76,14 @@ export class ArgumentBytes {
 
   stringAt(index: number): string {
     return readLatin1(this.bytes, this.startOf(index), this.lengthOf(index));
+  }
+
+  /** The name and all arguments, as copies. */
+  strings(): string[] {
+    const args = listFor<string>(this.count);
+    args[0] = this.name;
+    for (let index = 1; index < this.count; index++) args[index] = this.stringAt(index);
+    return args;
   }
 
   /** Whether the argument is `word` in any case. `word` consists of lower-case letters. */

@@ -20,6 +20,8 @@ export interface ByteCommand {
   /** Encodes a log operation for a command with the flag `write`, and otherwise a query. It must decline further keys. */
   readonly encode: ArgumentEncoder;
   readonly form: ReplyForm;
+  /** Replaces `form` if that depends on the arguments. */
+  readonly formFor?: (args: readonly string[]) => ReplyForm;
   /** The command is GET, which a local replica can answer from its bytes. */
   readonly readsString?: true;
   /** The encoding does not apply while lists are compressed. */

@@ -78,15 +78,18 @@ function byteCommandOf(spec: ShardCommand): ByteCommand | undefined {
   const isRewritten =
     (resolve ?? subcommands ?? waits ?? asQuery ?? findPatterns ?? findKeys) !== undefined ||
     spec.isTimed === true;
-  if (isRewritten || typeof form === "function" || spec.lastKey !== 1 || spec.group === "stream")
-    return undefined;
+  if (isRewritten || spec.lastKey !== 1 || spec.group === "stream") return undefined;
   const tag = spec.flags.includes("write") ? CALL : callQuery.tag;
   const encode: ArgumentEncoder = (args, to) => {
     to.u8(tag);
     encodeArguments(to, args);
     return true;
   };
-  return { encode, form: FORMS[form], ...(spec.group === "list" ? { needsPlainLists: true } : {}) };
+  const forms: Pick<ByteCommand, "form" | "formFor"> =
+    typeof form === "function"
+      ? { form: plainForm, formFor: (args) => FORMS[form(args)] }
+      : { form: FORMS[form] };
+  return { encode, ...forms, ...(spec.group === "list" ? { needsPlainLists: true } : {}) };
 }
 
 function subcommandsOf(members: ShardSubcommands, run: (context: CommandContext) => void): Subcommands {

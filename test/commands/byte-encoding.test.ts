@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { ArgumentBytes } from "../../src/base/argument-bytes.ts";
 import { Random } from "../../src/base/random.ts";
+import { missingPermission } from "../../src/commands/permission-check.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { arityAllows } from "../../src/shard/execution/command-metadata.ts";
 import { logOpSpec } from "../../src/shard/log-op-table.ts";
@@ -84,7 +85,7 @@ const SPECS = COMMAND_SPECS.filter(({ bytes }) => bytes !== undefined);
 
 test("the most frequent commands are on the byte path", () => {
   const wanted =
-    "get set setex setnx del exists incr incrby decr expire hget hset hdel hincrby sadd sismember zadd lpush".split(
+    "get set setex setnx del exists incr incrby decr expire hget hset hdel hincrby sadd sismember zadd zrange lpush lpop".split(
       " ",
     );
   expect(SPECS.map(({ name }) => name)).toEqual(expect.arrayContaining(wanted));
@@ -107,8 +108,11 @@ test.each(SPECS.map((spec) => [spec.name, spec]))("%s encodes what it would send
     const sent = sentByRun(spec, args);
     expect([args, sent?.bytes]).toEqual([args, Buffer.from(writer.copy()).toString("latin1")]);
     expect(sent.isWrite).toBe(spec.flags.includes("write"));
+    // The path checks only the command and this access to the first key.
+    const mayUse = (key, access) => key === args[1] && (sent.isWrite || !access.includes("write"));
+    expect(missingPermission({ mayRun: () => true, mayUse, mayReadAll: false }, spec, args)).toBeNull();
     // An unconditional SET always has a version, for which its two forms agree.
-    if (sent.form !== spec.bytes.form)
+    if (sent.form !== (spec.bytes.formFor?.(args) ?? spec.bytes.form))
       expect([name, written(sent.form, 5)]).toEqual(["set", written(spec.bytes.form, 5)]);
   }
   expect(accepted).toBeGreaterThan(0);

@@ -1,6 +1,6 @@
 /**
- * The byte path against the general path on real nodes. A user with any restriction never takes the byte path, so the same pipelines, sent
- * by such a user on other keys, must get the same bytes back.
+ * The byte path against the general path on real nodes. A connection with strict order never takes the byte path, so the same pipelines,
+ * sent over it on other keys, must get the same bytes back.
  */
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
@@ -31,6 +31,9 @@ const USUAL = [
   "HDEL H f",
   "RPUSH L V",
   "LPOP L",
+  "LPOP L 2",
+  "ZINCRBY Z 1.5 V",
+  "ZRANGE Z 0 3 WITHSCORES",
 ];
 const UNUSUAL = [
   "INCR K",
@@ -57,7 +60,10 @@ function drawPipeline(random: Random) {
   return Array.from({ length: random.nextBetween(1, 40) }, () => {
     const line = pick(random, isUsual || random.nextBelow(6) !== 0 ? USUAL : UNUSUAL);
     const key = random.nextBelow(12);
-    const length = pick(random, isUsual ? [0, 3, 64, 64, 64, 600] : [3, 64, 999, 1_000, 7_000, 50_000]);
+    const length = pick(
+      random,
+      isUsual ? [0, 3, 64, 64, 64, 600] : [3, 64, 999, 1_000, 7_000, 20_000, 50_000],
+    );
     return { line, key, value: String.fromCharCode(random.nextBelow(256)).repeat(length) };
   });
 }
@@ -66,7 +72,7 @@ async function play(client: RespTestClient, prefix: string, pipeline: ReturnType
   const requests = pipeline.flatMap(({ line, key, value }) =>
     line.split(";").map((command) => {
       const argumentOf = (word: string) =>
-        word === "V" ? value : /^[KNHL]$/.test(word) ? `${prefix}${word}${key}` : word;
+        word === "V" ? value : /^[KNHLZ]$/.test(word) ? `${prefix}${word}${key}` : word;
       return encodeRequest(...command.split(" ").map(argumentOf));
     }),
   );
@@ -92,8 +98,7 @@ test("both paths give the same replies, and count and log their commands alike",
   const cluster = new TestCluster();
   const [, node] = await cluster.start(3, { shards: "4", "slow-request": "0" });
   const [bytes, general] = [await connect(node.respPort), await connect(node.respPort)];
-  await bytes.ask("ACL", "SETUSER", "restricted", "on", ">password", "~*", "+@all", "-lolwut");
-  await general.ask("AUTH", "restricted", "password");
+  await general.ask("CLIENT", "ORDER", "STRICT");
   const random = new Random(0, 48);
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);
   for (let round = 0; round < 150; round++) {
@@ -124,6 +129,35 @@ test("both paths give the same replies, and count and log their commands alike",
     ["GET", "slow"],
     ["set", "slow", "value", "Ex", "100"],
   ]);
+});
+
+test("a restricted user takes the byte path for what its current rules allow", async () => {
+  const [node] = await new TestCluster().start(1, { "slow-request": "0" });
+  const [admin, user] = [await connect(node.respPort), await connect(node.respPort)];
+  const setRules = (name, rules) => admin.ask("ACL", "SETUSER", name, ...rules.split(" "));
+  const send = (client, line) => {
+    client.write(encodeRequest(...line.split(" ")));
+    return client.rawReply();
+  };
+  await setRules("app", "on >password ~app:* %R~read:* %W~write:* +@all -incr");
+  await user.ask("AUTH", "app", "password");
+  await user.ask("SET", "app:1", "v");
+  const before = await onBytePath(admin);
+  for (const line of ["SET app:1 v", "GET app:1", "HGETALL read:1"])
+    expect(await send(user, line)).not.toMatch(/^-/);
+  expect(await onBytePath(admin)).toBe(before + 3);
+  expect(await send(user, "SET write:1 v")).toBe("+OK\r\n");
+
+  const denied =
+    "GET other;SET read:1 v;GET write:1;LPOP write:1;SET write:1 v GET;INCR app:2;DEL app:1 other;EXISTS app:1 other";
+  for (const mode of ["READONLY", "READWRITE"]) {
+    await user.ask(mode);
+    for (const line of denied.split(";")) expect(await send(user, line), line).toMatch(/^-NOPERM/);
+  }
+  await setRules("app", "resetkeys");
+  expect(await send(user, "GET app:1")).toMatch(/^-NOPERM/);
+  await setRules("default", ">password");
+  expect(await send(await connect(node.respPort), "GET app:1")).toMatch(/^-NOAUTH/);
 });
 
 test("a client that stops sending gets all its replies, and one that does not read them is held back", async () => {

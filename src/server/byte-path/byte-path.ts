@@ -2,7 +2,7 @@
  * The byte path of one connection. A frequent command on one key is encoded from the received bytes into its shard's batch, and waits in a
  * ring; a local GET is copied from the store to the output. No string and no object is created for either.
  *
- * The path only ever declines: a request that is invalid, needs a permission check, has to wait, or comes from a connection in any special
+ * The path only ever declines: a request that is invalid, may lack a permission, has to wait, or comes from a connection in any special
  * state takes the general path, which alone produces errors.
  * @see docs/decisions/0048-byte-path.md
  */
@@ -88,6 +88,7 @@ export class BytePath implements RingOwner {
     const keyStart = args.startOf(1);
     const keyEnd = keyStart + args.lengthOf(1);
     if (keyStart === keyEnd || args.bytes[keyStart] === DATABASE_MARK_START) return false;
+    if (!client.user.isUnrestricted && !isPermitted(client, entry, args.stringAt(1))) return false;
     if (!requests.isReady || this.#writer.length > this.#writerBytesMax) return false;
     if (!this.#queue.admitsBeside(this.#ring.size, args.count)) return false;
     turns.begins("command", entry.name);
@@ -168,7 +169,7 @@ export class BytePath implements RingOwner {
     if (!requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
       return false;
     slot.entry = entry;
-    slot.form = command.form;
+    slot.form = command.formFor?.(args.strings()) ?? command.form;
     slot.source = args.text;
     slot.offset = args.offset;
     slot.startedMs = this.#arrivedMs;
@@ -207,7 +208,6 @@ export class BytePath implements RingOwner {
 /** Whether nothing about the connection changes how a command on one key runs or is answered. */
 function isPlain(client: Client): boolean {
   return (
-    client.user.isUnrestricted &&
     client.transaction === null &&
     client.subscriber === null &&
     client.tracking === null &&
@@ -217,6 +217,15 @@ function isPlain(client: Client): boolean {
     !client.wantsDatabase &&
     client.order === "shard" &&
     client.services.monitors.size === 0
+  );
+}
+
+/** At least as strict as `missingPermission`, because it demands the most access that a read or a write can need. */
+function isPermitted(client: Client, entry: CommandEntry, key: string): boolean {
+  return (
+    client.isAuthenticated &&
+    client.user.mayRun(entry.name) &&
+    client.user.mayUse(key, entry.writes ? "read-write" : "read")
   );
 }
 

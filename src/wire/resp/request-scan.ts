@@ -12,7 +12,7 @@ const CR = 13;
 const LF = 10;
 const DOLLAR = 36;
 const ZERO = 48;
-const DIGITS_MAX = 4;
+const DIGITS_MAX = 5;
 
 /** Whether every request that {@link scanRequest} accepts is within `limits`. */
 export function allowsScan(limits: RespParserLimits): boolean {

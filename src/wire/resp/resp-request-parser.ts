@@ -113,7 +113,7 @@ export class RespRequestParser {
     if (input[at] !== STAR) return this.#inline(input, at);
     const end = this.#onBytes === null || scanned.bytes !== input ? NOT_SCANNED : scanRequest(scanned, at);
     if (end === NOT_SCANNED) return this.#arrayHeader(input, at);
-    if (this.#onBytes?.(scanned) !== true) this.#onRequest(stringsOf(scanned));
+    if (this.#onBytes?.(scanned) !== true) this.#onRequest(scanned.strings());
     return end;
   }
 
@@ -223,13 +223,6 @@ export class RespRequestParser {
     this.#body = null;
     return FAILED;
   }
-}
-
-function stringsOf(request: ArgumentBytes): string[] {
-  const args = listFor<string>(request.count);
-  args[0] = request.name;
-  for (let index = 1; index < request.count; index++) args[index] = request.stringAt(index);
-  return args;
 }
 
 /** The integer in `input` from `from` to `to`, parsed as strictly as in Redis; NaN if it is none. */

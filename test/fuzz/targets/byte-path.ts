@@ -1,6 +1,6 @@
 /**
  * The byte path against the general path, on real nodes. The same bytes, valid or corrupt, go to a node that forwards them on the byte path
- * and to one whose default user is restricted, which rules that path out. Replies and stored data must be equal.
+ * and to one with strict pipeline order, which rules that path out. Replies and stored data must be equal.
  */
 import { deepStrictEqual, match, ok } from "node:assert";
 import { once } from "node:events";
@@ -54,11 +54,13 @@ let opening: Promise<{ nodes: CremaNode[]; bytes: number; general: number }> | n
 
 async function open() {
   const options = { port: 0, respPort: 0, shards: 1 };
-  const [leader, alone] = [await CremaNode.open(options), await CremaNode.open(options)];
+  const [leader, alone] = [
+    await CremaNode.open(options),
+    await CremaNode.open({ ...options, pipelineOrder: "strict" }),
+  ];
   const follower = await CremaNode.open({ ...options, seeds: [leader.clusterAddress] });
   const nodes = [leader, alone, follower];
   for (const node of nodes) await node.waitUntilReady();
-  await exchange(alone.respAddress.port, [bytesOf("ACL SETUSER default -lolwut\r\n")]);
   return { nodes, bytes: follower.respAddress.port, general: alone.respAddress.port };
 }
 

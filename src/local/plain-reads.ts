@@ -52,10 +52,10 @@ export class PlainReads {
   into(key: StoreKey, bytes: Uint8Array): number {
     const { engine } = this.#core;
     const { kernel } = engine;
-    const target = this.#target.use(bytes, 0);
     let length = kernel === null ? DECLINED : kernel.read(key);
-    if (kernel === null || length === DECLINED) length = engine.read(this.#core.key(key), readInto, target);
-    else if (length >= 0) length = kernel.copyTo(length, target);
+    if (kernel === null || length === DECLINED)
+      length = engine.read(this.#core.key(key), readInto, this.#target.use(bytes, 0));
+    else if (length >= 0) length = kernel.copyTo(length, bytes);
     if (length >= 0) this.hits++;
     else this.#notFound(length as NoValue);
     return length;

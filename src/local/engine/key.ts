@@ -8,6 +8,7 @@ import { LOCAL_KEY_BYTES_MAX } from "../../base/limits.ts";
 import { hasLoneSurrogate } from "../text.ts";
 import type { KeyHash } from "./key-hash.ts";
 import { padded } from "./layout.ts";
+import { setBytes } from "./value-bytes.ts";
 
 /** Zeros after a key. The hasher reads one word beyond it. */
 const SLACK_BYTES = 16;
@@ -55,7 +56,7 @@ export class KeyStage {
 
   /** Throws `TypeError` for what is no key, and CREMA_KEY_INVALID. */
   load(key: unknown): Key {
-    const length = copyShortKey(key, this.#view, 0);
+    const length = copyShortKey(key, this.#bytes, this.#view, 0);
     return length === 0 ? this.#loadOther(key) : this.#key.point(this.#view, 0, length);
   }
 
@@ -99,17 +100,13 @@ export class KeyStage {
   }
 }
 
-/** Copies a short key of bytes or ASCII, and its padding. Returns its length, or 0 for any other argument. */
-export function copyShortKey(key: unknown, view: DataView, offset: number): number {
+/** Copies a short key of bytes or ASCII, and its padding, to the memory of `bytes` and `view`. Returns its length, or 0 for any other argument. */
+export function copyShortKey(key: unknown, bytes: Uint8Array, view: DataView, offset: number): number {
   if (typeof key === "string") return copyShortText(key, view, offset);
-  if (!(key instanceof Uint8Array) || key.length > SHORT_BYTES_MAX) return 0;
+  if (!(key instanceof Uint8Array)) return 0;
   const { length } = key;
-  let at = 0;
-  for (; at + 4 <= length; at += 4) {
-    const low = (key[at] as number) | ((key[at + 1] as number) << 8);
-    view.setInt32(offset + at, low | ((key[at + 2] as number) << 16) | ((key[at + 3] as number) << 24), true);
-  }
-  for (; at < length; at++) view.setUint8(offset + at, key[at] as number);
+  if (length === 0 || length > SHORT_BYTES_MAX) return 0;
+  setBytes.call(bytes, key, offset);
   padKey(view, offset + length);
   return length;
 }

@@ -18,6 +18,9 @@ export type Source = Uint8Array | string;
 /** Up to this length a loop is faster than creating a view for `set`. */
 export const LOOP_BYTES_MAX = 128;
 
+/** V8 looks up `bytes.set` anew for each call, which takes half as long as a short copy. */
+export const setBytes: Uint8Array["set"] = Uint8Array.prototype.set;
+
 /** The length of a record's value, checked so that a torn header cannot cause a huge allocation. */
 export function valueLength(view: DataView, at: number): number {
   const length = lengthOf(view, at);
@@ -129,7 +132,7 @@ function eachPiece(
 
 export function copyIn(target: Uint8Array, offset: number, source: Source): void {
   if (typeof source === "string") writeLatin1(target, offset, source);
-  else target.set(source, offset);
+  else setBytes.call(target, source, offset);
 }
 
 function copyOut(

@@ -34,7 +34,7 @@ export function configure(
 }
 
 /** HalfSipHash-1-3, as in engine/key-hash.ts, of a key that zeros follow. */
-function hashOf(key: usize, length: u32): u32 {
+@inline function hashOf(key: usize, length: u32): u32 {
   let v0 = seedLow;
   let v1 = seedHigh;
   let v2 = v0 ^ 0x6c796765;
@@ -60,7 +60,7 @@ function hashOf(key: usize, length: u32): u32 {
 }
 
 @inline function stripeOf(hash: u32): u32 {
-  return (hash >> 1) >> (31 - stripeBits);
+  return IS_SHARED ? (hash >> 1) >> (31 - stripeBits) : 0;
 }
 
 @inline function stateOf(hash: u32): usize {
@@ -69,7 +69,7 @@ function hashOf(key: usize, length: u32): u32 {
 
 /** Chunks are adjacent here, so an address of the engine is an offset in units of 8 bytes. */
 @inline function slotsOf(hash: u32): usize {
-  const entry = ((hash << stripeBits) >> 1) >> (31 - load<u32>(stateOf(hash), DEPTH_AT));
+  const entry = ((IS_SHARED ? hash << stripeBits : hash) >> 1) >> (31 - load<u32>(stateOf(hash), DEPTH_AT));
   return (load<u32>(directories + stripeOf(hash) * directoryBytes + 4 * entry) << 3) + BLOCK_HEADER_BYTES;
 }
 
@@ -105,7 +105,7 @@ function hashOf(key: usize, length: u32): u32 {
 }
 
 /** Copies a value to `target`, and up to 15 bytes after it. Follows the protocol of threads/stripe-locks.ts. */
-function readValue(hash: u32, key: usize, keyLength: u32, target: usize): i32 {
+@inline function readValue(hash: u32, key: usize, keyLength: u32, target: usize): i32 {
   const lock = stateOf(hash) + LOCK_AT;
   const stamp = IS_SHARED ? atomic.load<i32>(lock) : 0;
   if (stamp & 1) return DECLINED;

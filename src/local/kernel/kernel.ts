@@ -9,8 +9,7 @@ import { copyShortKey } from "../engine/key.ts";
 import { NONE, offsetOf } from "../engine/layout.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { StripeContext } from "../engine/stripe.ts";
-import type { Target } from "../engine/target.ts";
-import { copyIn, copyWords, LOOP_BYTES_MAX, type Source } from "../engine/value-bytes.ts";
+import { copyIn, type Source, setBytes } from "../engine/value-bytes.ts";
 import type { PackedValues } from "../packed-values.ts";
 import { NEEDS_FENCES } from "../threads/stripe-locks.ts";
 import { PRIVATE_BINARY, SHARED_BINARY } from "./kernel-binaries.ts";
@@ -25,6 +24,7 @@ import {
   OFFSETS_AT,
   OUTPUT_AT,
   SCRATCH_BYTES,
+  VALUE_BYTES_MAX,
 } from "./scratch.ts";
 
 interface Exports {
@@ -52,6 +52,8 @@ export class Kernel {
   readonly #bytes: Uint8Array;
   readonly #lengths: Int32Array;
   readonly #offsets: Int32Array;
+  /** Views of the output by length. Creating one takes longer than the copy. */
+  readonly #outputs = new Array<Uint8Array | undefined>(VALUE_BYTES_MAX + 1).fill(undefined);
 
   private constructor(exports: Exports, memory: Memory, buffer: ArrayBufferLike, scratch: number) {
     this.#read = exports.read;
@@ -89,7 +91,7 @@ export class Kernel {
 
   /** Reads a value to the scratch space. The result is negative for a missing key and if the kernel declines. */
   read(key: unknown): number {
-    const keyLength = copyShortKey(key, this.#view, KEYS_AT);
+    const keyLength = copyShortKey(key, this.#bytes, this.#view, KEYS_AT);
     if (keyLength === 0) return DECLINED;
     try {
       return this.#read(keyLength);
@@ -110,11 +112,10 @@ export class Kernel {
   }
 
   /** Copies that value if it fits, and returns its length. */
-  copyTo(result: number, { bytes, view }: Target): number {
+  copyTo(result: number, target: Uint8Array): number {
     const length = result & ~IS_ASCII;
-    if (length > bytes.length) return length;
-    if (view !== null && length <= LOOP_BYTES_MAX) copyWords(this.#view, OUTPUT_AT, view, 0, length);
-    else bytes.set(this.#bytes.subarray(OUTPUT_AT, OUTPUT_AT + length));
+    if (length > 0 && length <= target.length)
+      setBytes.call(target, this.#outputs[length] ?? this.#addOutput(length));
     return length;
   }
 
@@ -124,7 +125,12 @@ export class Kernel {
     const countMax = Math.min(GROUP_KEYS, keys.length - first);
     let count = 0;
     for (; count < countMax; count++) {
-      lengths[count] = copyShortKey(keys[first + count], this.#view, KEYS_AT + count * KEY_SLOT_BYTES);
+      lengths[count] = copyShortKey(
+        keys[first + count],
+        this.#bytes,
+        this.#view,
+        KEYS_AT + count * KEY_SLOT_BYTES,
+      );
       if (lengths[count] === 0) break;
     }
     const start = into.byteLength;
@@ -149,11 +155,17 @@ export class Kernel {
   /** Replaces a value of the same padded length, unconditionally. Returns whether it did. */
   overwrite(key: unknown, value: Source, expiresAtMs: number): boolean {
     const memory = this.#memory;
-    const keyLength = memory.isShared ? 0 : copyShortKey(key, this.#view, KEYS_AT);
+    const keyLength = memory.isShared ? 0 : copyShortKey(key, this.#bytes, this.#view, KEYS_AT);
     if (keyLength === 0) return false;
     const address = this.#overwrite(keyLength, value.length, typeof value === "string" ? 1 : 0, expiresAtMs);
     if (address !== NONE) copyIn(memory.bytes(address), offsetOf(address), value);
     return address !== NONE;
+  }
+
+  #addOutput(length: number): Uint8Array {
+    const output = this.#bytes.subarray(OUTPUT_AT, OUTPUT_AT + length);
+    this.#outputs[length] = output;
+    return output;
   }
 
   /** In a shared store, a torn address may lie outside the memory. */

@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import { offsetOf } from "./engine/layout.ts";
 import { type NoValue, readBytes, useValue } from "./engine/operations.ts";
-import { extentCountOf, inlineOf } from "./engine/record.ts";
+import { inlineOf, isInline } from "./engine/record.ts";
 import type { Stripe } from "./engine/stripe.ts";
 import { readValue } from "./engine/value-bytes.ts";
 
@@ -27,7 +27,7 @@ export class Views {
     if (length < 0) return length as NoValue;
     const { memory } = stripe;
     const view = memory.view(record);
-    if (!memory.isShared && extentCountOf(view, offsetOf(record)) === 0) {
+    if (!memory.isShared && isInline(view, offsetOf(record))) {
       this.#lentBuffer = view.buffer;
       return memory.window(record, inlineOf(view, offsetOf(record)), length);
     }

@@ -55,6 +55,11 @@ function fill(store, count: number, bytes: number): void {
   for (let at = 0; at < count; at++) store.set(`filler:${at}`, filled(bytes, at));
 }
 
+function withFragments(store): void {
+  fill(store, 1, 58_000);
+  store.set("key", Buffer.alloc(12_000, "eleven char"));
+}
+
 function fillUp(store, bytes: number): number {
   for (let count = 0; ; count++) {
     try {
@@ -91,6 +96,15 @@ const CASES = {
     {},
     (s) => [s.list("key").push("a".repeat(40)), s.list("key").push("b")],
     (s) => s.list("key").push("c", "d"),
+  ],
+  "an insertion with fragments": [{}, (s) => fill(s, 1, 58_000), (s) => s.set("key", filled(12_000, 1))],
+  "an overwrite of fragments in place": [{}, withFragments, (s) => s.set("key", filled(12_000, 2))],
+  "a first expiry of a value with fragments": [{}, withFragments, (s) => s.expire("key", 500)],
+  "a compaction that moves fragments": [
+    {},
+    (s) => [withFragments(s), s.delete("filler:0")],
+    (s) => [s.maintain(), s.set("other", "")],
+    "compactions",
   ],
   "a clear": [{}, (s) => fill(s, 8, 30_000), (s) => s.clear()],
   "a split of the index": [{}, (s) => fill(s, 6_553, 1), (s) => s.set("key", "new"), "indexBytes"],

@@ -16,11 +16,13 @@ export const Field = Object.freeze({
   /** The record that is being changed in place, or none. */
   UNDO_RECORD: 5,
   UNDO_BYTES: 6,
+  /** Fragments of that record that follow it in the undo image. */
+  UNDO_FRAGMENTS: 7,
   ENTRIES: 16,
   BLOCKS: 17,
   PAGES: 18,
   SEGMENTS: 19,
-  /** Live records in the probation queue. */
+  /** Keys in the probation queue. */
   PROBATION_ENTRIES: 20,
   COMPACTION_CURSOR: 24,
   EXPIRY_CURSOR: 25,
@@ -37,6 +39,8 @@ export const Field = Object.freeze({
 /** Fields of a stripe that may exceed 32 bits. They are doubles in the same memory, so their indexes count 8 bytes. */
 export const Counter = Object.freeze({
   VERSION: 4,
+  /** Bytes of the keys of all live records. */
+  KEY_BYTES: 15,
   /** Bytes of the live records in the probation queue, with their extents. */
   PROBATION_BYTES: 16,
   /** Bytes of all records in segments, dead ones included. */

@@ -54,10 +54,12 @@ function advanceHand(stripe: Stripe, queue: Queue, usesMin: number): void {
   const view = memory.view(record);
   state.add(Field.HAND + queue, sizeOf(view, offsetOf(record)));
   if ((flagsOf(view, offsetOf(record)) & DEAD) !== 0) return;
-  const isExpired = stripe.isExpired(record);
-  const uses = stripe.usesOf(record);
+  // Fragments precede their owner in the queue, and stay or leave with it.
+  const owner = stripe.fragments.ownerOf(record);
+  const isExpired = stripe.isExpired(owner);
+  const uses = stripe.usesOf(owner);
   if (!isExpired && uses >= usesMin && stripe.relocate(record, Queue.MAIN, uses >> 2)) return;
-  const key = stripe.keyOf(record);
+  const key = stripe.keyOf(owner);
   if (queue === Queue.PROBATION) context.ghosts?.add(key.hash, context.control.total(Field.ENTRIES));
-  stripe.drop(key, record, isExpired ? "expired" : "evicted");
+  stripe.drop(key, owner, isExpired ? "expired" : "evicted");
 }

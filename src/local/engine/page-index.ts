@@ -1,7 +1,7 @@
 /**
  * The index of one stripe: extendible hashing over pages with linear probing. A slot holds a hash and the address of a
  * record. The top bits of a hash select the stripe, the next ones the page, and the lowest ones the slot. A full page
- * splits in two, so growth never rehashes more than one page.
+ * splits in two, and two sparse ones merge, so no step rehashes more than one page.
  *
  * The index can be derived from the segments. A repair rebuilds it, so its changes need no particular order.
  */
@@ -18,6 +18,8 @@ const RECORD_AT = 4;
 const PAGE_BYTES = SLOTS * SLOT_BYTES;
 const WRAP = PAGE_BYTES - 1;
 const SLOTS_USED_MAX = Math.floor(SLOTS * 0.8);
+/** Well below the limit, so that a merged page does not split again soon. */
+const MERGED_SLOTS_MAX = SLOTS * 0.625;
 
 /** The slots of the page that is being split. */
 let splitting: DataView | undefined;
@@ -35,12 +37,6 @@ export class PageIndex {
     this.#words = state.words;
     this.#directory = state.directory;
     this.#stripeBits = stripeBits;
-  }
-
-  /** Whether a rebuild would free most pages. */
-  get isSparse(): boolean {
-    const pages = this.#state.get(Field.PAGES);
-    return pages > 1 && this.#state.get(Field.ENTRIES) < (pages * SLOTS) / 16;
   }
 
   /** Starts again with one empty page. */
@@ -106,6 +102,30 @@ export class PageIndex {
       this.#split(hash, sibling);
     }
     return true;
+  }
+
+  /** Merges two pages if the index is sparse. Returns the page that has become free, or none. */
+  shrink(): number {
+    const memory = this.#memory;
+    const state = this.#state;
+    const pages = state.get(Field.PAGES);
+    if (pages === 1 || state.get(Field.ENTRIES) >= (pages * MERGED_SLOTS_MAX) / 2) return NONE;
+    for (let entry = 0, span = 0; entry < 1 << state.get(Field.DEPTH); entry += span) {
+      const page = this.#directory[entry] as number;
+      const depth = memory.field(page, Block.DEPTH);
+      span = 1 << (state.get(Field.DEPTH) - depth);
+      const sibling = this.#directory[entry ^ span] as number;
+      const slotsUsed = memory.field(page, Block.SLOTS_USED) + memory.field(sibling, Block.SLOTS_USED);
+      // The higher block is freed, which lets a private store drop its last chunks.
+      if (page < sibling || memory.field(sibling, Block.DEPTH) !== depth || slotsUsed > MERGED_SLOTS_MAX)
+        continue;
+      this.#directory.fill(sibling, entry, entry + span);
+      memory.setField(sibling, Block.DEPTH, depth - 1);
+      this.#placeAll(memory.view(page), offsetOf(page) + BLOCK_HEADER_BYTES);
+      state.add(Field.PAGES, -1);
+      return page;
+    }
+    return NONE;
   }
 
   /** Adds a key that is not in the index, after {@link PageIndex.makeRoom}. */
@@ -199,11 +219,15 @@ export class PageIndex {
     );
     this.#format(page, depth + 1);
     this.#format(sibling, depth + 1);
-    for (let slot = 0; slot < PAGE_BYTES; slot += SLOT_BYTES) {
+    this.#placeAll(slots, 0);
+    this.#state.add(Field.PAGES, 1);
+  }
+
+  #placeAll(slots: DataView, start: number): void {
+    for (let slot = start; slot < start + PAGE_BYTES; slot += SLOT_BYTES) {
       const record = slots.getInt32(slot + RECORD_AT, true);
       if (record !== NONE) this.#place(slots.getInt32(slot, true), record);
     }
-    this.#state.add(Field.PAGES, 1);
   }
 
   #doubleDirectory(): void {

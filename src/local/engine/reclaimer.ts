@@ -13,7 +13,6 @@ import { Counter, Field } from "./control.ts";
 import { evictEntry, evictSegment, PROBATION_SHARE } from "./eviction.ts";
 import type { Key } from "./key.ts";
 import { NONE, offsetOf, PAYLOAD_BYTES, Queue } from "./layout.ts";
-import { rebuild } from "./repair.ts";
 import type { Stripe, StripeContext } from "./stripe.ts";
 
 const ALL_SEGMENTS = Number.POSITIVE_INFINITY;
@@ -146,7 +145,7 @@ function touch(stripe: Stripe, record: number): void {
 }
 
 function shrink(stripe: Stripe): boolean {
-  if (!stripe.index.isSparse) return false;
-  rebuild(stripe);
-  return true;
+  const page = stripe.index.shrink();
+  if (page !== NONE) stripe.context.pool.release(stripe.state, page);
+  return page !== NONE;
 }

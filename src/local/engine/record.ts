@@ -4,11 +4,11 @@
  *   header      key length (16 bits), flags (4), type (4), uses (8), value length (32), version (double)
  *   key
  *   expiry      if EXPIRES: milliseconds since 1970, or infinity (double)
- *   extension   if EXTENDED: origin (double), capacity (32), number of extents (32), address of each extent (32)
- *   inline      the bytes of the value that follow those in its extents
+ *   extension   if EXTENDED: origin (double), capacity (32), numbers of extents and fragments (16 each), their addresses (32 each)
+ *   inline      the bytes of the value that follow those in its extents and then in its fragments
  *
- * A record is extended if its value is too long for a segment, or has room to grow. Functions take the view of a chunk and
- * the offset of the record in it.
+ * A record is extended if its value is too long for a segment, has room to grow, or has fragments (fragments.ts). Functions
+ * take the view of a chunk and the offset of the record in it.
  */
 import { PAYLOAD_BYTES, padded } from "./layout.ts";
 
@@ -22,7 +22,13 @@ export const VERSION_AT = 8;
 const EXPIRY_BYTES = 8;
 const CAPACITY_AT = 8;
 const EXTENT_COUNT_AT = 12;
+const FRAGMENT_COUNT_AT = 14;
 const EXTENTS_AT = 16;
+
+/** The bytes of a value in one fragment. Sixteen fragments with their headers fill a segment. */
+export const FRAGMENT_BYTES = 4_200;
+/** Leaves room for an extension with sixteen addresses, so that a record and its fragments always fit one undo image. */
+export const RECORD_BYTES_MAX = PAYLOAD_BYTES - EXTENTS_AT - 4 * 16;
 
 export const DEAD = 1;
 export const EXTENDED = 2;
@@ -120,7 +126,7 @@ export function capacityOf(view: DataView, at: number): number {
 }
 
 export function extentCountOf(view: DataView, at: number): number {
-  return isExtended(view, at) ? view.getInt32(bodyOf(view, at) + EXTENT_COUNT_AT, true) : 0;
+  return isExtended(view, at) ? view.getUint16(bodyOf(view, at) + EXTENT_COUNT_AT, true) : 0;
 }
 
 export function extentOf(view: DataView, at: number, index: number): number {
@@ -131,35 +137,82 @@ export function extentsOf(view: DataView, at: number): number[] {
   return Array.from({ length: extentCountOf(view, at) }, (_, index) => extentOf(view, at, index));
 }
 
-export function setExtension(view: DataView, at: number, capacity: number, extents: readonly number[]): void {
+export function fragmentCountOf(view: DataView, at: number): number {
+  return isExtended(view, at) ? view.getUint16(bodyOf(view, at) + FRAGMENT_COUNT_AT, true) : 0;
+}
+
+export function fragmentOf(view: DataView, at: number, index: number): number {
+  return extentOf(view, at, extentCountOf(view, at) + index);
+}
+
+export function fragmentsOf(view: DataView, at: number): number[] {
+  return Array.from({ length: fragmentCountOf(view, at) }, (_, index) => fragmentOf(view, at, index));
+}
+
+export function setFragment(view: DataView, at: number, index: number, fragment: number): void {
+  view.setInt32(bodyOf(view, at) + EXTENTS_AT + 4 * (extentCountOf(view, at) + index), fragment, true);
+}
+
+/** A fragment is a plain record without a key. */
+export function isFragment(view: DataView, at: number): boolean {
+  return keyLengthOf(view, at) === 0;
+}
+
+/** Whether the record has neither extents nor fragments. */
+export function isInline(view: DataView, at: number): boolean {
+  return !isExtended(view, at) || view.getInt32(bodyOf(view, at) + EXTENT_COUNT_AT, true) === 0;
+}
+
+export function setExtension(
+  view: DataView,
+  at: number,
+  capacity: number,
+  extents: readonly number[],
+  fragments: readonly number[] = [],
+): void {
   const body = bodyOf(view, at);
   view.setInt32(body + CAPACITY_AT, capacity, true);
-  view.setInt32(body + EXTENT_COUNT_AT, extents.length, true);
+  view.setUint16(body + EXTENT_COUNT_AT, extents.length, true);
+  view.setUint16(body + FRAGMENT_COUNT_AT, fragments.length, true);
   for (const [index, extent] of extents.entries()) view.setInt32(body + EXTENTS_AT + 4 * index, extent, true);
+  for (const [index, fragment] of fragments.entries()) setFragment(view, at, index, fragment);
 }
 
 /** The offset of the inline bytes. */
 export function inlineOf(view: DataView, at: number): number {
   const body = bodyOf(view, at);
-  return isExtended(view, at) ? body + EXTENTS_AT + padded(4 * extentCountOf(view, at)) : body;
+  if (!isExtended(view, at)) return body;
+  return body + EXTENTS_AT + padded(4 * (extentCountOf(view, at) + fragmentCountOf(view, at)));
 }
 
 export function sizeOf(view: DataView, at: number): number {
   const start = plainValueOf(view, at);
   if (start !== 0) return start - at + padded(lengthOf(view, at));
-  return sizeFor(keyLengthOf(view, at), flagsOf(view, at), capacityOf(view, at), extentCountOf(view, at));
+  return sizeFor(
+    keyLengthOf(view, at),
+    flagsOf(view, at),
+    capacityOf(view, at),
+    extentCountOf(view, at),
+    fragmentCountOf(view, at),
+  );
 }
 
 /** The bytes that a record takes in its segment. */
-export function sizeFor(keyLength: number, flags: number, capacity: number, extentCount: number): number {
+export function sizeFor(
+  keyLength: number,
+  flags: number,
+  capacity: number,
+  extentCount: number,
+  fragmentCount = 0,
+): number {
   const front = HEADER_BYTES + padded(keyLength) + ((flags & EXPIRES) === 0 ? 0 : EXPIRY_BYTES);
   if ((flags & EXTENDED) === 0) return front + padded(capacity);
-  const inline = Math.max(0, capacity - extentCount * PAYLOAD_BYTES);
-  return front + EXTENTS_AT + padded(4 * extentCount) + padded(inline);
+  const inline = Math.max(0, capacity - extentCount * PAYLOAD_BYTES - fragmentCount * FRAGMENT_BYTES);
+  return front + EXTENTS_AT + padded(4 * (extentCount + fragmentCount)) + padded(inline);
 }
 
 /** The extents that an extended record needs. The rest of its value lies inline if that fits a segment. */
 export function extentCountFor(keyLength: number, capacity: number): number {
   const whole = Math.floor(capacity / PAYLOAD_BYTES);
-  return sizeFor(keyLength, EXTENDED | EXPIRES, capacity, whole) <= PAYLOAD_BYTES ? whole : whole + 1;
+  return sizeFor(keyLength, EXTENDED | EXPIRES, capacity, whole) <= RECORD_BYTES_MAX ? whole : whole + 1;
 }

@@ -1,6 +1,6 @@
 /**
  * Rebuilds a stripe from its segments: index, counters, and the set of its blocks. This repairs whatever a terminated
- * thread left behind. It also creates and clears a stripe, and shrinks a sparse index.
+ * thread left behind. It also creates and clears a stripe.
  *
  * A rebuild may itself be interrupted at any point. It changes no key or value, so the next one reaches the same result.
  */
@@ -8,7 +8,7 @@ import { assert } from "../../base/assert.ts";
 import { evacuate } from "./cleaning.ts";
 import { Counter, Field } from "./control.ts";
 import { Block, NONE, offsetOf, PAYLOAD_BYTES, Queue } from "./layout.ts";
-import { extentsOf, isExtended, versionOf } from "./record.ts";
+import { extentsOf, isExtended, isFragment, versionOf } from "./record.ts";
 import type { Stripe } from "./stripe.ts";
 
 /** Makes a stripe consistent after a write to it was interrupted. That write takes effect completely or not at all. */
@@ -43,7 +43,13 @@ export function rebuild(stripe: Stripe): void {
   const firstPage = takeBlock();
   assert(firstPage !== NONE, "a stripe has a block for its index");
   index.reset(firstPage);
-  for (const segment of segments) log.eachLive(segment, (record) => indexRecord(stripe, record, takeBlock));
+  const fragments: number[] = [];
+  for (const segment of segments)
+    log.eachLive(segment, (record) => {
+      if (isFragment(memory.view(record), offsetOf(record))) fragments.push(record);
+      else indexRecord(stripe, record, takeBlock);
+    });
+  stripe.fragments.repair(segments, fragments);
   state.set(Field.SPARE, takeBlock());
 
   // Again, because a superseded record may have had extents.

@@ -18,7 +18,7 @@ import {
   Queue,
 } from "./layout.ts";
 import type { Memory } from "./memory.ts";
-import { DEAD, expiryOf, extentCountOf, flagsOf, markDead, NEVER, sizeOf } from "./record.ts";
+import { DEAD, expiryOf, extentCountOf, flagsOf, keyLengthOf, markDead, NEVER, sizeOf } from "./record.ts";
 
 const CURSORS = [Field.COMPACTION_CURSOR, Field.EXPIRY_CURSOR];
 const QUEUE_FIELDS = [Field.OLDEST, Field.NEWEST, Field.TAIL, Field.HAND].flatMap((field) => [
@@ -44,6 +44,7 @@ export class SegmentLog {
     for (const field of [Field.SEGMENTS, Field.PROBATION_ENTRIES, ...QUEUE_FIELDS, ...CURSORS])
       this.#state.set(field, 0);
     this.#state.setCounter(Counter.PROBATION_BYTES, 0);
+    this.#state.setCounter(Counter.KEY_BYTES, 0);
     this.#state.setCounter(Counter.RECORD_BYTES, 0);
     this.#state.setCounter(Counter.DEAD_BYTES, 0);
     this.#state.setCounter(Counter.EARLIEST_EXPIRY, NEVER);
@@ -57,7 +58,7 @@ export class SegmentLog {
     this.eachLive(segment, (record) => {
       const size = sizeOf(this.#memory.view(record), offsetOf(record));
       deadBytes -= size;
-      this.#countProbation(segment, record, size, 1);
+      this.#countLive(segment, record, size, 1);
       this.noteExpiry(record);
     });
     this.#memory.setField(segment, Block.DEAD_BYTES, deadBytes);
@@ -72,7 +73,12 @@ export class SegmentLog {
       tail = this.#open(queue, mayUseSpare);
       if (tail === NONE) return NONE;
     }
-    return advance(tail, BLOCK_HEADER_BYTES + this.#memory.field(tail, Block.USED_BYTES));
+    return this.endOf(tail);
+  }
+
+  /** The address after the last committed record of a segment. */
+  endOf(segment: number): number {
+    return advance(segment, BLOCK_HEADER_BYTES + this.#memory.field(segment, Block.USED_BYTES));
   }
 
   /** Commits the complete record at the reserved address. */
@@ -80,7 +86,7 @@ export class SegmentLog {
     const tail = segmentOf(record);
     this.#memory.setField(tail, Block.USED_BYTES, this.#memory.field(tail, Block.USED_BYTES) + size);
     this.#state.count(Counter.RECORD_BYTES, size);
-    this.#countProbation(tail, record, size, 1);
+    this.#countLive(tail, record, size, 1);
     this.noteExpiry(record);
   }
 
@@ -91,7 +97,7 @@ export class SegmentLog {
     markDead(view, offsetOf(record));
     this.#memory.setField(segment, Block.DEAD_BYTES, this.#memory.field(segment, Block.DEAD_BYTES) + size);
     this.#state.count(Counter.DEAD_BYTES, size);
-    this.#countProbation(segment, record, size, -1);
+    this.#countLive(segment, record, size, -1);
   }
 
   /** Keeps the earliest expiry of the segment and the stripe at or before that of a record. */
@@ -123,7 +129,7 @@ export class SegmentLog {
 
   eachLive(segment: number, visit: (record: number) => void): void {
     const view = this.#memory.view(segment);
-    const end = advance(segment, BLOCK_HEADER_BYTES + this.#memory.field(segment, Block.USED_BYTES));
+    const end = this.endOf(segment);
     for (let record = advance(segment, BLOCK_HEADER_BYTES); record < end; ) {
       const at = offsetOf(record);
       if ((flagsOf(view, at) & DEAD) === 0) visit(record);
@@ -197,10 +203,12 @@ export class SegmentLog {
     return this.#state.get(Field.OLDEST + Queue.PROBATION);
   }
 
-  #countProbation(segment: number, record: number, size: number, sign: 1 | -1): void {
+  #countLive(segment: number, record: number, size: number, sign: 1 | -1): void {
+    const keyLength = keyLengthOf(this.#memory.view(record), offsetOf(record));
+    this.#state.count(Counter.KEY_BYTES, sign * keyLength);
     if (this.#memory.field(segment, Block.QUEUE) !== Queue.PROBATION) return;
     const extents = extentCountOf(this.#memory.view(record), offsetOf(record));
-    this.#state.add(Field.PROBATION_ENTRIES, sign);
+    if (keyLength > 0) this.#state.add(Field.PROBATION_ENTRIES, sign);
     this.#state.count(Counter.PROBATION_BYTES, sign * (size + extents * PAYLOAD_BYTES));
   }
 
@@ -225,6 +233,6 @@ export class SegmentLog {
   }
 }
 
-function segmentOf(record: number): number {
+export function segmentOf(record: number): number {
   return addressOfBlock(blockNumberOf(record));
 }

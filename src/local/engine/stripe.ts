@@ -6,13 +6,14 @@
  *
  * - A new record is written beyond the end of the tail, and committed before its predecessor is marked dead.
  * - A record that changes in place is first copied to the spare block.
- * - Extents are claimed before their record is committed, and released after it is marked dead.
+ * - Extents and fragments are claimed before their record is committed, and released after it is marked dead.
  *
  * A write that lacks memory changes nothing and returns {@link NO_ROOM}.
  */
 
 import type { BlockPool } from "./block-pool.ts";
 import { type Control, Counter, Field, type StripeState } from "./control.ts";
+import { Fragments } from "./fragments.ts";
 import type { Ghosts } from "./ghosts.ts";
 import type { Journal } from "./journal.ts";
 import { copyKey, Key } from "./key.ts";
@@ -30,9 +31,9 @@ import {
 import type { Memory } from "./memory.ts";
 import { PageIndex } from "./page-index.ts";
 import * as records from "./record.ts";
-import { ASCII, EXPIRES, EXTENDED, HEADER_BYTES, NEVER, ValueType } from "./record.ts";
+import { ASCII, EXPIRES, EXTENDED, FRAGMENT_BYTES, HEADER_BYTES, NEVER, ValueType } from "./record.ts";
 import { SegmentLog } from "./segment-log.ts";
-import { copyIn, copyWithin, type Source, writeValue } from "./value-bytes.ts";
+import { copyIn, copyWithin, eachPiece, writeValue } from "./value-bytes.ts";
 import {
   ANY_VERSION,
   DONE,
@@ -77,6 +78,7 @@ export class Stripe {
   readonly state: StripeState;
   readonly index: PageIndex;
   readonly log: SegmentLog;
+  readonly fragments: Fragments;
   readonly #usesMax: number;
   readonly #storedKey: Key;
   readonly #claimBlock = (): number => this.context.pool.claim(this.state);
@@ -87,6 +89,7 @@ export class Stripe {
     this.state = state;
     this.index = new PageIndex(context.memory, state, Math.log2(context.control.states.length));
     this.log = new SegmentLog(context.memory, context.pool, state);
+    this.fragments = new Fragments(context.memory, this.log);
     this.#usesMax = context.usesMax;
     this.#storedKey = new Key(context.hasher, new DataView(new ArrayBuffer(0)));
   }
@@ -177,7 +180,7 @@ export class Stripe {
   remove(key: Key, record: number): Outcome {
     this.log.kill(record);
     this.index.remove(key.hash, record);
-    this.#releaseExtents(record);
+    this.#releaseValue(record);
     this.context.journal?.remove(key);
     return DONE;
   }
@@ -189,13 +192,14 @@ export class Stripe {
     this.state.count(reason === "evicted" ? Counter.EVICTIONS : Counter.EXPIRATIONS, 1);
   }
 
-  /** Moves a record to the tail of a queue, with `uses` as its count. Returns false if not even the spare block is left. */
+  /** Moves a record or fragment to the tail of a queue, with `uses` as its count. Returns false if not even the spare block is left. */
   relocate(record: number, queue: Queue, uses: number): boolean {
     const size = records.sizeOf(this.memory.view(record), offsetOf(record));
     const copy = this.log.reserve(queue, size, true);
     if (copy === NONE) return false;
     copyWithin(this.memory, record, copy, size);
-    this.#supersede(this.keyOf(record), record, copy, size);
+    if (records.isFragment(this.memory.view(record), offsetOf(record))) this.fragments.replace(record, copy);
+    else this.#supersede(this.keyOf(record), record, copy, record);
     this.setUses(copy, uses);
     return true;
   }
@@ -205,6 +209,7 @@ export class Stripe {
     const record = this.state.get(Field.UNDO_RECORD);
     if (record === NONE) return;
     copyWithin(this.memory, this.#undoImage, record, this.state.get(Field.UNDO_BYTES));
+    this.#copyFragments(record, "restore");
     this.state.set(Field.UNDO_RECORD, NONE);
   }
 
@@ -227,7 +232,7 @@ export class Stripe {
     const view = memory.view(record);
     const at = offsetOf(record);
     const start = records.plainValueOf(view, at);
-    if (start === 0) return write.reusesCapacity && this.#overwriteExtended(record, write, expiresAtMs);
+    if (start === 0) return this.#overwriteExtended(record, write, expiresAtMs);
     const flags = records.flagsOf(view, at);
     const capacity = padded(records.lengthOf(view, at));
     if (write.type !== ValueType.BYTES || padded(value.length) !== capacity) return false;
@@ -249,15 +254,22 @@ export class Stripe {
   #overwriteExtended(record: number, write: Write, expiresAtMs: number): boolean {
     const view = this.memory.view(record);
     const at = offsetOf(record);
-    const flags = records.flagsOf(view, at);
-    if (write.value.length > records.capacityOf(view, at) || !this.#canUndo()) return false;
+    const flags = (records.flagsOf(view, at) & ~ASCII) | (write.isAscii ? ASCII : 0);
+    const capacity = records.capacityOf(view, at);
+    const fitsExactly =
+      write.type === ValueType.BYTES &&
+      padded(write.value.length) === capacity &&
+      records.extentCountOf(view, at) === 0;
+    if (!(fitsExactly || write.reusesCapacity) || write.value.length > capacity || !this.#canUndo())
+      return false;
     if (expiresAtMs !== NEVER && (flags & EXPIRES) === 0) return false;
     // The undo image does not cover extents.
     if (this.memory.isShared && records.extentCountOf(view, at) > 0) return false;
-    this.#saveUndo(record, records.sizeOf(view, at));
+    this.#saveUndo(record, records.sizeOf(view, at), records.fragmentCountOf(view, at));
     this.#fill(record, records.keyLengthOf(view, at), flags, write);
     this.#setExpiry(record, expiresAtMs);
     this.#dropUndo();
+    this.touch(view, at);
     return true;
   }
 
@@ -265,7 +277,8 @@ export class Stripe {
     if (old === NONE && !this.#admit(key)) return false;
     const { length } = write.value;
     const isExtended =
-      write.type !== ValueType.BYTES || records.sizeFor(key.byteLength, EXPIRES, length, 0) > PAYLOAD_BYTES;
+      write.type !== ValueType.BYTES ||
+      records.sizeFor(key.byteLength, EXPIRES, length, 0) > records.RECORD_BYTES_MAX;
     const flags =
       (isExtended ? EXTENDED : 0) | (write.isAscii ? ASCII : 0) | (expiresAtMs === NEVER ? 0 : EXPIRES);
     const record = this.#allocate(key, this.#queueFor(key, old), flags, length, NO_EXTENTS);
@@ -273,14 +286,13 @@ export class Stripe {
     const view = this.memory.view(record);
     this.#fill(record, key.byteLength, flags, write);
     if (expiresAtMs !== NEVER) records.setExpiry(view, offsetOf(record), expiresAtMs);
-    const size = records.sizeOf(view, offsetOf(record));
     if (old === NONE) {
-      this.log.commit(record, size);
+      this.fragments.commitOwner(record, NONE);
       this.index.insert(key.hash, record);
       this.setUses(record, 0);
     } else {
-      this.#supersede(key, old, record, size);
-      this.#releaseExtents(old);
+      this.#supersede(key, old, record, NONE);
+      this.#releaseValue(old);
       this.setUses(record, Math.min(this.usesOf(old) + 1, this.#usesMax));
     }
     return true;
@@ -348,7 +360,8 @@ export class Stripe {
     return extents;
   }
 
-  #releaseExtents(record: number): void {
+  #releaseValue(record: number): void {
+    this.fragments.release(record);
     const view = this.memory.view(record);
     const at = offsetOf(record);
     for (let index = records.extentCountOf(view, at) - 1; index >= 0; index--)
@@ -390,14 +403,17 @@ export class Stripe {
     if ((flags & EXPIRES) !== 0) records.setExpiry(view, at, records.expiryOf(oldView, oldAt));
     if ((flags & EXTENDED) !== 0) records.setOrigin(view, at, records.originOf(oldView, oldAt));
     const from = inherited.length * PAYLOAD_BYTES;
-    if (from < length) writeValue(memory, record, from, inlineBytes(memory, old, from, length));
-    this.#supersede(key, old, record, records.sizeOf(view, at));
+    eachPiece(memory, old, from, length - from, (address, offset, done, bytes) =>
+      writeValue(memory, record, from + done, memory.window(address, offset, bytes)),
+    );
+    this.#supersede(key, old, record, NONE);
+    this.fragments.release(old);
     this.setUses(record, this.usesOf(old));
     return record;
   }
 
-  #supersede(key: Key, old: number, record: number, size: number): void {
-    this.log.commit(record, size);
+  #supersede(key: Key, old: number, record: number, movedFrom: number): void {
+    this.fragments.commitOwner(record, movedFrom);
     this.log.kill(old);
     this.index.replace(key.hash, old, record);
   }
@@ -424,18 +440,26 @@ export class Stripe {
     return advance(this.state.get(Field.SPARE), BLOCK_HEADER_BYTES);
   }
 
-  #saveUndo(record: number, bytes: number): void {
+  #saveUndo(record: number, bytes: number, fragmentCount = 0): void {
     if (!this.memory.isShared) return;
     copyWithin(this.memory, record, this.#undoImage, bytes);
     this.state.set(Field.UNDO_BYTES, bytes);
+    this.state.set(Field.UNDO_FRAGMENTS, fragmentCount);
+    if (fragmentCount > 0) this.#copyFragments(record, "save");
     this.state.set(Field.UNDO_RECORD, record);
+  }
+
+  #copyFragments(record: number, direction: "save" | "restore"): void {
+    const { memory, state } = this;
+    for (let index = 0; index < state.get(Field.UNDO_FRAGMENTS); index++) {
+      const stored = advance(records.fragmentOf(memory.view(record), offsetOf(record), index), HEADER_BYTES);
+      const saved = advance(this.#undoImage, state.get(Field.UNDO_BYTES) + index * FRAGMENT_BYTES);
+      if (direction === "save") copyWithin(memory, stored, saved, FRAGMENT_BYTES);
+      else copyWithin(memory, saved, stored, FRAGMENT_BYTES);
+    }
   }
 
   #dropUndo(): void {
     this.state.set(Field.UNDO_RECORD, NONE);
   }
-}
-
-function inlineBytes(memory: Memory, record: number, from: number, end: number): Source {
-  return memory.window(record, records.inlineOf(memory.view(record), offsetOf(record)), end - from);
 }

@@ -1,5 +1,5 @@
 /**
- * Copies values into and out of records, whether they lie inline or in extents.
+ * Copies values into and out of records, whether they lie inline, in extents or in fragments.
  *
  * A reader without a lock may see a record that is being overwritten. Whatever it sees, these functions end, write only to
  * the target, and at worst throw. The caller then finds that the stripe has changed, and reads again.
@@ -10,7 +10,19 @@ import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
 import { LOCAL_VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { BLOCK_HEADER_BYTES, offsetOf, PAYLOAD_BYTES } from "./layout.ts";
 import type { Memory } from "./memory.ts";
-import { bodyOf, extentCountOf, extentOf, inlineOf, isExtended, lengthOf } from "./record.ts";
+import {
+  bodyOf,
+  extentCountOf,
+  extentOf,
+  FRAGMENT_BYTES,
+  fragmentCountOf,
+  fragmentOf,
+  HEADER_BYTES,
+  inlineOf,
+  isExtended,
+  isInline,
+  lengthOf,
+} from "./record.ts";
 
 /** Bytes, or a string with one byte in each code unit. */
 export type Source = Uint8Array | string;
@@ -50,12 +62,23 @@ export function readValue(
     );
 }
 
+/** A view of a range of a value, or null if the range is not contiguous in memory. */
+export function windowOf(memory: Memory, record: number, from: number, length: number): Uint8Array | null {
+  const view = memory.view(record);
+  const at = offsetOf(record);
+  if (isInline(view, at)) return memory.window(record, inlineOf(view, at) + from, length);
+  let window: Uint8Array | null = null;
+  eachPiece(memory, record, from, length, (address, offset, _, bytes) => {
+    if (bytes === length) window = memory.window(address, offset, length);
+  });
+  return window;
+}
+
 /** Part of a value as a string with one byte in each code unit. */
 export function readBinary(memory: Memory, record: number, from: number, length: number): string {
   const view = memory.view(record);
   const at = offsetOf(record);
-  if (extentCountOf(view, at) === 0)
-    return readLatin1(memory.bytes(record), inlineOf(view, at) + from, length);
+  if (isInline(view, at)) return readLatin1(memory.bytes(record), inlineOf(view, at) + from, length);
   const copy = Buffer.allocUnsafe(length);
   readValue(memory, record, from, length, copy, 0);
   return readLatin1(copy, 0, length);
@@ -65,7 +88,7 @@ export function readBinary(memory: Memory, record: number, from: number, length:
 export function writeValue(memory: Memory, record: number, from: number, source: Source): void {
   const view = memory.view(record);
   const at = offsetOf(record);
-  if (extentCountOf(view, at) === 0) copyIn(memory.bytes(record), inlineOf(view, at) + from, source);
+  if (isInline(view, at)) copyIn(memory.bytes(record), inlineOf(view, at) + from, source);
   else
     eachPiece(memory, record, from, source.length, (address, offset, done, bytes) => {
       const piece =
@@ -108,7 +131,7 @@ export function copyWords(
 }
 
 /** Visits the contiguous pieces of a range of a value. `done`: bytes of the range before the piece. */
-function eachPiece(
+export function eachPiece(
   memory: Memory,
   record: number,
   from: number,
@@ -117,15 +140,22 @@ function eachPiece(
 ): void {
   const view = memory.view(record);
   const at = offsetOf(record);
-  const extentCount = extentCountOf(view, at);
+  const extentsEnd = extentCountOf(view, at) * PAYLOAD_BYTES;
+  const fragmentsEnd = extentsEnd + fragmentCountOf(view, at) * FRAGMENT_BYTES;
   for (let done = 0; done < length; ) {
-    const index = Math.floor((from + done) / PAYLOAD_BYTES);
-    const within = from + done - index * PAYLOAD_BYTES;
-    const bytes = Math.min(length - done, PAYLOAD_BYTES - within);
-    if (index < extentCount) {
-      const extent = extentOf(view, at, index);
+    const position = from + done;
+    let bytes = length - done;
+    if (position < extentsEnd) {
+      const extent = extentOf(view, at, Math.floor(position / PAYLOAD_BYTES));
+      const within = position % PAYLOAD_BYTES;
+      bytes = Math.min(bytes, PAYLOAD_BYTES - within);
       visit(extent, offsetOf(extent) + BLOCK_HEADER_BYTES + within, done, bytes);
-    } else visit(record, inlineOf(view, at) + within, done, bytes);
+    } else if (position < fragmentsEnd) {
+      const fragment = fragmentOf(view, at, Math.floor((position - extentsEnd) / FRAGMENT_BYTES));
+      const within = (position - extentsEnd) % FRAGMENT_BYTES;
+      bytes = Math.min(bytes, FRAGMENT_BYTES - within);
+      visit(fragment, offsetOf(fragment) + HEADER_BYTES + within, done, bytes);
+    } else visit(record, inlineOf(view, at) + position - fragmentsEnd, done, bytes);
     done += bytes;
   }
 }

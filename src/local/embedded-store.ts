@@ -19,7 +19,7 @@ import * as operations from "./engine/operations.ts";
 import { NEVER } from "./engine/record.ts";
 import { clear } from "./engine/repair.ts";
 import { defaultExpiry, type Stripe } from "./engine/stripe.ts";
-import { ANY_VERSION, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
+import { ANY_VERSION, DONE, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
 import { binaryKeys, statsOf } from "./inspection.ts";
 import { GROUP_KEYS } from "./kernel/scratch.ts";
 import {
@@ -31,11 +31,13 @@ import {
   type TtlOptions,
 } from "./options.ts";
 import { PackedValues } from "./packed-values.ts";
+import { type PartData, splitStore } from "./part-data.ts";
 import { PlainReads, type ValueReader } from "./plain-reads.ts";
 import { StoreCore, TYPE_NAMES, wrongType } from "./store-core.ts";
 import type {
   MaintainOptions,
   PreparedKey,
+  Routing,
   StoredType,
   StoreKey,
   StoreStats,
@@ -88,13 +90,14 @@ export abstract class EmbeddedStore {
   }
 
   /**
-   * Returns a read-only view of the value, or null. It is valid until the next `getView`, write, `maintain` or `close` on this
-   * object, and may be passed to that write. A shared store, and any store for a value above about 64 KiB, copies to a reused buffer.
+   * Returns a read-only view of the value, or null. It is valid until the next call for views, write, `maintain` or `close` on this
+   * object, and may be passed to that write. A shared store, and any store for a value that is not contiguous, copies to a reused buffer.
    */
   getView(key: StoreKey): Uint8Array | null {
-    const { core } = this;
-    const view = this.#reads.one(key, core.views.read);
-    core.views.track(view);
+    const { views } = this.core;
+    views.begin();
+    const view = this.#reads.one(key, views.read);
+    views.track([view]);
     return view;
   }
 
@@ -118,6 +121,17 @@ export abstract class EmbeddedStore {
   getManyBytes(keys: readonly StoreKey[]): (Uint8Array | null)[] {
     checkArray("keys", keys);
     return this.#reads.many(keys, operations.readBytes);
+  }
+
+  /** As `getMany`, but returns views as `getView` does. All are valid together. */
+  getManyViews(keys: readonly StoreKey[]): (Uint8Array | null)[] {
+    checkArray("keys", keys);
+    const { views } = this.core;
+    const stableKeys = keys.map((key) => views.stable(key));
+    views.begin();
+    const found = this.#reads.many(stableKeys, views.read);
+    views.track(found);
+    return found;
   }
 
   /** As `getMany`, but copies the values into one buffer. Returns `into`. Throws `RangeError` if its target is too small. */
@@ -204,13 +218,16 @@ export abstract class EmbeddedStore {
     const expiresAtMs = expiryOption(options, this.#defaultExpiry);
     const keys: StoreKey[] = [];
     const sources: StoreValue[] = [];
+    let keyBytes = 0;
     for (const [key, value] of collected(entries)) {
-      core.checkOwner(core.key(key));
+      const staged = core.key(key);
+      core.checkOwner(staged);
+      keyBytes += staged.byteLength;
       keys.push(core.views.stable(key));
       sources.push(this.#checkedSource(value));
     }
     const { group } = this.#reads;
-    const engine = core.beginWrites();
+    const engine = core.beginWrites(keys.length, keyBytes);
     let stored = 0;
     for (; stored < keys.length; stored++) {
       core.persistence?.continueWrites();
@@ -264,7 +281,9 @@ export abstract class EmbeddedStore {
   delete(key: StoreKey): boolean {
     const staged = this.core.key(key);
     this.core.loads.abandon(staged);
-    return this.core.write(staged, operations.remove, undefined);
+    const outcome = this.core.beginRemovals().write(staged, operations.remove, undefined);
+    this.core.endRemovals();
+    return outcome === DONE;
   }
 
   /** Sets the time to live of a key of any type; 0 removes it. Returns whether the key exists. */
@@ -346,20 +365,30 @@ export abstract class EmbeddedStore {
       throw new RangeError(`budgetMs must be >= 0, got ${budgetMs}`);
     const deadline = performance.now() + budgetMs;
     const hasTime = (): boolean => performance.now() < deadline;
-    const engine = this.core.beginWrites();
+    const engine = this.core.beginRemovals();
     const nowMs = Date.now();
     const isDone = engine.stripes.every((stripe) => {
       while (engine.reclaimer.maintain(stripe, nowMs)) if (!hasTime()) return false;
       return true;
     });
     engine.context.pool.trim();
-    this.core.endWrites();
+    this.core.endRemovals();
     return isDone && (this.core.persistence?.continueSnapshot(hasTime) ?? true);
+  }
+
+  /**
+   * Copies all keys, with their types and expiries, into `count` parts for {@link LocalStore.importPart}. The store stays as it is. Keys
+   * that other threads write meanwhile may be missed.
+   */
+  split(count: number, routing: Routing = "key"): PartData[] {
+    return splitStore(this.core.engine, count, routing);
   }
 
   /** Returns sizes and counters. */
   stats(): StoreStats {
-    return { ...statsOf(this.core.engine), hits: this.#reads.hits, misses: this.#reads.misses };
+    const { engine, part, persistence } = this.core;
+    const { hits, misses } = this.#reads;
+    return { ...statsOf(engine), hits, misses, part, log: persistence?.stats() ?? null };
   }
 
   /**

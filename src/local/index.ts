@@ -18,24 +18,33 @@ export { KeyvLocal } from "./keyv-local.ts";
 export { LocalStore } from "./local-store.ts";
 export type {
   LocalStoreOptions,
-  Part,
   PersistentStoreOptions,
   SetOptions,
   SharedStoreOptions,
   StoreOptions,
   TtlOptions,
 } from "./options.ts";
-export { type Packed, PackedValues, type PackedValuesOptions } from "./packed-values.ts";
+export {
+  type Packed,
+  type PackedDescriptor,
+  PackedValues,
+  type PackedValuesOptions,
+} from "./packed-values.ts";
+export type { PartData } from "./part-data.ts";
 export { partOf } from "./parts.ts";
 export { SharedStore, type SharedStoreHandle } from "./shared-store.ts";
 export type {
   EvictedEntry,
+  LogStats,
   MaintainOptions,
+  Part,
   PreparedKey,
+  Routing,
   StoredType,
   StoreKey,
   StoreStats,
   StoreValue,
+  StripeStats,
   VersionedValue,
 } from "./store-types.ts";
 export type { TypedStore } from "./typed-store.ts";

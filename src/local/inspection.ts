@@ -4,7 +4,7 @@ import type { Engine } from "./engine/engine.ts";
 import { bytesOfBlocks } from "./engine/layout.ts";
 import { scanKeys } from "./engine/operations.ts";
 import type { Stripe } from "./engine/stripe.ts";
-import type { StoreStats } from "./store-types.ts";
+import type { StoreStats, StripeStats } from "./store-types.ts";
 
 const HASHES = 2 ** 32;
 
@@ -18,7 +18,7 @@ export function* binaryKeys(currentEngine: () => Engine): Generator<string, void
   }
 }
 
-export function statsOf(engine: Engine): Omit<StoreStats, "hits" | "misses"> {
+export function statsOf(engine: Engine): Omit<StoreStats, "hits" | "misses" | "part" | "log"> {
   const all = engine.stripes.map((stripe) => engine.inspect(stripe, countsOf));
   const total = (name: keyof ReturnType<typeof countsOf>): number =>
     all.reduce((sum, counts) => sum + counts[name], 0);
@@ -35,6 +35,13 @@ export function statsOf(engine: Engine): Omit<StoreStats, "hits" | "misses"> {
     compactions: total("compactions"),
     repairs: total("repairs"),
   };
+}
+
+export function stripeStatsOf(engine: Engine): StripeStats[] {
+  return engine.stripes.map((stripe) => {
+    const { blocks, pages, ...counts } = engine.inspect(stripe, countsOf);
+    return { ...counts, memoryBytes: bytesOfBlocks(blocks), indexBytes: bytesOfBlocks(pages) };
+  });
 }
 
 function countsOf({ state }: Stripe) {

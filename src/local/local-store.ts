@@ -7,6 +7,7 @@ import {
   resolveLocalOptions,
   resolvePersistentOptions,
 } from "./options.ts";
+import { importPart, type PartData } from "./part-data.ts";
 import { Removals } from "./removals.ts";
 
 /** A store that belongs to one thread. It takes no locks, and keeps its data outside V8's heap. */
@@ -29,6 +30,14 @@ export class LocalStore extends EmbeddedStore {
     const store = new LocalStore(storeOptions);
     store.core.persistence = await Persistence.open(store.core.engine, disk, store.core.part);
     return store;
+  }
+
+  /**
+   * Stores the keys of one part from `split`, in place of equal keys. As with `setMany`, all are checked first, the limits of this store
+   * apply, and a `CREMA_CAPACITY` error after the first key is `ambiguous`.
+   */
+  importPart(data: PartData): void {
+    importPart(this.core, data);
   }
 
   /** Writes a complete snapshot now, which shortens the next start. Throws `TypeError` if the store has no directory. */

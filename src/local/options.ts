@@ -5,7 +5,7 @@ import { checkedInteger } from "./arguments.ts";
 import { BLOCKS_PER_STRIPE_MIN, type EngineSettings } from "./engine/engine.ts";
 import { blocksIn, MEMORY_BYTES_MAX } from "./engine/layout.ts";
 import { isAddressSpaceScarce } from "./kernel/kernel-memory.ts";
-import type { EvictedEntry } from "./store-types.ts";
+import type { EvictedEntry, Part, Routing } from "./store-types.ts";
 
 /** Options of both kinds of store. */
 export interface StoreOptions {
@@ -19,7 +19,7 @@ export interface StoreOptions {
   readonly defaultTtlMs?: number;
   /** Heap memory that each thread may use to keep collections decoded. Default: 32 MiB for small ones, and up to half of the heap for large ones. */
   readonly decodedBytesMax?: number;
-  /** Makes a view from `getView` unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
+  /** Makes a view unusable when its lifetime ends, and detects writes to it. Slow. Default: false. */
   readonly debug?: boolean;
   /**
    * Speeds up short values with a WebAssembly kernel, which reserves about 10 GiB of address space. It is left out where it
@@ -27,13 +27,6 @@ export interface StoreOptions {
    * space of the process is limited to less than 1 TiB.
    */
   readonly webAssembly?: boolean;
-}
-
-/** One of the parts into which {@link partOf} divides the keys. */
-export interface Part {
-  /** 0 to `count - 1`. */
-  readonly index: number;
-  readonly count: number;
 }
 
 /** Options of {@link LocalStore}. */
@@ -145,7 +138,14 @@ export function resolveLocalOptions(options: LocalStoreOptions): Settings {
     throw new TypeError("onEviction must be a function");
   if (part === undefined) return resolve(options, null, 1, 0);
   const count = checkedInteger("part.count", part.count, 1, PARTS_MAX);
-  return resolve(options, { index: checkedInteger("part.index", part.index, 0, count - 1), count }, 1, 0);
+  const index = checkedInteger("part.index", part.index, 0, count - 1);
+  return resolve(options, Object.freeze({ index, count, routing: checkedRouting(part.routing) }), 1, 0);
+}
+
+export function checkedRouting(routing: Routing = "key"): Routing {
+  if (routing !== "key" && routing !== "session")
+    throw new RangeError(`routing must be 'key' or 'session', got '${routing}'`);
+  return routing;
 }
 
 export function resolvePersistentOptions(options: PersistentStoreOptions): [LocalStoreOptions, DiskSettings] {

@@ -13,6 +13,22 @@ export interface Packed {
   readonly lengths: ArrayLike<number>;
 }
 
+/** Where a packed batch lies, as plain data for an upload to a device, a native call or `postMessage`. */
+export interface PackedDescriptor {
+  /** The memory of the batch, not a copy. The next read into the same {@link PackedValues} overwrites it. */
+  readonly buffer: ArrayBufferLike;
+  /** Where the batch begins in `buffer`. */
+  readonly byteOffset: number;
+  /** The length of the batch, padded with zeros to a multiple of `alignment`. */
+  readonly byteLength: number;
+  /** Where each value begins, counted from `byteOffset`. */
+  readonly offsets: Uint32Array;
+  /** The length of each value, or -1 for a missing one. */
+  readonly lengths: Int32Array;
+  /** The offset of each value that exists is a multiple of this. */
+  readonly alignment: number;
+}
+
 /** Options of {@link PackedValues}. */
 export interface PackedValuesOptions {
   /** Each value begins at a multiple of this, and gaps are zero. A power of two up to 65,536. Default: 1. */
@@ -75,6 +91,21 @@ export class PackedValues implements Packed {
     return length < 0 ? null : this.#buffer.subarray(offset, offset + length);
   }
 
+  /** Describes the current contents. Throws `RangeError` if the target has no room for the padding after the last value. */
+  descriptor(): PackedDescriptor {
+    const byteLength = this.reserve(0);
+    const { buffer, byteOffset } = this.#buffer.fill(0, this.#byteLength, byteLength);
+    const { alignment } = this;
+    return {
+      buffer,
+      byteOffset,
+      byteLength,
+      offsets: this.#offsets.slice(),
+      lengths: this.#lengths.slice(),
+      alignment,
+    };
+  }
+
   /** @internal The buffer, which {@link PackedValues.reserve} may replace. */
   get buffer(): Uint8Array {
     return this.#buffer;
@@ -83,6 +114,8 @@ export class PackedValues implements Packed {
   /** @internal Starts to fill in `count` values. */
   begin(count: number): void {
     this.#byteLength = 0;
+    // The buffer may have been transferred to another thread.
+    if (this.#canGrow && this.#buffer.length === 0) this.#buffer = new Uint8Array(0);
     if (count === this.#offsets.length) return;
     this.#offsets = new Uint32Array(count);
     this.#lengths = new Int32Array(count);

@@ -2,7 +2,9 @@ import { types } from "node:util";
 import { CremaError } from "../base/errors.ts";
 import { EmbeddedStore } from "./embedded-store.ts";
 import { Engine, type EngineParts } from "./engine/engine.ts";
+import { stripeStatsOf } from "./inspection.ts";
 import { resolveSharedOptions, type SharedStoreOptions, type StoreSettings } from "./options.ts";
+import type { StripeStats } from "./store-types.ts";
 
 /** The layout of shared memory. Threads may have loaded different releases, so any change of the engine's layout raises it. */
 const LAYOUT = 2;
@@ -48,6 +50,11 @@ export class SharedStore extends EmbeddedStore {
     )
       throw new TypeError("expected the handle of a SharedStore, passed as workerData or with postMessage");
     return new SharedStore(new Engine(parts), settings);
+  }
+
+  /** Returns the sizes and counters of each stripe. */
+  stripeStats(): StripeStats[] {
+    return stripeStatsOf(this.core.engine);
   }
 
   /** The handle that other threads pass to `attach`. */

@@ -9,10 +9,10 @@ import type { Engine, Writer } from "./engine/engine.ts";
 import { type Key, KeyStage } from "./engine/key.ts";
 import { DONE, NO_ROOM } from "./engine/write.ts";
 import { Loads } from "./loads.ts";
-import type { Part, StoreSettings } from "./options.ts";
+import type { StoreSettings } from "./options.ts";
 import { partOf } from "./parts.ts";
 import type { Removals } from "./removals.ts";
-import type { StoredType, StoreKey } from "./store-types.ts";
+import type { Part, StoredType, StoreKey } from "./store-types.ts";
 import { reportClosedStore } from "./threads/memory-pressure.ts";
 import { Views } from "./views.ts";
 
@@ -66,7 +66,7 @@ export class StoreCore {
   /** Throws CREMA_KEY_INVALID for a key of another part. */
   checkOwner(key: Key): void {
     if (this.part === null) return;
-    const owner = partOf(key, this.part.count);
+    const owner = partOf(key, this.part.count, this.part.routing);
     if (owner !== this.part.index)
       throw new CremaError(
         "CREMA_KEY_INVALID",
@@ -83,17 +83,30 @@ export class StoreCore {
     return outcome === DONE;
   }
 
-  /** Throws if the store cannot be written, before anything is changed. */
-  beginWrites(): Engine {
+  /** Throws if the store cannot be written, before anything is changed. A batch passes the number and size of its keys. */
+  beginWrites(keys = 0, keyBytes = 0): Engine {
     const { engine } = this;
     this.views.end();
-    this.persistence?.beginWrites();
+    this.persistence?.beginWrites(keys, keyBytes);
     return engine;
   }
 
   /** Logs the changes since {@link StoreCore.beginWrites}, and calls `onEviction`, which may write again. */
   endWrites(): void {
     this.persistence?.endWrites();
+    this.removals?.deliver();
+  }
+
+  /** As `beginWrites` for a call that only removes keys, which a full disk does not refuse. */
+  beginRemovals(): Engine {
+    const { engine } = this;
+    this.views.end();
+    this.persistence?.checkWritable();
+    return engine;
+  }
+
+  endRemovals(): void {
+    this.persistence?.endRemovals();
     this.removals?.deliver();
   }
 

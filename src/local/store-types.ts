@@ -26,6 +26,21 @@ export interface VersionedValue<Value> {
   readonly ttlMs: number | null;
 }
 
+/**
+ * What decides the part of a key. `key`: all of it. `session`: the text between its first `{` and the next `}`, so that `{chat:7}:title`
+ * lies with the session `chat:7`; a key without such a text counts whole.
+ */
+export type Routing = "key" | "session";
+
+/** One of the parts into which {@link partOf} divides the keys. */
+export interface Part {
+  /** 0 to `count - 1`. */
+  readonly index: number;
+  readonly count: number;
+  /** Default: `key`. */
+  readonly routing?: Routing;
+}
+
 /** A key that the store has removed by itself. */
 export interface EvictedEntry {
   readonly key: string;
@@ -60,6 +75,44 @@ export interface StoreStats {
   readonly compactions: number;
   /** Stripes that were repaired after a thread ended in the middle of a write. */
   readonly repairs: number;
+  /** The part that these figures cover, or null for a whole store. */
+  readonly part: Part | null;
+  /** null if the store has no directory. */
+  readonly log: LogStats | null;
+}
+
+/** One stripe's share of the {@link StoreStats} of a shared store. */
+export type StripeStats = Pick<
+  StoreStats,
+  | "entries"
+  | "memoryBytes"
+  | "indexBytes"
+  | "garbageBytes"
+  | "evictions"
+  | "expirations"
+  | "compactions"
+  | "repairs"
+>;
+
+/** The files of a persistent store, and their counters since it was opened. */
+export interface LogStats {
+  /** `disk-full` lasts until a write other than a deletion succeeds, and `failed` until the store is opened again. */
+  readonly state: "ok" | "disk-full" | "failed";
+  /** Writes to the log: usually one for each call that changed something. */
+  readonly appends: number;
+  readonly appendedBytes: number;
+  /** Syncs of the log. */
+  readonly syncs: number;
+  /** Snapshots that were completed. */
+  readonly snapshots: number;
+  /** The end of the log that a power loss could take. */
+  readonly unsyncedBytes: number;
+  /** The size of the newest log. */
+  readonly logBytes: number;
+  /** The size of the newest complete snapshot, or 0. */
+  readonly snapshotBytes: number;
+  /** Disk space that is held for deletions on a full disk. */
+  readonly reserveBytes: number;
 }
 
 /** Options of {@link EmbeddedStore.maintain}. */

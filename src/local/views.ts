@@ -1,68 +1,94 @@
 /**
- * The views that `getView` lends. A view of a private store points into its segment. Another thread could change a shared
- * segment under the caller's eyes, and a long value is not contiguous, so those are copied to a buffer that is reused.
+ * The views that a store lends. A view of a private store points into its memory. Another thread could change shared memory
+ * while the caller reads it, and a long value may not be contiguous, so those are copied to a buffer that is reused.
  */
 import { Buffer } from "node:buffer";
-import { offsetOf } from "./engine/layout.ts";
-import { type NoValue, readBytes, useValue } from "./engine/operations.ts";
-import { inlineOf, isInline } from "./engine/record.ts";
+import { padded } from "./engine/layout.ts";
+import type { Memory } from "./engine/memory.ts";
+import { type NoValue, useValue } from "./engine/operations.ts";
 import type { Stripe } from "./engine/stripe.ts";
-import { readValue } from "./engine/value-bytes.ts";
+import { readValue, windowOf } from "./engine/value-bytes.ts";
+
+const SCRATCH_BYTES_MIN = 1_024;
+/** The buffer doubles up to this size. A larger batch gets several. */
+const SCRATCH_BYTES_MAX = 64 * 1024 * 1024;
 
 export class Views {
   readonly #debug: boolean;
   #scratch = new Uint8Array(0);
-  /** The memory behind the last view that points into a segment. */
-  #lentBuffer: ArrayBufferLike | null = null;
-  #tracked: { readonly view: Uint8Array<ArrayBuffer>; readonly original: Uint8Array } | null = null;
+  #scratchUsed = 0;
+  /** The buffers that views have pointed into. */
+  readonly #lent = new WeakSet<ArrayBufferLike>();
+  /** null if no view is valid. */
+  #lastLent: ArrayBufferLike | null = null;
+  readonly #tracked: { readonly view: Uint8Array; readonly original: Uint8Array }[] = [];
 
   constructor(debug: boolean) {
     this.#debug = debug;
   }
 
-  /** The reader for `getView`. */
+  /** Begins a call that returns views. Its copies overwrite those of the previous call. */
+  begin(): void {
+    this.#scratchUsed = 0;
+  }
+
+  /** The reader of a plain value. */
   readonly read = (stripe: Stripe, record: number): Uint8Array | NoValue => {
-    if (this.#debug) return readBytes(stripe, record);
     const length = useValue(stripe, record);
-    if (length < 0) return length as NoValue;
-    const { memory } = stripe;
-    const view = memory.view(record);
-    if (!memory.isShared && isInline(view, offsetOf(record))) {
-      this.#lentBuffer = view.buffer;
-      return memory.window(record, inlineOf(view, offsetOf(record)), length);
-    }
-    if (length > this.#scratch.length) this.#scratch = new Uint8Array(Math.max(length, 1_024));
-    readValue(memory, record, 0, length, this.#scratch, 0);
-    return this.#scratch.subarray(0, length);
+    return length < 0 ? (length as NoValue) : this.lend(stripe.memory, record, 0, length);
   };
 
-  /** In debug mode, ends the lifetime of the previous view and begins that of `view`. */
-  track(view: Uint8Array | null): void {
+  /** Returns a view of a range of a value. */
+  lend(memory: Memory, record: number, from: number, length: number): Uint8Array {
+    let view = memory.isShared || this.#debug ? null : windowOf(memory, record, from, length);
+    if (view === null) {
+      view = this.#debug ? new Uint8Array(length) : this.#allocate(length);
+      readValue(memory, record, from, length, view, 0);
+    }
+    const { buffer } = view;
+    if (buffer !== this.#lastLent) this.#lent.add(buffer);
+    this.#lastLent = buffer;
+    return view;
+  }
+
+  /** In debug mode, ends the lifetime of the previous views and begins that of `views`. */
+  track(views: readonly (Uint8Array | null)[]): void {
     if (!this.#debug) return;
     this.#revoke();
-    if (view !== null) this.#tracked = { view: view as Uint8Array<ArrayBuffer>, original: view.slice() };
+    for (const view of views) if (view !== null) this.#tracked.push({ view, original: view.slice() });
   }
 
-  /** A write may move or overwrite the record behind a view. So a view that is passed to a write is copied first. */
+  /** A call may overwrite the memory behind a view before it has read it. So a view that is passed as an argument is copied first. */
   stable<Input>(input: Input): Input | Uint8Array {
-    if (this.#lentBuffer === null && this.#tracked === null) return input;
-    if (!(input instanceof Uint8Array)) return input;
-    return input.buffer === (this.#lentBuffer ?? this.#tracked?.view.buffer) ? new Uint8Array(input) : input;
+    if (this.#lastLent === null || !(input instanceof Uint8Array)) return input;
+    return this.#lent.has(input.buffer) ? new Uint8Array(input) : input;
   }
 
-  /** Ends the lifetime of the last view. */
+  /** Ends the lifetime of all views. */
   end(): void {
-    this.#lentBuffer = null;
-    if (this.#tracked !== null) this.#revoke();
+    this.#lastLent = null;
+    if (this.#debug) this.#revoke();
+  }
+
+  /** Earlier views of the same call keep a buffer that is replaced. */
+  #allocate(length: number): Uint8Array {
+    if (this.#scratchUsed + length > this.#scratch.length) {
+      const doubled = Math.min(2 * this.#scratch.length, SCRATCH_BYTES_MAX);
+      this.#scratch = new Uint8Array(Math.max(padded(length), doubled, SCRATCH_BYTES_MIN));
+      this.#scratchUsed = 0;
+    }
+    const start = this.#scratchUsed;
+    this.#scratchUsed += padded(length);
+    return this.#scratch.subarray(start, start + length);
   }
 
   #revoke(): void {
-    if (this.#tracked === null) return;
-    const { view, original } = this.#tracked;
-    this.#tracked = null;
-    const isUnchanged = view.length === original.length && Buffer.compare(view, original) === 0;
-    if (view.length === original.length) structuredClone(view.buffer, { transfer: [view.buffer] });
-    if (!isUnchanged)
-      throw new TypeError("the view from getView() was modified or transferred; use getBytes()");
+    let isUnchanged = true;
+    for (const { view, original } of this.#tracked.splice(0)) {
+      isUnchanged &&= view.length === original.length && Buffer.compare(view, original) === 0;
+      if (view.length === original.length)
+        structuredClone(view.buffer, { transfer: [view.buffer as ArrayBuffer] });
+    }
+    if (!isUnchanged) throw new TypeError("a view of the store was modified or transferred; use getBytes()");
   }
 }

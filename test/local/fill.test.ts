@@ -37,6 +37,17 @@ describe.each([
     expect([...store.keys()].filter((key) => store.get(key) !== text)).toEqual([]);
   });
 
+  test("spares a used key whose fragments were compacted to a place after it", () => {
+    const store = create({ maxBytes: 1 << 20 });
+    store.set("deleted", BYTES.subarray(0, 58_000));
+    store.set("used", BYTES.subarray(0, 12_000));
+    store.delete("deleted");
+    store.maintain();
+    store.getView("used");
+    for (let at = 0; store.stats().evictions === 0; at++) store.set(`${at}`, BYTES.subarray(0, 4_000));
+    expect(store.has("used")).toBe(true);
+  });
+
   test("frees index pages when larger values replace small ones", () => {
     const store = create({ maxBytes: 1 << 20 });
     const page = store.stats().indexBytes;

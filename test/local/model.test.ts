@@ -15,15 +15,20 @@ import {
   callsOf,
   contentsOfModel,
   contentsOfStore,
+  KEYS,
   Model,
   outcomeOf,
 } from "./model.ts";
+import { fillDisk, freeDisk } from "./small-disk.ts";
 
 const MIB = 1 << 20;
 const ROOT = mkdtempSync(join(tmpdir(), "crema-model-"));
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["Date"] }));
-afterEach(() => void vi.useRealTimers());
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
 afterAll(() => rmSync(ROOT, { recursive: true }));
 
 function shared(options) {
@@ -82,6 +87,136 @@ test.each(Object.entries(KINDS))("%s behaves as the model", async (name, open) =
   await fc.assert(property, { numRuns: amount(60, 2_000) });
 });
 
+const LARGE_KINDS = {
+  "a private store": (options) => [new LocalStore(options)],
+  "a shared store": shared,
+};
+
+test.each(Object.entries(LARGE_KINDS))("%s with large collections behaves as the model", (_, open) => {
+  // Each spans several blocks, and exceeds the memory for decoded collections.
+  const members = Array.from({ length: amount(600, 10_000) }, (_, at) => `${at}:`.padEnd(300, "m"));
+  const fillings = {
+    "hash.": [["hash.setMany", [KEYS[0], members, "value"]]],
+    "list.": [["list.push", [KEYS[1], members]]],
+    "set.": [["set.add", [KEYS[2], members]]],
+    "zset.": members.map((member, at) => ["zset.add", [KEYS[3], member, at % 5]]),
+    "session.": members.map((_, at) => [
+      "session.set",
+      [KEYS[4], `${at}`, ["bytes", 300, at % 250], undefined],
+    ]),
+  };
+  for (const [prefix, filling] of Object.entries(fillings)) {
+    const property = fc.property(fc.array(callsOf(prefix), { minLength: 25, maxLength: 25 }), (calls) => {
+      const stores = open({ maxBytes: amount(8, 64) * MIB, decodedBytesMax: 50_000 });
+      const model = new Model();
+      for (const [at, call] of [...filling, ...calls].entries())
+        compare(stores[at % stores.length], model, call, at);
+      for (const store of stores) assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
+      checkInvariants(stores[0]);
+    });
+    fc.assert(property, { numRuns: amount(1, 10) });
+  }
+});
+
+test.each(Object.entries(LARGE_KINDS))(
+  "%s that is full behaves as the model while value sizes shift",
+  (_, open) => {
+    const phase = fc.record({
+      bytes: fc.constantFrom(100, 5_000, 17_000, 23_000, 34_000, 45_000, 67_350, 102_000),
+      calls: fc.array(fc.tuple(fc.nat(60), fc.nat(250)), { minLength: 60, maxLength: 60 }),
+    });
+    for (const eviction of ["lru", "lfu", "none"]) {
+      const property = fc.property(fc.array(phase, { minLength: 6, maxLength: 6 }), (phases) => {
+        const [store] = open({ maxBytes: MIB, eviction });
+        store.form = (key) => key;
+        const model = new Model();
+        let evictions = 0;
+        for (const { bytes, calls } of phases) {
+          for (const [number, seed] of calls) {
+            const key = `key:${number}`;
+            const [name, ...args] = [["delete"], ["expire", 100], ["getView"], ["getBytes"]][seed % 10] ?? [
+              "set",
+              ["bytes", bytes + (seed % 3) * 40, seed],
+              undefined,
+              "always",
+            ];
+            const actual = outcomeOf(() => CALLS[name][1](store, key, ...args));
+            if (eviction === "none" && actual.code === "CREMA_CAPACITY") continue;
+            const gone = model
+              .keys()
+              .filter((each) => !store.has(each) && !(name === "delete" && each === key));
+            assert.ok(gone.length <= store.stats().evictions - evictions);
+            evictions = store.stats().evictions;
+            for (const each of gone) model.entries.delete(each);
+            assert.deepEqual(actual, { result: CALLS[name][2](model, key, ...args) });
+          }
+          checkInvariants(store);
+          assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
+        }
+      });
+      fc.assert(property, { numRuns: amount(2, 100) });
+    }
+  },
+);
+
+test("a persistent store behaves as the model while its disk fills and empties", async () => {
+  // Snapshots fail with a warning.
+  vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  // Calls of several writes could fail in between.
+  const skipped = ["cas", "typed", "set.popAll"];
+  const needNoSpace = ["delete", "clear", "maintain"];
+  let failures = 0;
+  const property = fc.asyncProperty(steps, async (run) => {
+    const options = { directory: mkdtempSync(join(ROOT, "run-")), fsync: "never", snapshotLogBytes: 30_000 };
+    let store = await LocalStore.open(options);
+    let model = new Model();
+    /** The model without a write that failed as ambiguous, while a restart may lose that write. */
+    let withoutWrite: Model | null = null;
+    try {
+      for (const { call, choice } of [...run, { call: ["keys", []], choice: 0 }]) {
+        if (choice < 2) {
+          store.close();
+          store = await LocalStore.open(options);
+          if (
+            withoutWrite !== null &&
+            isDeepStrictEqual(contentsOfStore(store), contentsOfModel(withoutWrite))
+          )
+            model = withoutWrite;
+          withoutWrite = null;
+          assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
+        } else if (choice < 5) freeDisk();
+        else if (choice < 15) fillDisk(options.directory);
+        const [name, args] =
+          choice % 8 === 7 || skipped.includes(call[0])
+            ? ["delete", [KEYS[(choice >> 3) % KEYS.length]]]
+            : call;
+        const [, onStore, onModel] = CALLS[name];
+        store.form = (key) => key;
+        const actual = outcomeOf(() => onStore(store, ...args));
+        if (actual.code === "CREMA_DISK_FULL") {
+          assert.ok(!needNoSpace.includes(name));
+          failures++;
+          if (!actual.ambiguous) continue;
+          withoutWrite = model.copy();
+          onModel(model, ...args);
+          continue;
+        }
+        assert.deepEqual(
+          actual,
+          outcomeOf(() => onModel(model, ...args)),
+        );
+        if (store.stats().log.state === "ok") withoutWrite = null;
+        else if (withoutWrite !== null && needNoSpace.includes(name)) onModel(withoutWrite, ...args);
+      }
+    } finally {
+      freeDisk();
+      store.close();
+    }
+  });
+  await fc.assert(property, { numRuns: amount(15, 1_000) });
+  assert.ok(failures > 0);
+});
+
 function compare(store, model: Model, [name, args], choice: number) {
   const [, onStore, onModel] = CALLS[name];
   const forms = [(key) => key, (key) => key, (key) => Buffer.from(key), (key) => store.prepare(key)];
@@ -97,9 +232,7 @@ function compare(store, model: Model, [name, args], choice: number) {
     );
   // An eviction may take any key, before or after the call, but never changes one.
   const candidates = [[], [args[0]]].map((first) => {
-    const copy = Object.assign(new Model(), structuredClone({ ...model }));
-    for (const entry of copy.entries.values())
-      if (entry.type === "string") entry.value = Buffer.from(entry.value);
+    const copy = model.copy();
     for (const key of first) copy.entries.delete(key);
     const expected = outcomeOf(() => onModel(copy, ...args));
     const gone = copy.keys().filter((key) => !store.has(key));

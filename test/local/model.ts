@@ -43,6 +43,16 @@ export class Model {
     return result;
   }
 
+  copy(): Model {
+    const copy = new Model();
+    for (const [key, entry] of this.entries)
+      copy.entries.set(key, {
+        ...entry,
+        value: entry.type === "string" ? entry.value : structuredClone(entry.value),
+      });
+    return copy;
+  }
+
   keys() {
     return [...this.entries.keys()].filter((key) => this.find(key) !== undefined).sort();
   }
@@ -182,6 +192,11 @@ const PLAIN = {
   getManyBytes: [
     [keys],
     (s, ks) => s.getManyBytes(ks).map(latin1),
+    (m, ks) => ks.map((k) => latin1(m.bytesOrMissing(k))),
+  ],
+  getManyViews: [
+    [keys],
+    (s, ks) => s.getManyViews(ks.map(s.form)).map(latin1),
     (m, ks) => ks.map((k) => latin1(m.bytesOrMissing(k))),
   ],
   getPacked: [
@@ -357,6 +372,8 @@ const COLLECTIONS = {
         c.has("0"),
         latin1(c.get("1")),
         unpacked(c.getPacked(), 1),
+        c.getManyViews().map(latin1),
+        latin1(c.getView("0")),
         unpacked(c.getPacked(["é", "none", "0"], new PackedValues({ alignment: 64 })), 64),
       ],
       (s) => [
@@ -365,6 +382,8 @@ const COLLECTIONS = {
         s.has("0"),
         s.get("1") ?? null,
         [...s.values()],
+        [...s.values()],
+        s.get("0") ?? null,
         ["é", "none", "0"].map((name) => s.get(name) ?? null),
       ],
     ],
@@ -401,7 +420,7 @@ export function outcomeOf(call: () => unknown) {
     return { result: call() };
   } catch (error) {
     if (error.code === undefined) throw error;
-    return { code: error.code };
+    return { code: error.code, ambiguous: error.ambiguous === true };
   }
 }
 

@@ -14,8 +14,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { LocalStore, partOf } from "../../src/local/index.ts";
+import { fillWithAllTypes } from "./all-types.ts";
 import { checkInvariants } from "./invariants.ts";
 import { contentsOfStore } from "./model.ts";
+import { fillDisk, freeDisk } from "./small-disk.ts";
 
 const MIB = 1 << 20;
 let directory: string;
@@ -27,7 +29,7 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   vi.useRealTimers();
-  syncBuiltinESMExports();
+  freeDisk();
   for (const store of opened) store.close();
   opened = [];
   rmSync(directory, { recursive: true });
@@ -130,7 +132,7 @@ test.each([
 ])("a snapshot that is %s is replaced by the one before it, with a warning", async (_, damage) => {
   await withSnapshots();
   expect(readdirSync(directory).sort().join(" ").replaceAll("0000000", "")).toBe(
-    "crema.json log-3 log-4 snapshot-3 snapshot-4",
+    "crema.json log-3 log-4 reserve snapshot-3 snapshot-4",
   );
   damage();
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
@@ -243,12 +245,16 @@ test("a path that cannot be a directory is refused", async () => {
   );
 });
 
-test("parts share a directory, which another number of parts cannot open", async () => {
+test("parts share a directory, which another number of parts or routing cannot open", async () => {
   mkdirSync(join(directory, "lost+found"));
   const parts = await Promise.all([0, 1].map((index) => open({ part: { index, count: 2 } })));
   parts[partOf("key", 2)].set("key", "value");
   for (const part of parts) part.close();
-  for (const options of [{}, { part: { index: 0, count: 3 } }])
+  for (const options of [
+    {},
+    { part: { index: 0, count: 3 } },
+    { part: { index: 0, count: 2, routing: "session" } },
+  ])
     await expect(open(options)).rejects.toEqual(code("STORE_FORMAT"));
   expect((await open({ part: { index: partOf("key", 2), count: 2 } })).get("key")).toBe("value");
 });
@@ -380,3 +386,69 @@ test.each([{}, { part: { index: 0, count: 1 } }])(
     expect(readdirSync(directory)).toEqual(expect.arrayContaining(names));
   },
 );
+
+test("every key can be deleted on a full disk, across a restart, and the emptied store takes writes again", async () => {
+  const keys = Array.from({ length: 1_000 }, (_, at) => `${at}`.padEnd(300));
+  let store = await open();
+  store.setMany(keys.map((key) => [key, "value"]));
+  fillDisk(directory);
+  expect(() => store.set("large", Buffer.alloc(100_000))).toThrow(code("DISK_FULL"));
+  expect(keys.slice(0, 500).every((key) => store.delete(key))).toBe(true);
+  expect([store.maintain(), store.stats().log.state]).toEqual([true, "disk-full"]);
+  store.close();
+  store = await open();
+  expect(store.size).toBe(500);
+  expect(keys.slice(500).every((key) => store.delete(key))).toBe(true);
+  store.set("large", Buffer.alloc(100_000));
+  expect(store.stats().log.state).toBe("ok");
+  store.close();
+  expect(keysOf(await open())).toBe("large");
+});
+
+test.each([true, false])(
+  "keys that a failed write set or evicted stay deleted (space returns: %s)",
+  async (hasSpace) => {
+    const store = await open({ maxEntries: 2 });
+    for (const key of "ab") store.set(key, "value");
+    fillDisk(directory);
+    expect(() => store.set("c", Buffer.alloc(100_000))).toThrow(code("DISK_FULL", { ambiguous: true }));
+    expect([store.delete("a"), store.delete("c")]).toEqual([false, true]);
+    if (hasSpace) freeDisk();
+    store.close();
+    expect(keysOf(await open())).toBe("b");
+  },
+);
+
+test("the statistics of the log agree with its files", async () => {
+  const store = await open();
+  for (const key of "ab") store.set(key, "value");
+  const { size } = statSync(file("log", 1));
+  expect(store.stats().log).toEqual({
+    state: "ok",
+    appends: 2,
+    appendedBytes: size - 32,
+    syncs: 0,
+    snapshots: 0,
+    unsyncedBytes: size - 32,
+    logBytes: size,
+    snapshotBytes: 0,
+    reserveBytes: statSync(join(directory, "reserve")).size,
+  });
+  store.snapshot();
+  expect(store.stats().log).toMatchObject({
+    syncs: 1,
+    snapshots: 1,
+    unsyncedBytes: 0,
+    snapshotBytes: statSync(file("snapshot", 2)).size,
+  });
+  expect(new LocalStore().stats().log).toBeNull();
+});
+
+test("an imported part is durable", async () => {
+  const whole = new LocalStore();
+  fillWithAllTypes(whole);
+  const [data] = whole.split(1, "session");
+  (await open({ part: data.part })).importPart(data);
+  opened[0].close();
+  expect(keysOf(await open({ part: data.part }))).toBe(keysOf(whole));
+});

@@ -51,6 +51,27 @@ export class StoreSession {
     });
   }
 
+  /** Returns a read-only view of a chunk, or null. The rules of {@link EmbeddedStore.getView} apply. */
+  getView(name: string): Uint8Array | null {
+    return this.getManyViews([name])[0] ?? null;
+  }
+
+  /** Returns views that are valid together: of `names` in that order, or of all chunks in the order in which they were added. */
+  getManyViews(names?: readonly string[]): (Uint8Array | null)[] {
+    if (names !== undefined) checkArray("names", names);
+    const wanted = names?.map(binaryOf);
+    const { views } = this.#core;
+    const found = this.#value.withRecord(({ byName }, memory, record) => {
+      const chunks = wanted?.map((name) => byName.get(name)) ?? [...byName.values()];
+      views.begin();
+      return chunks.map((chunk) =>
+        chunk === undefined ? null : views.lend(memory, record, chunk.offset, chunk.length),
+      );
+    });
+    views.track(found);
+    return found;
+  }
+
   /** Copies chunks into one buffer: those of `names` in that order, or all in the order in which they were added. Returns `into`. */
   getPacked(names?: readonly string[], into: PackedValues = new PackedValues()): PackedValues {
     if (names !== undefined) checkArray("names", names);

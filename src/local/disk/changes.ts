@@ -20,7 +20,7 @@ import { FRAME_HEADER_BYTES } from "./frames.ts";
 /** `CLEAR` occurs only in logs of release 0.3.0. */
 export const Change = Object.freeze({ PUT: 1, APPEND: 2, EXPIRE: 3, REMOVE: 4, CLEAR: 5 });
 
-const CHANGE_HEADER_BYTES = 20;
+export const CHANGE_HEADER_BYTES = 20;
 const BUFFER_BYTES = 16 * 1024;
 /** A buffer that a long value has enlarged beyond this is not kept. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024;
@@ -58,6 +58,18 @@ export class ChangeBuffer {
     readValue(memory, record, 0, length, this.#bytes, at);
   }
 
+  /** A frame with only the removals among the changes that follow the first `skippedBytes` of the payload. */
+  removalsFrame(skippedBytes: number): Buffer {
+    const bytes = this.#bytes;
+    const pieces = [bytes.subarray(0, FRAME_HEADER_BYTES)];
+    for (let at = FRAME_HEADER_BYTES + skippedBytes; at < this.#end; ) {
+      const end = at + CHANGE_HEADER_BYTES + bytes.readUInt16LE(at + 2) + bytes.readUInt32LE(at + 4);
+      if (bytes[at] === Change.REMOVE) pieces.push(bytes.subarray(at, end));
+      at = end;
+    }
+    return Buffer.concat(pieces);
+  }
+
   /** Writes all but the value, and returns where that belongs. */
   #begin(change: number, key: Key, type: number, length: number, from: number, expiresAtMs: number): number {
     const start = this.#end;
@@ -88,6 +100,23 @@ class Replayed extends Write {
 
 /** Applies the changes of a frame. Returns false if they are malformed, and throws CREMA_CAPACITY. */
 export function replayChanges(engine: Engine, stage: KeyStage, payload: Buffer): boolean {
+  return everyChange(payload, (change, key, write) => {
+    if (change === Change.CLEAR) {
+      for (const stripe of engine.stripes) engine.exclusive(stripe, clear);
+      return true;
+    }
+    const writer = WRITERS[change];
+    if (writer === undefined) return false;
+    if (engine.write(stage.load(key), writer, write) === NO_ROOM) throw engine.capacityError();
+    return true;
+  });
+}
+
+/** Decodes the changes of a frame into one reused object. Returns false at the first that is malformed or that `accept` rejects. */
+export function everyChange(
+  payload: Buffer,
+  accept: (change: number, key: Buffer, write: Replayed) => boolean,
+): boolean {
   const write = new Replayed();
   for (let at = 0; at < payload.length; ) {
     const keyStart = at + CHANGE_HEADER_BYTES;
@@ -101,14 +130,8 @@ export function replayChanges(engine: Engine, stage: KeyStage, payload: Buffer):
     write.value = payload.subarray(valueStart, end);
     write.isAscii = write.type === ValueType.BYTES && isAscii(write.value);
     at = end;
-    if (change === Change.CLEAR) {
-      for (const stripe of engine.stripes) engine.exclusive(stripe, clear);
-      continue;
-    }
-    const writer = WRITERS[change];
-    if (writer === undefined || end > payload.length || write.type > ValueType.SESSION) return false;
-    if (engine.write(stage.load(payload.subarray(keyStart, valueStart)), writer, write) === NO_ROOM)
-      throw engine.capacityError();
+    if (end > payload.length || write.type > ValueType.SESSION) return false;
+    if (!accept(change, payload.subarray(keyStart, valueStart), write)) return false;
   }
   return true;
 }

@@ -3,21 +3,25 @@
  * before the call returns. Snapshots are written a step at a time by the writes that make them necessary.
  *
  * After a failed sync nobody knows what the disk holds, so writes are refused until the store is opened again. A full disk
- * only refuses writes until there is space; `clear` and `close` need none.
+ * only refuses writes until there is space; `clear` and `close` need none, and deletions take theirs from a reserve.
  */
 import type { Buffer } from "node:buffer";
 import { clearTimeout, setTimeout } from "node:timers";
 import { CremaError } from "../../base/errors.ts";
 import { errorCode, isError } from "../../base/system-error.ts";
 import { isNoSpace } from "../../disk/store-error.ts";
+import { Counter, Field } from "../engine/control.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Journal } from "../engine/journal.ts";
 import type { Key } from "../engine/key.ts";
 import type { Source } from "../engine/value-bytes.ts";
-import type { DiskSettings, Part } from "../options.ts";
+import type { DiskSettings } from "../options.ts";
+import type { LogStats, Part } from "../store-types.ts";
 import { Change, ChangeBuffer } from "./changes.ts";
 import { FrameFile, syncDirectoryOf } from "./frame-file.ts";
+import { FRAME_HEADER_BYTES } from "./frames.ts";
 import { type Loaded, load } from "./loading.ts";
+import { ReserveFile, reserveBytesFor } from "./reserve-file.ts";
 import { SnapshotWriter } from "./snapshot-writer.ts";
 import { StoreDirectory } from "./store-directory.ts";
 
@@ -35,6 +39,14 @@ export class Persistence implements Journal {
   readonly #settings: DiskSettings;
   /** Changes that are in memory but not yet in the log. */
   readonly #pending = new ChangeBuffer();
+  /** Bytes of the pending changes whose removals are in the log already. */
+  #overtakenBytes = 0;
+  readonly #reserve: ReserveFile;
+  /** The reserve that the current call needs, including keys that it has yet to store. */
+  #callReserveBytes = 0;
+  /** From a lack of space until a write other than a deletion succeeds. */
+  #isDiskFull = false;
+  readonly #counts = { appends: 0, appendedBytes: 0, syncs: 0, snapshots: 0 };
   #log: FrameFile;
   #snapshot: SnapshotWriter | null = null;
   /** The generation and size of the newest complete snapshot. */
@@ -50,6 +62,7 @@ export class Persistence implements Journal {
     this.#engine = engine;
     this.#directory = directory;
     this.#settings = settings;
+    this.#reserve = new ReserveFile(directory.reservePath);
     this.#log = loaded.log;
     this.#base = loaded.base;
     this.#snapshotBytes = loaded.snapshotBytes;
@@ -67,6 +80,7 @@ export class Persistence implements Journal {
       const persistence = new Persistence(engine, directory, settings, loaded);
       engine.context.journal = persistence;
       engine.reclaimer.enforceLimits();
+      ifSpace(() => persistence.beginWrites());
       return persistence;
     } catch (error) {
       loaded?.log.close();
@@ -99,10 +113,12 @@ export class Persistence implements Journal {
       const previous = this.#log;
       this.#log = this.#directory.clear(previous);
       previous.close();
+      this.#reserve.shrink(reserveBytesFor(0, 0));
     } catch (error) {
       throw this.#fail(error, true);
     }
-    this.#pending.reset();
+    this.#resetPending();
+    this.#isDiskFull = false;
     this.#base = this.#log.generation;
     this.#snapshotBytes = 0;
     this.#logBytes = 0;
@@ -112,9 +128,24 @@ export class Persistence implements Journal {
     this.#fail(new Error("an exception interrupted a write"));
   }
 
-  /** Throws if the log takes no changes. The call has then changed nothing. */
-  beginWrites(): void {
+  /** Throws if the log has failed. */
+  checkWritable(): void {
     if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Throws if the log takes no changes. The call has then changed nothing. A batch passes the number and size of its keys. */
+  beginWrites(keys = 0, keyBytes = 0): void {
+    this.checkWritable();
+    const reserveBytes = this.#reserveBytes(keys, keyBytes);
+    this.#callReserveBytes = reserveBytes;
+    const { length } = this.#reserve;
+    try {
+      if (length < reserveBytes) this.#withSpace(() => this.#reserve.grow(reserveBytes), 0);
+    } catch (error) {
+      // A refused batch must not keep the last free space from smaller writes.
+      this.#reserve.shrink(Math.max(length, this.#reserveBytes(0, 0)));
+      throw diskError(this.#directory.path, error, false);
+    }
     if (this.#pending.payloadBytes > 0) this.#flush(false);
   }
 
@@ -127,6 +158,37 @@ export class Persistence implements Journal {
   endWrites(): void {
     if (this.#pending.payloadBytes === 0) return;
     this.#flush(true);
+    this.#paceSnapshot();
+  }
+
+  /**
+   * As `endWrites` for a call that has only removed keys. Removals overtake the changes that a full disk has left pending, which were
+   * never acknowledged. They also stay pending behind those changes, so that the log ends in the same state as the memory.
+   */
+  endRemovals(): void {
+    this.#callReserveBytes = 0;
+    const pending = this.#pending;
+    if (pending.payloadBytes === this.#overtakenBytes) return;
+    const frame = pending.removalsFrame(this.#overtakenBytes);
+    if (frame.length > FRAME_HEADER_BYTES) this.#append(frame, true, true);
+    if (frame.length === pending.frame.length) this.#resetPending();
+    else this.#overtakenBytes = pending.payloadBytes;
+    if (!this.#isDiskFull) this.#paceSnapshot();
+    else if (this.#engine.context.control.total(Field.ENTRIES) === 0) this.clear();
+  }
+
+  stats(): LogStats {
+    return {
+      state: this.#failure !== null ? "failed" : this.#isDiskFull ? "disk-full" : "ok",
+      ...this.#counts,
+      unsyncedBytes: this.#log.length - this.#log.syncedBytes,
+      logBytes: this.#log.length,
+      snapshotBytes: this.#snapshotBytes,
+      reserveBytes: this.#reserve.length,
+    };
+  }
+
+  #paceSnapshot(): void {
     // A store that is killed before each snapshot ends starts with a greater excess every time, so one does end.
     const excessBytes = this.#logBytes - this.#logBytesMax;
     if (excessBytes <= 0) return;
@@ -160,7 +222,9 @@ export class Persistence implements Journal {
   /** Releases everything, and then throws if acknowledged writes may not be durable. */
   close(): void {
     try {
-      this.#flushIfSpace();
+      this.checkWritable();
+      // Changes that a full disk has left pending were never acknowledged, so they may be lost.
+      if (this.#pending.payloadBytes > 0) ifSpace(() => this.#flush(false));
       // Otherwise a short-lived program would begin a snapshot in every run.
       this.continueSnapshot(() => true);
       this.#syncAndMark();
@@ -186,37 +250,57 @@ export class Persistence implements Journal {
     return Math.max(this.#engine.parts.settings.maxBytes, this.#snapshotBytes);
   }
 
-  /** Changes that a full disk has left pending were never acknowledged, so they may be lost. */
-  #flushIfSpace(): void {
-    try {
-      this.beginWrites();
-    } catch (error) {
-      if (errorCode(error) !== "CREMA_DISK_FULL") throw error;
-    }
+  #reserveBytes(newKeys: number, newKeyBytes: number): number {
+    const { state } = this.#engine.stripeOf(0);
+    return reserveBytesFor(
+      state.get(Field.ENTRIES) + newKeys,
+      state.counter(Counter.KEY_BYTES) + newKeyBytes,
+    );
   }
 
-  /** On a full disk, gives up the unfinished snapshot and the fallback for a damaged one, and tries again. */
-  #append(frame: Buffer): void {
-    try {
-      this.#log.append(frame);
-    } catch (error) {
-      if (!isNoSpace(error)) throw error;
-      this.#dropSnapshot();
-      this.#directory.removeBefore(this.#base);
-      this.#log.append(frame);
+  /**
+   * On a full disk, gives up the unfinished snapshot and the fallback for a damaged one, and tries again. Unless `reserveBytes` is 0, it
+   * then releases that much of the reserve before each further attempt.
+   */
+  #withSpace(write: () => void, reserveBytes: number): void {
+    for (let attempts = 0; ; attempts++) {
+      try {
+        write();
+        return;
+      } catch (error) {
+        if (!isNoSpace(error)) throw error;
+        if (attempts === 0) {
+          this.#dropSnapshot();
+          this.#directory.removeBefore(this.#base);
+          continue;
+        }
+        this.#isDiskFull = true;
+        if (reserveBytes === 0 || !this.#reserve.release(reserveBytes)) throw error;
+      }
     }
   }
 
   #flush(isAmbiguous: boolean): void {
-    const { frame } = this.#pending;
+    this.#append(this.#pending.frame, isAmbiguous, false);
+    this.#resetPending();
+    this.#isDiskFull = false;
+  }
+
+  #resetPending(): void {
+    this.#pending.reset();
+    this.#overtakenBytes = 0;
+  }
+
+  #append(frame: Buffer, isAmbiguous: boolean, mayUseReserve: boolean): void {
     try {
-      this.#append(frame);
+      this.#withSpace(() => this.#log.append(frame), mayUseReserve ? frame.length : 0);
     } catch (error) {
       if (!isNoSpace(error)) this.#fail(error);
       throw diskError(this.#directory.path, error, isAmbiguous);
     }
-    this.#pending.reset();
     this.#logBytes += frame.length;
+    this.#counts.appends++;
+    this.#counts.appendedBytes += frame.length;
     const { fsync } = this.#settings;
     // The timer cannot fire while the program writes in a loop.
     if (fsync.type === "always" || (fsync.type === "interval" && performance.now() >= this.#syncDueMs))
@@ -233,8 +317,10 @@ export class Persistence implements Journal {
   #sync(isAmbiguous = false): void {
     this.#cancelSyncTimer();
     if (this.#failure !== null) throw this.#failure;
+    if (this.#log.syncedBytes === this.#log.length) return;
     try {
       this.#log.sync();
+      this.#counts.syncs++;
     } catch (error) {
       throw this.#fail(error, isAmbiguous);
     }
@@ -243,7 +329,8 @@ export class Persistence implements Journal {
   /** Syncs, and ends the log with an empty frame, by which damage to any earlier frame is told from a torn write. */
   #syncAndMark(): void {
     this.#sync();
-    if (this.#pending.payloadBytes > 0) return;
+    // On a full disk, the frame would use up the reserve.
+    if (this.#pending.payloadBytes > 0 || this.#isDiskFull) return;
     try {
       this.#log.append(this.#pending.frame);
     } catch (error) {
@@ -300,7 +387,9 @@ export class Persistence implements Journal {
     this.#base = file.generation;
     this.#snapshotBytes = file.length;
     this.#logBytes = this.#log.length;
+    this.#counts.snapshots++;
     this.#directory.removeBefore(fallback);
+    this.#reserve.shrink(Math.max(this.#callReserveBytes, this.#reserveBytes(0, 0)));
   }
 
   #dropSnapshot(): void {
@@ -346,6 +435,15 @@ function withoutLimits(engine: Engine, work: () => Loaded): Loaded {
     pool.limit = limit;
     context.entriesMax = entriesMax;
     context.nowMs = nowMs;
+  }
+}
+
+/** Runs work that a later write repeats, and reports, if the disk is full. */
+function ifSpace(work: () => void): void {
+  try {
+    work();
+  } catch (error) {
+    if (errorCode(error) !== "CREMA_DISK_FULL") throw error;
   }
 }
 

@@ -5,6 +5,7 @@
  *   lock-<random>   the socket of the store that has it open
  *   log-<n>         changes, in the order of the generations n
  *   snapshot-<n>    the keys as they were while log n was written; valid together with the logs from n on
+ *   reserve         space for logging deletions on a full disk
  *   cleared         only during `clear`: all logs and snapshots are void
  */
 import {
@@ -24,7 +25,7 @@ import {
 import { dirname, join, resolve } from "node:path";
 import { CremaError } from "../../base/errors.ts";
 import { isIncidentalFile } from "../../base/incidental-files.ts";
-import type { Part } from "../options.ts";
+import type { Part } from "../store-types.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { FrameFile, syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
 
@@ -33,7 +34,7 @@ const FORMAT = 1;
 const DESCRIPTION = "crema.json";
 const CLEARED = "cleared";
 const OWNER_ONLY = 0o700;
-const PART_NAME = /^part-\d+-of-(\d+)$/;
+const PART_NAME = /^part-\d+-of-(.+)$/;
 
 /** Needs no snapshot, because the store was empty before it. */
 export const FIRST_GENERATION = 1;
@@ -53,8 +54,8 @@ export class StoreDirectory {
   static async open(given: string, part: Part | null): Promise<StoreDirectory> {
     const root = resolve(given);
     makeDirectory(root);
-    if (part !== null) checkParts(root, part.count);
-    const path = part === null ? root : join(root, `part-${part.index}-of-${part.count}`);
+    if (part !== null) checkParts(root, part);
+    const path = part === null ? root : join(root, `part-${part.index}-of-${divisionOf(part)}`);
     makeDirectory(path);
     isDescribed(path);
     const directory = new StoreDirectory(path, await lockDirectory(path));
@@ -71,6 +72,10 @@ export class StoreDirectory {
 
   pathOf(kind: FileKind, generation: number): string {
     return join(this.path, `${kind}-${String(generation).padStart(8, "0")}`);
+  }
+
+  get reservePath(): string {
+    return join(this.path, "reserve");
   }
 
   /** Ascending. */
@@ -123,13 +128,21 @@ function refusal(path: string, problem: string): CremaError {
   return new CremaError("CREMA_STORE_FORMAT", `${path} ${problem}`);
 }
 
-/** With another number of parts, keys would be looked for in the wrong one. */
-function checkParts(root: string, count: number): void {
+/** The end of the name of a part's subdirectory. */
+function divisionOf({ count, routing }: Part): string {
+  return routing === "session" ? `${count}-by-session` : `${count}`;
+}
+
+/** With another number of parts or another routing, keys would be looked for in the wrong one. */
+function checkParts(root: string, part: Part): void {
   const other = readdirSync(root).find(
-    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== String(count),
+    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== divisionOf(part),
   );
   if (other !== undefined)
-    throw refusal(root, `contains ${other}, so it is not the directory of a store with ${count} parts`);
+    throw refusal(
+      root,
+      `contains ${other}, so it is not the directory of a store with ${part.count} parts that are routed by ${part.routing}`,
+    );
 }
 
 /** False for an empty directory. Throws CREMA_STORE_FORMAT. */

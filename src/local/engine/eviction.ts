@@ -9,6 +9,7 @@
 import { Field } from "./control.ts";
 import { advance, BLOCK_HEADER_BYTES, Block, NONE, offsetOf, Queue } from "./layout.ts";
 import { DEAD, flagsOf, sizeOf } from "./record.ts";
+import { segmentOf } from "./segment-log.ts";
 import type { Stripe } from "./stripe.ts";
 
 /** The highest count of uses. More than one bit, so that the hottest keys stand out even when every key has been used. */
@@ -54,12 +55,23 @@ function advanceHand(stripe: Stripe, queue: Queue, usesMin: number): void {
   const view = memory.view(record);
   state.add(Field.HAND + queue, sizeOf(view, offsetOf(record)));
   if ((flagsOf(view, offsetOf(record)) & DEAD) !== 0) return;
-  // Fragments precede their owner in the queue, and stay or leave with it.
   const owner = stripe.fragments.ownerOf(record);
   const isExpired = stripe.isExpired(owner);
   const uses = stripe.usesOf(owner);
-  if (!isExpired && uses >= usesMin && stripe.relocate(record, Queue.MAIN, uses >> 2)) return;
+  const stays = uses >= usesMin || (owner !== record && !isDue(stripe, owner, segment));
+  if (!isExpired && stays && stripe.relocate(record, Queue.MAIN, uses >> 2)) return;
   const key = stripe.keyOf(owner);
   if (queue === Queue.PROBATION) context.ghosts?.add(key.hash, context.control.total(Field.ENTRIES));
   stripe.drop(key, owner, isExpired ? "expired" : "evicted");
+}
+
+/**
+ * Whether the hand at a fragment in `segment` may evict its owner. Fragments usually lie just before their owner. If compaction has
+ * separated them, the hand may have reduced the owner's uses only a moment ago.
+ */
+function isDue({ log, memory }: Stripe, owner: number, segment: number): boolean {
+  const home = segmentOf(owner);
+  return (
+    home === segment || home === memory.field(segment, Block.NEWER) || log.queueOf(home) === Queue.PROBATION
+  );
 }

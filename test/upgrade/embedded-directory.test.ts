@@ -1,0 +1,35 @@
+/** The directory of an embedded store passes between release 0.3.0 and this one. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, test, vi } from "vitest";
+import { LocalStore } from "../../src/local/index.ts";
+import { fillWithAllTypes } from "../local/all-types.ts";
+import { contentsOfStore } from "../local/model.ts";
+import { oldRelease } from "./old-release.ts";
+
+test.for([{}, { part: { index: 0, count: 1 } }])(
+  "a directory of 0.3.0 with %j opens whole, and again in 0.3.0",
+  async (options, context) => {
+    const old = createRequire(import.meta.url)(join(oldRelease(context, "0.3.0"), "lib/cjs/local.js"));
+    const directory = mkdtempSync(join(tmpdir(), "crema-embedded-"));
+    vi.useFakeTimers({ toFake: ["Date"] });
+    context.onTestFinished(() => {
+      vi.useRealTimers();
+      rmSync(directory, { recursive: true });
+    });
+    let contents = [];
+    for (const [run, Store] of [old.LocalStore, LocalStore, old.LocalStore, LocalStore].entries()) {
+      const store = await Store.open({ directory, fsync: "never", ...options });
+      expect(contentsOfStore(store)).toEqual(contents);
+      fillWithAllTypes(store, "snapshot:");
+      store.snapshot();
+      // Only 0.3.0 writes a clear to its log.
+      if (run === 2) store.clear();
+      fillWithAllTypes(store, "log:");
+      contents = contentsOfStore(store);
+      store.close();
+    }
+  },
+);

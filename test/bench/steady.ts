@@ -10,12 +10,12 @@ import { describeMachine } from "./machine.ts";
 import type { Pair } from "./pairing.ts";
 import { CHECKPOINTS } from "./steady/checkpoints.ts";
 import { LARGE_COLLECTIONS } from "./steady/large-collection.ts";
-import { REBALANCE } from "./steady/rebalance.ts";
+import { DRAIN, REBALANCE } from "./steady/rebalance.ts";
 import { metricsOf, objectionsTo, tablesOf } from "./steady/steady-report.ts";
 import { type SteadyRow, type SteadyWindow, steadyRun } from "./steady/steady-run.ts";
 import { TRANSFERS } from "./steady/transfer.ts";
 
-const KINDS = [CHECKPOINTS, REBALANCE, ...TRANSFERS, ...LARGE_COLLECTIONS];
+const KINDS = [CHECKPOINTS, REBALANCE, DRAIN, ...TRANSFERS, ...LARGE_COLLECTIONS];
 const USAGE = `npm run bench:steady -- [options]
   --only PATTERN  what disturbs, as a regular expression: ${KINDS.map(({ name }) => name).join(", ")}
   --rounds N      pairs of a disturbed and a quiet window for each; default 5

@@ -24,6 +24,12 @@ export const REBALANCE: DisturbanceKind = Object.freeze({
   create: async (cluster: CremaCluster) => new Rebalance(cluster),
 });
 
+export const DRAIN: DisturbanceKind = Object.freeze({
+  ...REBALANCE,
+  name: "drain",
+  create: async (cluster: CremaCluster) => new Drain(cluster),
+});
+
 export class Rebalance implements Disturbance {
   readonly #cluster: CremaCluster;
   readonly #first: CremaProcess;
@@ -107,5 +113,17 @@ export class Rebalance implements Disturbance {
     };
     const claim = `all shards are where ${members} members should have them`;
     await waitUntil(claim, MOVED_WITHIN_MS, missing, this.#closing.signal);
+  }
+}
+
+/** Only the way back, whose transfers do not pause. */
+class Drain extends Rebalance {
+  override async prepare(): Promise<void> {
+    await super.prepare();
+    await this.moveThere();
+  }
+
+  override run(): Promise<void> {
+    return this.moveBack();
   }
 }

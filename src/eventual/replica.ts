@@ -6,7 +6,7 @@ import type { BootNonce } from "../base/ids.ts";
 import { after, HybridClock } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import type { Stamp } from "../crdt/stamp.ts";
-import { entryBytes, heapBytesOf } from "../store/memory-cost.ts";
+import { entryBytes, HEAP_COSTS, heapBytesOf } from "../store/memory-cost.ts";
 import { Collection, SETTINGS_ID } from "./collection.ts";
 import { dated } from "./legacy/undated-tombstones.ts";
 import { decodeSettings, type KeyspaceRecord, NO_RECORD, withMarksOf } from "./settings.ts";
@@ -261,5 +261,5 @@ const STAMP_BYTES = 100;
 
 /** Accounted bytes of one key with its value, or of a tombstone. */
 export function recordBytes(key: string, value: string): number {
-  return entryBytes(key, value.length, false) + STAMP_BYTES;
+  return entryBytes(HEAP_COSTS, key, value.length, false) + STAMP_BYTES;
 }

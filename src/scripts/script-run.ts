@@ -105,7 +105,7 @@ export class ScriptRun {
     this.#isUnbound = command.keys.length === 0;
     this.#limits = limits;
     this.#shardApi = shardApi;
-    this.#shardBytes = shardApi.shard.keyspace.accountedBytes;
+    this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
   }
 

@@ -7,13 +7,13 @@
 
 import { assert } from "../base/assert.ts";
 import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
-import type { VolatilePolicy } from "../base/eviction-policy.ts";
 import type { LogIndex } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
+import type { MemoryCosts } from "../store/memory-cost.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
@@ -22,7 +22,7 @@ import { copyOfKey, type KeyCopy } from "./cross-shard/key-copy.ts";
 import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "./current-entry.ts";
 import type { EffectListener, EffectSetting } from "./effects/effect.ts";
 import { EntrySteps } from "./entry-steps.ts";
-import { Victims, type Wanted } from "./eviction/victims.ts";
+import { Victims } from "./eviction/victims.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { isLong } from "./execution/effort.ts";
 import { IncrementalQuery } from "./execution/incremental-query.ts";
@@ -39,7 +39,6 @@ import { logOpSpec } from "./log-op-table.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { ObserverList } from "./observers/observer-list.ts";
 import type { ShardObserver } from "./observers/shard-observer.ts";
-import type { EvictItem } from "./ops/evict.ts";
 import { type CacheOptions, resolveCacheOptions } from "./options.ts";
 import { ScanCursors } from "./queries/scan-cursors.ts";
 import { getQuery } from "./queries/strings.ts";
@@ -69,7 +68,8 @@ export class CacheMachine {
   readonly #shard: ShardState;
   readonly #cursors = new ScanCursors();
   readonly #asked: Asked;
-  readonly #victims: Victims;
+  /** Chooses keys to evict. They stay until a committed `evict` removes them. */
+  readonly victims: Victims;
   readonly #transactions: TwoPhaseParticipant;
   readonly #precomputations: Precomputations;
   /** Calls that wait until somebody writes. */
@@ -103,9 +103,9 @@ export class CacheMachine {
     const shard = new ShardState(resolveCacheOptions(options), createComponents, meter, runner, commands);
     this.#shard = shard;
     this.#asked = { shard: this.#shard, cursors: this.#cursors, isAlone: true };
-    this.#victims = new Victims(this.#shard);
+    this.victims = new Victims(this.#shard);
     this.#transactions = new TwoPhaseParticipant(shard, shard.claimed, this.steps);
-    this.#sessionCommands = new SessionCommands(this.#shard, this.#transactions, this.#victims);
+    this.#sessionCommands = new SessionCommands(this.#shard, this.#transactions, this.victims);
     this.waits = shard.waits;
     this.#precomputations = shard.precomputed;
     this.splitter = new ShardSplitter(this.#shard, this.waits, () => this.#precomputations.isBusy);
@@ -177,7 +177,7 @@ export class CacheMachine {
     this.#precomputations.forget();
     shard.keyspace.maintain();
     this.#cursors.sweep(shard);
-    this.#victims.sweep();
+    this.victims.sweep();
     return replies;
   }
 
@@ -265,20 +265,6 @@ export class CacheMachine {
   /** The number of keys with an expiry. */
   get expiring(): number {
     return this.#shard.keyspace.expiring;
-  }
-
-  /** Keys to evict so that `wanted` becomes free, up to `keysMax`. They stay until a committed `evict` removes them. */
-  coldest(wanted: Wanted, keysMax: number, volatile: VolatilePolicy | null = null): EvictItem[] {
-    return this.#victims.coldest(wanted, keysMax, volatile);
-  }
-
-  /**
-   * Keys that were not used on this replica for `idleMs`, among the next `stepsMax` keys; up to `keysMax`.
-   * Repeated calls reach all keys. They stay until a committed `evict` removes them.
-   */
-  idle(idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
-    const { meter } = this.#shard;
-    return meter === null ? [] : this.#victims.idle(meter, idleMs, stepsMax, keysMax);
   }
 
   /** `key` was used at another replica. */
@@ -402,7 +388,16 @@ export class CacheMachine {
 
   /** Bytes as limits count them: keys, values and overhead. @see memory-cost.ts */
   get accountedBytes(): number {
-    return this.#shard.keyspace.accountedBytes;
+    return this.accountedBytesBy(this.costs);
+  }
+
+  accountedBytesBy(costs: MemoryCosts): number {
+    return this.#shard.keyspace.accountedBytes(costs);
+  }
+
+  /** @see ShardState.reportedCosts */
+  get costs(): MemoryCosts {
+    return this.#shard.reportedCosts;
   }
 
   get heapBytes(): number {

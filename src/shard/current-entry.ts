@@ -37,6 +37,8 @@ export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries
 export class CurrentEntry implements VersionGate {
   /** The running step repeats an operation of a cross-shard trial, and must have the same effect. */
   isReplaying = false;
+  /** The highest version among the entries that this replica has applied. Replicas differ in it. */
+  highestVersion = 0;
   #rules = UNVERSIONED_RULES;
   #isApplying = false;
 
@@ -57,6 +59,7 @@ export class CurrentEntry implements VersionGate {
 
   begin(rules: EntryRules): void {
     this.#rules = rules;
+    this.highestVersion = Math.max(this.highestVersion, rules.version);
     this.#isApplying = true;
   }
 

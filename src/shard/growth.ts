@@ -25,7 +25,7 @@ export function neverGrows(): Growth {
 export function growthOfValue(shard: ShardState, key: string, bytesAfter: number): Growth {
   const entry = shard.keyspace.get(key);
   if (entry !== undefined) return { bytes: bytesAfter - entry.valueBytes, entries: 0 };
-  return { bytes: key.length + bytesAfter + overheadOf(key), entries: 1 };
+  return { bytes: key.length + bytesAfter + overheadOf(shard.costs, key), entries: 1 };
 }
 
 export function valueBytes(shard: ShardState, key: string): number {

@@ -8,6 +8,7 @@ import { DeterministicRandom } from "../store/deterministic-random.ts";
 import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
+import { costsAt, HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
 import type { StoredValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
@@ -151,6 +152,26 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   get revision(): number {
     return this.history.lastRevision;
+  }
+
+  /** The costs of the entry that is being applied, which are equal on all replicas. Between entries, {@link ShardState.reportedCosts}. */
+  get costs(): MemoryCosts {
+    return this.entry.isApplying ? costsAt(this.entry.rules.version) : this.reportedCosts;
+  }
+
+  /** The costs by which the node keeps its limits. Its log may show an upgrade before its cluster map does, and the data may need the room. */
+  get reportedCosts(): MemoryCosts {
+    return costsAt(Math.max(this.options.clusterVersion(), this.entry.highestVersion));
+  }
+
+  /** The size of the shard by {@link ShardState.costs}. */
+  get accountedBytes(): number {
+    return this.keyspace.accountedBytes(this.costs);
+  }
+
+  /** The size of a copy of the shard on the heap, which scales the memory that a command may use. Independent of the cluster version. */
+  get copiedBytes(): number {
+    return this.keyspace.accountedBytes(HEAP_COSTS);
   }
 
   /** No key can be added. */

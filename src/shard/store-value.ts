@@ -15,7 +15,7 @@ export function refusalOfValue(
 ): ErrorReply | null {
   if (entry !== undefined) return shard.entryMeter.refusalOfGrowth(bytes - entry.valueBytes, 0);
   if (shard.full) return FAULTS["shard-full"];
-  return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);
+  return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(shard.costs, key), 1);
 }
 
 /** As {@link store}, for a string that the command carries. */

@@ -10,7 +10,7 @@ import {
   TAG_SCORE_MIN,
 } from "../base/computed-keys.ts";
 import { SortedSet } from "./collections/sorted-set.ts";
-import { entryBytes } from "./memory-cost.ts";
+import type { MemoryCosts } from "./memory-cost.ts";
 import type { StoredValue } from "./value-table.ts";
 
 /** The part of a keyspace entry that this index reads. */
@@ -28,7 +28,7 @@ export interface TagCandidate {
   readonly entry: Entry;
   /** Machine time at which a restore wrote it. Known to this replica only. */
   restoredAtMs: number;
-  /** Its part of {@link ComputedIndex.pinned}. */
+  /** The bytes of its key and value if it counts in {@link ComputedIndex.pinned}. */
   pinnedBytes: number;
 }
 
@@ -84,13 +84,16 @@ export class ComputedIndex {
   }
 
   /** Accounted size of the tag records, which eviction cannot free. */
-  get pinned(): { readonly bytes: number; readonly entries: number } {
+  pinned(costs: MemoryCosts): { readonly bytes: number; readonly entries: number } {
     for (const candidate of this.#changed) {
       const { key, entry } = candidate;
-      this.#pin(candidate, isTagRecord(key, entry) ? entryBytes(key, entry.valueBytes, false) : 0);
+      this.#pin(candidate, isTagRecord(key, entry) ? key.length + entry.valueBytes : 0);
     }
     this.#changed.clear();
-    return { bytes: this.#pinnedBytes, entries: this.#pinnedEntries };
+    return {
+      bytes: this.#pinnedBytes + this.#pinnedEntries * costs.entryBytes,
+      entries: this.#pinnedEntries,
+    };
   }
 
   added(key: string, entry: Entry): void {

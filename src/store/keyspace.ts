@@ -9,6 +9,7 @@ import { databaseOf } from "../base/databases.ts";
 import { Hash } from "./collections/hash.ts";
 import type { ComputedKeys } from "./computed-index.ts";
 import type { FieldExpiries } from "./field-expiry-index.ts";
+import type { MemoryCosts } from "./memory-cost.ts";
 import type { StoredValue } from "./value-table.ts";
 
 /** The expiry of a key that has none, in machine milliseconds. */
@@ -125,7 +126,7 @@ export interface Keyspace {
   readonly keyBytes: number;
   readonly valueBytes: number;
   /** Bytes as limits count them: keys, values and a fixed overhead. Equal on all replicas. @see memory-cost.ts */
-  readonly accountedBytes: number;
+  accountedBytes(costs: MemoryCosts): number;
   /** Memory in use on V8's heap, and outside it including free space. Replicas differ in both. */
   readonly heapBytes: number;
   readonly offHeapBytes: number;

@@ -1,15 +1,40 @@
 /**
- * Accounted bytes: the arithmetic by which limits count a key. The constants decide which commands are refused, so they are the same on all
- * replicas and releases. The storage engine needs less for a small key; docs/reference/limits.md compares them with real memory.
+ * Accounted bytes: the arithmetic by which limits count a key. The costs decide which commands are refused, so they are fixed for each cluster
+ * version. They are stored nowhere: sizes are computed from the totals of a keyspace. docs/reference/limits.md compares them with real memory.
  */
+import { SINCE } from "../base/cluster-version.ts";
+import { guardedKeyOf } from "../base/computed-keys.ts";
 import { databaseOf } from "../base/databases.ts";
 
-/** Bytes of one entry beside its key and value. */
-export const ENTRY_OVERHEAD_BYTES = 150;
-/** Bytes that an expiry adds. */
-export const EXPIRY_OVERHEAD_BYTES = 40;
-/** Bytes that a key takes in addition if it is in a database above 0. */
-export const DATABASE_OVERHEAD_BYTES = 56;
+/** What an entry counts beside its key and value. */
+export interface MemoryCosts {
+  readonly entryBytes: number;
+  /** In addition: for an expiry, for a key in a database above 0, and for a load guard. */
+  readonly expiryBytes: number;
+  readonly databaseBytes: number;
+  readonly guardBytes: number;
+}
+
+/** An entry has a header of 24 bytes, up to 15 of padding, 10 to 20 in the index and up to 8 for eviction. Load guards are also indexed on the heap. */
+export const ENGINE_COSTS: MemoryCosts = Object.freeze({
+  entryBytes: 56,
+  expiryBytes: 20,
+  databaseBytes: 0,
+  guardBytes: 128,
+});
+
+/** The costs of an entry that is an object on V8's heap. Cluster versions 1 to 3 count every key so. */
+export const HEAP_COSTS: MemoryCosts = Object.freeze({
+  entryBytes: 150,
+  expiryBytes: 40,
+  databaseBytes: 56,
+  guardBytes: 0,
+});
+
+/** The costs of keys in a shard under `clusterVersion`. */
+export function costsAt(clusterVersion: number): MemoryCosts {
+  return clusterVersion >= SINCE.engineCosts ? ENGINE_COSTS : HEAP_COSTS;
+}
 
 /**
  * Node.js decodes a text of so many bytes to a place outside of V8's heap (EXTERN_APEX in its string_bytes.cc). A value that a command or a
@@ -31,12 +56,13 @@ export function heapBytesOf(bytes: number): number {
 }
 
 /** What an entry takes beside key and value. */
-export function overheadOf(key: string): number {
-  return databaseOf(key) === 0 ? ENTRY_OVERHEAD_BYTES : ENTRY_OVERHEAD_BYTES + DATABASE_OVERHEAD_BYTES;
+export function overheadOf(costs: MemoryCosts, key: string): number {
+  if (databaseOf(key) !== 0) return costs.entryBytes + costs.databaseBytes;
+  return guardedKeyOf(key) === null ? costs.entryBytes : costs.entryBytes + costs.guardBytes;
 }
 
 /** Accounted bytes of one entry. */
-export function entryBytes(key: string, valueBytes: number, expires: boolean): number {
-  const bytes = key.length + valueBytes + overheadOf(key);
-  return expires ? bytes + EXPIRY_OVERHEAD_BYTES : bytes;
+export function entryBytes(costs: MemoryCosts, key: string, valueBytes: number, expires: boolean): number {
+  const bytes = key.length + valueBytes + overheadOf(costs, key);
+  return expires ? bytes + costs.expiryBytes : bytes;
 }

@@ -7,7 +7,7 @@ import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import type { Reply } from "../../src/shard/reply.ts";
 import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
 import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
-import { entryBytes } from "../../src/store/memory-cost.ts";
+import { ENGINE_COSTS, entryBytes } from "../../src/store/memory-cost.ts";
 import { faultOf, setCommand } from "../shard/shard-driver.ts";
 import { CallDriver } from "./call-driver.ts";
 
@@ -27,7 +27,7 @@ describe("a value that is made anew", () => {
     const { machine } = shard;
     const before = machine.accountedBytes;
     const growth = machine.growthOf(remake(...args));
-    expect(growth).toEqual({ bytes: entryBytes("new", 0, false) + bytes, entries: 1 });
+    expect(growth).toEqual({ bytes: entryBytes(ENGINE_COSTS, "new", 0, false) + bytes, entries: 1 });
     shard.run(remake(...args));
     expect(machine.accountedBytes - before).toBeLessThanOrEqual(growth.bytes);
     expect(shard.get("new")?.length).toBeGreaterThan(bytes / 3);
@@ -112,11 +112,11 @@ it("a replica tells how much a key was used, if it counts that, but not as a par
     ]);
     return machine.query(query, null) as Reply;
   };
-  expect(objects(new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS))).toEqual(["int", -1, -1, 152]);
+  expect(objects(new CacheMachine({}, null, NO_RUNNER, SHARD_COMMANDS))).toEqual(["int", -1, -1, 58]);
   expect(objects(new CacheMachine({}, new HeatMeter(USES_MAX.lru, null), NO_RUNNER, SHARD_COMMANDS))).toEqual(
-    ["int", -1, -1, 152],
+    ["int", -1, -1, 58],
   );
   expect(
     objects(new CacheMachine({}, new HeatMeter(USES_MAX.lfu, () => nowMs), NO_RUNNER, SHARD_COMMANDS)),
-  ).toEqual(["int", 4_900, 3, 152]);
+  ).toEqual(["int", 4_900, 3, 58]);
 });

@@ -5,7 +5,7 @@ import { databaseOf, nameIn } from "../../src/base/databases.ts";
 import { Random } from "../../src/base/random.ts";
 import { NO_MOMENT } from "../../src/store/clock-marks.ts";
 import { countLiving, type Keyspace, NEVER_MS } from "../../src/store/keyspace.ts";
-import { entryBytes } from "../../src/store/memory-cost.ts";
+import { ENGINE_COSTS, entryBytes } from "../../src/store/memory-cost.ts";
 import { bytesOf as bytesOfValue } from "../../src/store/value-table.ts";
 import { hashKind } from "../../src/store/values/hash.ts";
 
@@ -34,9 +34,12 @@ export function keyspaceSuite(name: string, create: () => Keyspace): void {
         keyspace.remove(key, entry);
         expect([keyspace.get(key), keyspace.has(key)]).toEqual([undefined, false]);
       }
-      expect([keyspace.size, keyspace.accountedBytes, keyspace.keyBytes, keyspace.valueBytes]).toEqual([
-        0, 0, 0, 0,
-      ]);
+      expect([
+        keyspace.size,
+        keyspace.accountedBytes(ENGINE_COSTS),
+        keyspace.keyBytes,
+        keyspace.valueBytes,
+      ]).toEqual([0, 0, 0, 0]);
     });
 
     test("an overwrite keeps position and expiry, and shows through every handle", () => {
@@ -287,11 +290,11 @@ export class Model {
     const { keyspace } = this;
     const records = [...this.records.values()];
     const bytesOf = ({ key, expiresAtMs }) =>
-      entryBytes(key, bytesOfValue(keyspace.get(key).value), expiresAtMs !== NEVER_MS);
+      entryBytes(ENGINE_COSTS, key, bytesOfValue(keyspace.get(key).value), expiresAtMs !== NEVER_MS);
     same(keyspace.size, records.length, "size");
     same(keyspace.sizeOf(2), records.filter(({ key }) => databaseOf(key) === 2).length, "size of a database");
     same(
-      keyspace.accountedBytes,
+      keyspace.accountedBytes(ENGINE_COSTS),
       records.reduce((sum, record) => sum + bytesOf(record), 0),
       "accounted bytes",
     );

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ENTRY_OVERHEAD_BYTES, EXPIRY_OVERHEAD_BYTES } from "../../src/store/memory-cost.ts";
+import { ENGINE_COSTS } from "../../src/store/memory-cost.ts";
 import { ShardDriver } from "./shard-driver.ts";
 
 function filled(): ShardDriver {
@@ -80,7 +80,7 @@ describe("queries", () => {
       9 + 19,
       2,
       1,
-      9 + 19 + 2 * ENTRY_OVERHEAD_BYTES + EXPIRY_OVERHEAD_BYTES,
+      9 + 19 + 2 * ENGINE_COSTS.entryBytes + ENGINE_COSTS.expiryBytes,
     ]);
     expect([shard.machine.entryCount, shard.machine.keyBytes, shard.machine.valueBytes]).toEqual([2, 9, 19]);
   });

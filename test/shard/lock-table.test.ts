@@ -197,7 +197,9 @@ describe("key-based holders", () => {
     const shard = new ShardDriver();
     shard.set(LOCK, HOLDER, LEASE);
     shard.set("lock:user", "data", LEASE);
-    expect(shard.machine.coldest({ bytes: 0, entries: 2 }, 2).map(({ key }) => key)).toEqual(["lock:user"]);
+    expect(shard.machine.victims.coldest({ bytes: 0, entries: 2 }, 2).map(({ key }) => key)).toEqual([
+      "lock:user",
+    ]);
   });
 });
 

@@ -5,6 +5,7 @@ import { logIndex } from "../../src/base/ids.ts";
 import type { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { TagWalk } from "../../src/shard/tag-walk.ts";
 import { SortedSet } from "../../src/store/collections/sorted-set.ts";
+import { ENGINE_COSTS } from "../../src/store/memory-cost.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard/shard-driver.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 
@@ -70,5 +71,8 @@ test("the walk over tag records leaves out users' members, equal scores, and a r
   };
   expect(walked(shard.nowMs)).toEqual(["a", "d"]);
   expect(walked(shard.nowMs + 3_600_000)).toEqual(["a", "d", "restored"]);
-  expect(shard.machine.computed.pinned).toEqual({ entries: 2, bytes: shard.machine.accountedBytes });
+  expect(shard.machine.computed.pinned(ENGINE_COSTS)).toEqual({
+    entries: 2,
+    bytes: shard.machine.accountedBytes,
+  });
 });

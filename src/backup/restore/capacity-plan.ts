@@ -5,7 +5,7 @@ import type { MemberUsage } from "../../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
-import { entryBytes } from "../../store/memory-cost.ts";
+import { entryBytes, type MemoryCosts } from "../../store/memory-cost.ts";
 import { bytesOf } from "../../store/value-table.ts";
 import type { BackupEntry } from "../../wire/backup/backup-codec.ts";
 
@@ -92,10 +92,15 @@ export class BackupSize {
   readonly #pinned = new Map<ShardId, Size>();
   /** By key, the bytes of a large collection after its first piece. */
   readonly #furtherBytes = new Map<string, number>();
+  readonly #costs: MemoryCosts;
+
+  constructor(costs: MemoryCosts) {
+    this.#costs = costs;
+  }
 
   add(shard: ShardId, entry: BackupEntry): void {
     const { key, from, remainingMs } = entry;
-    const size = sizeOf(entry);
+    const size = sizeOf(this.#costs, entry);
     this.hasExpiries ||= remainingMs !== null;
     grow(this.shards, shard, size);
     if (isPinned(entry)) grow(this.#pinned, shard, size);
@@ -110,7 +115,7 @@ export class BackupSize {
       const share = shares.get(shard);
       if (share === undefined || isPinned(entry)) return true;
       if (entry.from !== undefined) return !omitted.has(entry.key);
-      const size = sizeOf(entry);
+      const size = sizeOf(this.#costs, entry);
       size.bytes += this.#furtherBytes.get(entry.key) ?? 0;
       const [used = NOTHING, whole = NOTHING] = [taken.get(shard), this.shards.get(shard)];
       const fits = UNITS.every((unit) => used[unit] + size[unit] <= share * whole[unit]);
@@ -125,9 +130,9 @@ function isPinned({ key, value }: BackupEntry): boolean {
   return typeof value !== "string" && isTagRecord(key, { isString: false, valueBytes: 0, value });
 }
 
-function sizeOf({ key, value, from, remainingMs }: BackupEntry): Size {
+function sizeOf(costs: MemoryCosts, { key, value, from, remainingMs }: BackupEntry): Size {
   if (from !== undefined) return { bytes: bytesOf(value), entries: 0 };
-  return { bytes: entryBytes(key, bytesOf(value), remainingMs !== null), entries: 1 };
+  return { bytes: entryBytes(costs, key, bytesOf(value), remainingMs !== null), entries: 1 };
 }
 
 function grow(sizes: Map<ShardId, Size>, shard: ShardId, by: Size): void {

@@ -5,6 +5,7 @@
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { hasEvicted } from "../../contracts/restore-api.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
+import { costsAt } from "../../store/memory-cost.ts";
 import { type BackupEntry, backupEntryBytes } from "../../wire/backup/backup-codec.ts";
 import type { ArchivedState } from "../archive/archive-reader.ts";
 import { type StatePiece, StateReader } from "../history/restored-state.ts";
@@ -86,9 +87,12 @@ export class StateLoad {
     const { clock, log } = this.#attempt.node;
     let reported = { shortage: "", atMs: Number.NEGATIVE_INFINITY };
     for (let validMs = MEASURE_AGAIN_MS; ; validMs *= 2) {
+      const { clusterVersion } = this.#map;
       const size = await this.#measure();
       for (const untilMs = clock.nowMs() + validMs; !size.hasExpiries || clock.nowMs() < untilMs; ) {
         const usages = await this.#usages();
+        // An upgrade changes the accounted sizes.
+        if (this.#map.clusterVersion !== clusterVersion) break;
         if (this.#isFullCache(usages)) return { size, shares: new Map() };
         const { shortage, shares } = planCapacity(this.#map, usages, size.shards);
         if (shortage === null || this.#attempt.mayBePartial) return { size, shares };
@@ -123,7 +127,7 @@ export class StateLoad {
   }
 
   async #measure(): Promise<BackupSize> {
-    const size = new BackupSize();
+    const size = new BackupSize(costsAt(this.#map.clusterVersion));
     for await (const piece of this.#pieces())
       if (piece.type === "keys")
         for (const entry of piece.entries) size.add(this.#shards.shardOf(entry.key), entry);

@@ -5,9 +5,11 @@ import { repairStateOf } from "../../cluster/settings/repair-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { restoreCheckpoint } from "../../host/group-beginning.ts";
+import type { ShardSize } from "../../replica/capacity/growth-gate.ts";
 import { repairPhaseOf } from "../../replica/repair-gate.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
+import { costsAt } from "../../store/memory-cost.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -27,6 +29,7 @@ export function createShardMachine(
     // The boot nonce is random, and only members of the cluster know it.
     hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
     onProgress: node.turns.progress,
+    clusterVersion: () => version.current,
   });
   machine.onChange = (change) => watches.onLocalChange(shard, change);
   machine.isWatched = () => watches.isListening;
@@ -42,7 +45,7 @@ export function createShardMachine(
       ? {
           version: version.current,
           scriptSteps: scriptStepsOf(node.control.map),
-          ...capacity.gate.limitsOf(shard, machine.cache, pendingBytes),
+          ...capacity.gate.limitsOf(shard, sizeAt(machine, version.current), pendingBytes),
         }
       : null;
   machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
@@ -66,6 +69,11 @@ export function createShardMachine(
     machine.foundingCheckpoint = state.checkpoint;
   }
   return machine;
+}
+
+/** The size of a replica as an entry of cluster version `version` counts it. */
+function sizeAt({ cache }: ShardMachine, version: number): ShardSize {
+  return { accountedBytes: cache.accountedBytesBy(costsAt(version)), entryCount: cache.entryCount };
 }
 
 /** Closes or opens the replicas of recovered shards, as the cluster map says. */

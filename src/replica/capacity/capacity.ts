@@ -7,7 +7,7 @@
  * within a sweep (they mostly have: they hold the same data). Where nothing may be removed, growth is refused instead.
  */
 
-import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
+import { type ClusterVersion, SINCE } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
@@ -19,7 +19,7 @@ import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
 import { HeatMeter } from "../../store/heat.ts";
-import { ENTRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
+import { costsAt } from "../../store/memory-cost.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { ShardService } from "../shard-service.ts";
@@ -52,14 +52,13 @@ const CALL_TIMEOUT_MS = 1_000;
 const NEAR_SHARE = 0.8;
 const FAR_SHARE = 0.7;
 const LEFT_SHARE = 0.9;
-const SMALLEST_KEY: Holding = Object.freeze({ bytes: ENTRY_OVERHEAD_BYTES, entries: 1 });
 
 /** What it needs of the node. */
 export interface CapacityDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly options: NodeOptions;
-  readonly version: VersionGate;
+  readonly version: ClusterVersion;
   /** What its process can take; null: as much as comes. */
   readonly memory: DataBounds | null;
   /** The same, where a memory limit is set instead. */
@@ -166,7 +165,8 @@ export class Capacity {
 
   /** There is no room for even the smallest key. */
   get isFull(): boolean {
-    return this.#limits.isBeyondCeiling(this.held, SMALLEST_KEY);
+    const bytes = costsAt(this.#node.version.current).entryBytes;
+    return this.#limits.isBeyondCeiling(this.held, { bytes, entries: 1 });
   }
 
   /**
@@ -387,7 +387,8 @@ export class Capacity {
     }
     // Tag records cannot be evicted, so the shards share what these leave of the limit.
     const all = [...held.all()].map(([shard, size]) => {
-      const pinned = this.#node.shards.machine(shard)?.cache.computed.pinned ?? { bytes: 0, entries: 0 };
+      const cache = this.#node.shards.machine(shard)?.cache;
+      const pinned = cache?.computed.pinned(cache.costs) ?? { bytes: 0, entries: 0 };
       return { shard, size, pinned };
     });
     const level = (unit: keyof Holding): number => {

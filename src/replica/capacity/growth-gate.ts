@@ -31,7 +31,7 @@ const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 /** A short key is accounted with several times the bytes that it has in the log. */
 const ACCOUNTED_PER_PENDING_BYTE = 4;
 
-type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
+export type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
 export class GrowthGate {
   limits: CapacityLimits;

@@ -49,7 +49,7 @@ export class IdleRemoval {
       const { cache } = machine;
       const steps = Math.min(stepsMax, Math.max(STEPS_MIN, Math.ceil(cache.entryCount * share)));
       this.#evictions.removeIdle(shardOfGroup(id), () =>
-        cache.idle(this.#idleTtlMs, steps, EVICTIONS_PER_ENTRY_MAX),
+        cache.victims.idle(this.#idleTtlMs, steps, EVICTIONS_PER_ENTRY_MAX),
       );
     }
   }

@@ -67,7 +67,7 @@ export class ShardEvictions {
       return;
     }
     const { volatile } = target;
-    const items = cache.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX, volatile);
+    const items = cache.victims.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX, volatile);
     // Otherwise keys that get an expiry later would be evicted for a need that has passed.
     if (volatile !== null && items.length === 0) this.#targets.delete(shard);
     this.#propose(shard, {

@@ -197,7 +197,7 @@ class Pass {
     // If the script waits for something other than a missing key, guesses would hardly find one.
     if (isOver || keys.length === 0 || this.guessedKeys.size === 0) throw ABANDONED;
     this.#guesses ??= { shard: createScratch(deps, deps.wallMs, deps.version), cursors: new ScanCursors() };
-    if (this.#guesses.shard.keyspace.accountedBytes > GUESSED_BYTES_MAX) throw ABANDONED;
+    if (this.#guesses.shard.copiedBytes > GUESSED_BYTES_MAX) throw ABANDONED;
     return runStep(this.#guesses, step, 0);
   }
 }

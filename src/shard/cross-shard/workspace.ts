@@ -252,10 +252,10 @@ export class Workspace {
   }
 
   #write(step: Step): Reply {
-    const { keyspace } = this.#scratch;
-    const bytesBefore = keyspace.accountedBytes;
+    const { keyspace, costs } = this.#scratch;
+    const bytesBefore = keyspace.accountedBytes(costs);
     const reply = runStep(this.#asked, step, 0);
-    this.#grownBytes += keyspace.accountedBytes - bytesBefore;
+    this.#grownBytes += keyspace.accountedBytes(costs) - bytesBefore;
     if (this.#grownBytes > this.deps.growthBytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
     return reply;
   }

@@ -13,7 +13,7 @@ import { guardedKeyOf, LOADING } from "../../base/computed-keys.ts";
 import type { VolatilePolicy } from "../../base/eviction-policy.ts";
 import { isCheckpointKey } from "../../base/import-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
-import { cooled, type HeatMeter, usesOf } from "../../store/heat.ts";
+import { cooled, usesOf } from "../../store/heat.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
@@ -73,7 +73,7 @@ export class Victims {
       const entry = key === null ? undefined : this.#shard.keyspace.get(key);
       if (key === null || entry === undefined) break;
       chosen.set(key, entry.version);
-      bytes += entryBytes(key, entry.valueBytes, entry.hasExpiry);
+      bytes += entryBytes(this.#shard.costs, key, entry.valueBytes, entry.hasExpiry);
       itemBytes += key.length;
     }
     this.#expiringHand.end();
@@ -85,7 +85,9 @@ export class Victims {
    * Keys that were not used for at least `idleMs`, among the next `stepsMax` of a hand of its own; up to
    * `keysMax`. Costs O(steps).
    */
-  idle(meter: HeatMeter, idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
+  idle(idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
+    const { meter } = this.#shard;
+    if (meter === null) return [];
     const items: EvictItem[] = [];
     let itemBytes = 0;
     const steps = Math.min(stepsMax, this.#shard.keyspace.size);
@@ -150,8 +152,10 @@ export class Victims {
   #mayEvict(key: string, entry: Entry): boolean {
     const retention = retentionOf(key, entry);
     const passed = this.#passed;
-    if (retention === "evictable") passed.evictableBytes += entryBytes(key, entry.valueBytes, false);
-    else if (retention === "spared") passed.sparedBytes += entryBytes(key, entry.valueBytes, false);
+    if (retention === "evictable")
+      passed.evictableBytes += entryBytes(this.#shard.costs, key, entry.valueBytes, false);
+    else if (retention === "spared")
+      passed.sparedBytes += entryBytes(this.#shard.costs, key, entry.valueBytes, false);
     if (++passed.keys >= this.#shard.keyspace.size) {
       this.#evictsSpared = passed.sparedBytes > passed.evictableBytes * SPARED_RATIO_MAX;
       this.#passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };

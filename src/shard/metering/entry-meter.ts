@@ -17,7 +17,9 @@ import { BUDGET, type Budget, budgetWith } from "./budget.ts";
 
 /** The size of the shard, which is the same on all replicas. */
 export interface MeteredShard {
-  readonly keyspace: { readonly accountedBytes: number; readonly size: number };
+  readonly keyspace: { readonly size: number };
+  readonly accountedBytes: number;
+  readonly copiedBytes: number;
   readonly options: Pick<CacheOptions, "onProgress">;
 }
 
@@ -99,7 +101,7 @@ export class EntryMeter {
 
   /** Memory that one command may use while it runs. */
   get memoryBytesMax(): number {
-    return COMMAND_MEMORY_BYTES_MAX + this.#shard.keyspace.accountedBytes;
+    return COMMAND_MEMORY_BYTES_MAX + this.#shard.copiedBytes;
   }
 
   /** Starts to count for the shard's current entry. Between entries, each query is checked against the limits of one command. */
@@ -136,9 +138,9 @@ export class EntryMeter {
 
   /** Lets the current command grow by this much, whatever the entry allows. */
   reserve(bytes: number, keys: number): void {
-    const { accountedBytes, size } = this.#shard.keyspace;
+    const { accountedBytes, keyspace } = this.#shard;
     this.#bytesMax = Math.max(this.#bytesMax, accountedBytes + bytes);
-    this.#keysMax = Math.max(this.#keysMax, size + keys);
+    this.#keysMax = Math.max(this.#keysMax, keyspace.size + keys);
   }
 
   /** Why `steps` more cannot be taken; null if they can. Charges nothing. */
@@ -149,7 +151,7 @@ export class EntryMeter {
     const budget = this.#budget;
     const used = this.#steps - this.#stepsBeforeCommand;
     if (used + weigh(steps, canPause, budget) > budget.commandSteps) return TOO_MUCH_WORK;
-    if (this.#replyBytes > budget.replyBytes(this.#shard.keyspace.accountedBytes)) return TOO_MUCH_MEMORY;
+    if (this.#replyBytes > budget.replyBytes(this.#shard.copiedBytes)) return TOO_MUCH_MEMORY;
     return this.#busy;
   }
 
@@ -182,9 +184,10 @@ export class EntryMeter {
   /** Why the shard cannot grow by this much; null if it can. */
   refusalOfGrowth(bytes: number, keys: number): ErrorReply | null {
     if (this.#isWaived) return null;
-    const { accountedBytes, size } = this.#shard.keyspace;
+    const { accountedBytes, keyspace } = this.#shard;
     const exceeds =
-      (bytes > 0 && accountedBytes + bytes > this.#bytesMax) || (keys > 0 && size + keys > this.#keysMax);
+      (bytes > 0 && accountedBytes + bytes > this.#bytesMax) ||
+      (keys > 0 && keyspace.size + keys > this.#keysMax);
     return exceeds ? OUT_OF_MEMORY : null;
   }
 
@@ -206,7 +209,7 @@ export class EntryMeter {
     this.#outsideScript.keysMax = this.#keysMax;
     if (this.entry.allows(SINCE.meteredEntries))
       this.reserve(SCRIPT_GROWTH_BYTES_MIN + 2 * argumentBytes, SCRIPT_GROWTH_KEYS_MIN + keys);
-    else this.#bytesMax = this.#shard.keyspace.accountedBytes + this.memoryBytesMax;
+    else this.#bytesMax = this.#shard.accountedBytes + this.memoryBytesMax;
   }
 
   /** The script calls a Redis command and has paid `steps` for it. Only work beyond them is charged again. */

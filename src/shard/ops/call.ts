@@ -68,7 +68,7 @@ export const callOp: LogOpSpec<CallOp> = {
       const entry = shard.keyspace.get(key);
       if (entry !== undefined && spec.copies) bytes += copiedBytes(entry.value, isInOrder);
       if (entry !== undefined) continue;
-      bytes += COLLECTION_BYTES + overheadOf(key);
+      bytes += COLLECTION_BYTES + overheadOf(shard.costs, key);
       entries++;
     }
     return { bytes, entries };

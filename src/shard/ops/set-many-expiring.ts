@@ -1,6 +1,5 @@
 import { choiceAt, readKey, readList, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { EXPIRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
@@ -53,7 +52,7 @@ export const setManyExpiringOp: LogOpSpec<SetManyExpiringOp> = withMoment<SetMan
     carry: (op, payload, commands) => setManyOp.carry(withoutExpiry(op), payload, commands),
     growth(shard, op) {
       const { bytes, entries } = setManyOp.growth(shard, withoutExpiry(op));
-      return { bytes: bytes + (op.ttlMs > NO_TTL ? op.pairs.length * EXPIRY_OVERHEAD_BYTES : 0), entries };
+      return { bytes: bytes + (op.ttlMs > NO_TTL ? op.pairs.length * shard.costs.expiryBytes : 0), entries };
     },
     notifies: setOp.notifies,
     replicates: BY_VALUE,

@@ -4,7 +4,6 @@ import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/f
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { EXPIRY_OVERHEAD_BYTES } from "../../store/memory-cost.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
@@ -73,7 +72,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   },
   growth(shard, { key, value, ttlMs }) {
     const { bytes, entries } = growthOfValue(shard, key, value.length);
-    return { bytes: bytes + (ttlMs > 0 ? EXPIRY_OVERHEAD_BYTES : 0), entries };
+    return { bytes: bytes + (ttlMs > 0 ? shard.costs.expiryBytes : 0), entries };
   },
   isPredictable: ({ condition }) => condition !== "if-version",
   notifies: [...events("string", "set"), ...events("generic", "expire")],

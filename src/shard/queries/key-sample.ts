@@ -37,7 +37,7 @@ export const keySampleQuery: QuerySpec<KeySampleQuery> = {
     count: reader.varint(),
   }),
   carry: () => {},
-  answer({ shard: { keyspace }, isAlone }, { database, prefix, position, count }) {
+  answer({ shard: { keyspace, costs }, isAlone }, { database, prefix, position, count }) {
     // Replicas have different samples, so there is none in a log entry.
     if (isAlone !== true) return [-1, keyspace.size, 0, [], []];
     const keys: string[] = [];
@@ -50,7 +50,7 @@ export const keySampleQuery: QuerySpec<KeySampleQuery> = {
       keyBytes += name.length;
       if (databaseOf(name) === database && keyOf(name).startsWith(prefix)) {
         keys.push(keyOf(name));
-        sizes.push(entryBytes(name, entry.valueBytes, entry.hasExpiry));
+        sizes.push(entryBytes(costs, name, entry.valueBytes, entry.hasExpiry));
       }
       return true;
     });

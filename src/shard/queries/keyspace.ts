@@ -128,8 +128,8 @@ export const statsQuery: QuerySpec<StatsQuery> = {
   write: () => {},
   read: () => ({ type: "stats" }),
   carry: () => {},
-  answer({ shard: { keyspace, revision, sessions } }) {
+  answer({ shard: { keyspace, revision, sessions, accountedBytes } }) {
     const bytes = keyspace.keyBytes + keyspace.valueBytes;
-    return [keyspace.size, bytes, revision, sessions.size, keyspace.accountedBytes];
+    return [keyspace.size, bytes, revision, sessions.size, accountedBytes];
   },
 };

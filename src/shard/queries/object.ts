@@ -42,7 +42,7 @@ export const objectQuery: QuerySpec<ObjectQuery> = {
     const meter = isAlone ? shard.meter : null;
     const idleMs = meter?.tellsIdle === true ? meter.idleMs(entry.heat) : -1;
     const uses = meter?.countsUses === true ? usesOf(entry.heat) : -1;
-    const bytes = entryBytes(key, entry.valueBytes, entry.hasExpiry);
+    const bytes = entryBytes(shard.costs, key, entry.valueBytes, entry.hasExpiry);
     const isLegacy = limits === null && !shard.entry.allows(SINCE.encodingByMembers);
     const encoding = isLegacy
       ? storedEncodingOf(entry.value)

@@ -40,7 +40,7 @@ export function exceededLimitOf(shard: ShardState, steps: readonly Step[]): Repl
   }
   scratch.beginEntry({
     ...entry.rules,
-    bytesMax: entry.rules.bytesMax - keyspace.accountedBytes + scratch.keyspace.accountedBytes,
+    bytesMax: entry.rules.bytesMax - shard.accountedBytes + scratch.accountedBytes,
     keysMax: entry.rules.keysMax - keyspace.size + scratch.keyspace.size,
   });
   return runSteps(scratch, keyed, 0).find(isLimitReply) ?? null;

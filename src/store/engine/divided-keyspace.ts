@@ -17,6 +17,7 @@ import type {
   Keyspace,
   KeyspaceSnapshot,
 } from "../keyspace.ts";
+import type { MemoryCosts } from "../memory-cost.ts";
 import { kindOf, type StoredValue } from "../value-table.ts";
 import {
   type Halves,
@@ -84,8 +85,8 @@ export class DividedKeyspace implements Keyspace, Halves {
     return this.staying.valueBytes + this.leaving.valueBytes;
   }
 
-  get accountedBytes(): number {
-    return this.staying.accountedBytes + this.leaving.accountedBytes;
+  accountedBytes(costs: MemoryCosts): number {
+    return this.staying.accountedBytes(costs) + this.leaving.accountedBytes(costs);
   }
 
   get heapBytes(): number {

@@ -182,8 +182,8 @@ export function mergedComputed(halves: Halves): ComputedKeys {
     get candidateCount() {
       return one.candidateCount + other.candidateCount;
     },
-    get pinned() {
-      const [first, second] = [one.pinned, other.pinned];
+    pinned(costs) {
+      const [first, second] = [one.pinned(costs), other.pinned(costs)];
       return { bytes: first.bytes + second.bytes, entries: first.entries + second.entries };
     },
     guardOf: (key) => one.guardOf(key) ?? other.guardOf(key),

@@ -21,12 +21,7 @@ import {
   type KeyspaceSnapshot,
   NEVER_MS,
 } from "../keyspace.ts";
-import {
-  DATABASE_OVERHEAD_BYTES,
-  ENTRY_OVERHEAD_BYTES,
-  EXPIRY_OVERHEAD_BYTES,
-  OUTSIDE_HEAP_BYTES_MIN,
-} from "../memory-cost.ts";
+import { type MemoryCosts, OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
 import { bytesOf, type StoredValue } from "../value-table.ts";
 import { BlockLoader, type EngineParts } from "./block-loader.ts";
 import { ByteAccess } from "./byte-access.ts";
@@ -98,11 +93,12 @@ export class SegmentKeyspace implements Keyspace, Records {
     });
   }
 
-  get accountedBytes(): number {
+  accountedBytes(costs: MemoryCosts): number {
     const overhead =
-      this.size * ENTRY_OVERHEAD_BYTES +
-      this.#expiries.size * EXPIRY_OVERHEAD_BYTES +
-      this.#otherKeys * DATABASE_OVERHEAD_BYTES;
+      this.size * costs.entryBytes +
+      this.#expiries.size * costs.expiryBytes +
+      this.#otherKeys * costs.databaseBytes +
+      this.computed.guardCount * costs.guardBytes;
     return this.keyBytes + this.valueBytes + overhead;
   }
 

@@ -86,7 +86,7 @@ it("evicts nothing while a member may run an older release", async () => {
 it("volatile-ttl takes the soonest keys, and spares one that has become persistent since", () => {
   const shard = new ShardDriver();
   for (const seconds of [50, 10, 40, 20, 30]) shard.set(`k${seconds}`, "1", { ttlMs: seconds * 1_000 });
-  const items = shard.machine.coldest({ bytes: 0, entries: 2 }, 10, "volatile-ttl");
+  const items = shard.machine.victims.coldest({ bytes: 0, entries: 2 }, 10, "volatile-ttl");
   expect(items.map(({ key }) => key)).toEqual(["k10", "k20"]);
   shard.run({ type: "persist", key: "k10" });
   shard.entry([outside({ type: "evict", reason: "memory", onlyExpiring: true, items })]);

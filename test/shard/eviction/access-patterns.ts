@@ -76,7 +76,7 @@ export function shardOf(policy: "lru" | "lfu", keysMax: number, slack: number): 
     apply({ session: 1, sequence: ++sequence, lowWater: sequence, command: setCommand(key, "v") });
     const tooMany = machine.entryCount - keysMax;
     if (tooMany >= slack) {
-      const items = machine.coldest({ bytes: 0, entries: tooMany }, 1_000);
+      const items = machine.victims.coldest({ bytes: 0, entries: tooMany }, 1_000);
       apply(outside({ type: "evict", reason: "memory", items }));
     }
     return false;

@@ -164,8 +164,8 @@ describe("replicas that are fed the same entries", () => {
 });
 
 function happen(replica: CacheMachine, affair: OwnAffair): readonly EvictItem[] {
-  if (affair.type === "choose") return replica.coldest({ bytes: 0, entries: affair.entries }, 10);
-  if (affair.type === "idle") return replica.idle(affair.idleMs, 10, 10);
+  if (affair.type === "choose") return replica.victims.coldest({ bytes: 0, entries: affair.entries }, 10);
+  if (affair.type === "idle") return replica.victims.idle(affair.idleMs, 10, 10);
   if (affair.type === "query") replica.query(affair.query, null);
   else replica.noteUse(affair.key);
   return [];

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
-import { ENTRY_OVERHEAD_BYTES, EXPIRY_OVERHEAD_BYTES, entryBytes } from "../../../src/store/memory-cost.ts";
+import { ENGINE_COSTS, entryBytes } from "../../../src/store/memory-cost.ts";
 import { BOOT, NODE, outside, setCommand } from "../shard-driver.ts";
 
 /** A shard whose leader counts use, and a clock to count by. */
@@ -29,7 +29,7 @@ class Leader {
 
   /** Chooses and commits the removal; answers the keys that went. */
   evict(entries: number): string[] {
-    const items = this.machine.coldest({ bytes: 0, entries }, 1_000);
+    const items = this.machine.victims.coldest({ bytes: 0, entries }, 1_000);
     this.machine.apply(logIndex(++this.#index), 1, [outside({ type: "evict", reason: "memory", items })]);
     return items.map(({ key }) => key);
   }
@@ -86,7 +86,7 @@ describe("the choice of victims", () => {
     const gone = Array.from({ length: 20 }, (_, at) => ({ key: `gone:${at}`, version: 1 }));
     follower.machine.apply(logIndex(1_000), 1, [outside({ type: "evict", reason: "memory", items: gone })]);
     follower.machine.noteUse("key:0");
-    expect(follower.machine.coldest({ bytes: 0, entries: 3 }, 3).map(({ key }) => key)).toEqual([
+    expect(follower.machine.victims.coldest({ bytes: 0, entries: 3 }, 3).map(({ key }) => key)).toEqual([
       "key:1",
       "key:2",
       "key:3",
@@ -94,7 +94,7 @@ describe("the choice of victims", () => {
     // Without that all forty would count as used, and the first in line would go.
     const unmoved = filled(40);
     for (let at = 0; at < 40; at++) unmoved.set(`key:${at}`, "again");
-    expect(unmoved.machine.coldest({ bytes: 0, entries: 1 }, 1)).toMatchObject([{ key: "key:0" }]);
+    expect(unmoved.machine.victims.coldest({ bytes: 0, entries: 1 }, 1)).toMatchObject([{ key: "key:0" }]);
   });
 
   it("under lfu prefers what was used once to what was used often, for as many laps as it was", () => {
@@ -115,27 +115,27 @@ describe("the choice of victims", () => {
 
   it("names no key twice, and stops when there is none left", () => {
     const leader = filled(50);
-    const items = leader.machine.coldest({ bytes: 0, entries: 1_000 }, 1_000);
+    const items = leader.machine.victims.coldest({ bytes: 0, entries: 1_000 }, 1_000);
     expect(new Set(items.map(({ key }) => key)).size).toBe(50);
-    expect(new Leader().machine.coldest({ bytes: 1, entries: 1 }, 10)).toEqual([]);
+    expect(new Leader().machine.victims.coldest({ bytes: 1, entries: 1 }, 10)).toEqual([]);
   });
 
   it("frees the bytes that are wanted, as they are accounted, and not many more", () => {
     const leader = filled(100);
     const before = leader.machine.accountedBytes;
-    const items = leader.machine.coldest({ bytes: 1_000, entries: 0 }, 1_000);
+    const items = leader.machine.victims.coldest({ bytes: 1_000, entries: 0 }, 1_000);
     leader.machine.apply(logIndex(1_000), 1, [outside({ type: "evict", reason: "memory", items })]);
     const freed = before - leader.machine.accountedBytes;
     expect(freed).toBeGreaterThanOrEqual(1_000);
-    expect(freed).toBeLessThan(1_000 + ENTRY_OVERHEAD_BYTES + 10);
+    expect(freed).toBeLessThan(1_000 + ENGINE_COSTS.entryBytes + 10);
   });
 
   it("names at most as many keys as it is told, and as many bytes of keys as fit an entry well", () => {
     const leader = filled(100);
-    expect(leader.machine.coldest({ bytes: 0, entries: 100 }, 7)).toHaveLength(7);
+    expect(leader.machine.victims.coldest({ bytes: 0, entries: 100 }, 7)).toHaveLength(7);
     const long = new Leader();
     for (let at = 0; at < 20; at++) long.set(String(at).padEnd(60_000, "."));
-    expect(long.machine.coldest({ bytes: 0, entries: 20 }, 1_000)).toHaveLength(5);
+    expect(long.machine.victims.coldest({ bytes: 0, entries: 20 }, 1_000)).toHaveLength(5);
   });
 
   it("goes on with the keys of another keyspace after all were cleared", () => {
@@ -146,7 +146,9 @@ describe("the choice of victims", () => {
     ]);
     const command = setCommand("new", "1");
     leader.machine.apply(logIndex(101), 1, [{ session: 1, sequence: 101, lowWater: 101, command }]);
-    expect(leader.machine.coldest({ bytes: 0, entries: 5 }, 10)).toEqual([{ key: "new", version: 14 }]);
+    expect(leader.machine.victims.coldest({ bytes: 0, entries: 5 }, 10)).toEqual([
+      { key: "new", version: 14 },
+    ]);
   });
 });
 
@@ -156,7 +158,7 @@ describe("idle keys", () => {
     leader.nowMs += 900;
     leader.get("key:1");
     leader.nowMs += 150;
-    const idle = () => leader.machine.idle(1_000, 100, 100).map(({ key }) => key);
+    const idle = () => leader.machine.victims.idle(1_000, 100, 100).map(({ key }) => key);
     expect(idle()).toEqual([]);
     leader.nowMs += 100;
     expect(idle()).toEqual(["key:0", "key:2"]);
@@ -169,7 +171,7 @@ describe("idle keys", () => {
     leader.nowMs += offsetMs;
     leader.set("key");
     const usedAtMs = leader.nowMs;
-    while (leader.machine.idle(1_000, 10, 10).length === 0) leader.nowMs += 1;
+    while (leader.machine.victims.idle(1_000, 10, 10).length === 0) leader.nowMs += 1;
     expect(leader.nowMs - usedAtMs).toBeGreaterThanOrEqual(1_000);
     expect(leader.nowMs - usedAtMs).toBeLessThanOrEqual(1_200);
   });
@@ -179,7 +181,7 @@ describe("idle keys", () => {
     leader.nowMs += 5_000;
     const found = new Set<string>();
     for (let call = 0; call < 10; call++)
-      for (const { key } of leader.machine.idle(1_000, 10, 100)) found.add(key);
+      for (const { key } of leader.machine.victims.idle(1_000, 10, 100)) found.add(key);
     expect(found.size).toBe(100);
   });
 
@@ -188,14 +190,14 @@ describe("idle keys", () => {
     leader.nowMs = 2 ** 28 * 100 - 250;
     leader.set("key");
     leader.nowMs += 500;
-    expect(leader.machine.idle(1_000, 10, 10)).toEqual([]);
+    expect(leader.machine.victims.idle(1_000, 10, 10)).toEqual([]);
     leader.nowMs += 1_000;
-    expect(leader.machine.idle(1_000, 10, 10)).toHaveLength(1);
+    expect(leader.machine.victims.idle(1_000, 10, 10)).toHaveLength(1);
   });
 
   it("are none where nobody counts use", () => {
     const machine = new CacheMachine();
-    expect(machine.idle(1_000, 10, 10)).toEqual([]);
+    expect(machine.victims.idle(1_000, 10, 10)).toEqual([]);
   });
 });
 
@@ -203,11 +205,11 @@ describe("what a command would add", () => {
   const leader = new Leader();
   leader.set("key", "12345");
   leader.set("n", "1");
-  const whole = (key: string, value: string) => entryBytes(key, value.length, false);
+  const whole = (key: string, value: string) => entryBytes(ENGINE_COSTS, key, value.length, false);
 
   it.each([
     [setCommand("new", "1234"), { bytes: whole("new", "1234"), entries: 1 }],
-    [setCommand("new", "1", { ttlMs: 5 }), { bytes: entryBytes("new", 1, true), entries: 1 }],
+    [setCommand("new", "1", { ttlMs: 5 }), { bytes: entryBytes(ENGINE_COSTS, "new", 1, true), entries: 1 }],
     [setCommand("key", "1234567"), { bytes: 2, entries: 0 }],
     [setCommand("key", ""), { bytes: -5, entries: 0 }],
     [
@@ -260,6 +262,6 @@ describe("what a command would add", () => {
     const { bytes } = other.machine.growthOf(command);
     other.set("a key", "a value", 50);
     expect(other.machine.accountedBytes - before).toBe(bytes);
-    expect(bytes).toBe(5 + 7 + ENTRY_OVERHEAD_BYTES + EXPIRY_OVERHEAD_BYTES);
+    expect(bytes).toBe(5 + 7 + ENGINE_COSTS.entryBytes + ENGINE_COSTS.expiryBytes);
   });
 });

@@ -7,6 +7,7 @@ import { readCheckpoint } from "../../../src/disk/checkpoint-file.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { BLOCK_VALUE_BYTES_MAX } from "../../../src/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
+import { ENGINE_COSTS, HEAP_COSTS } from "../../../src/store/memory-cost.ts";
 import { decodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
 import { loaded, slicesOf, variedShard } from "./varied-shard.ts";
 
@@ -76,7 +77,10 @@ describe("a snapshot in blocks", () => {
     const expected = JSON.parse(readFileSync(new URL("key-blocks.json", import.meta.url), "utf8"));
     const machine = loaded(slices);
     expect(typesOf(slices)).toEqual(expected.records);
-    expect([machine.digest(), machine.accountedBytes]).toEqual([expected.digest, expected.accountedBytes]);
+    expect([machine.digest(), machine.accountedBytesBy(HEAP_COSTS)]).toEqual([
+      expected.digest,
+      expected.accountedBytes,
+    ]);
     expect(machine.query({ type: "get", key: "overwritten" }, null)).toBe("second");
     expect(slicesOf(machine, "blocks")).toEqual(slices);
   });
@@ -121,7 +125,7 @@ describe("a keyspace", () => {
       .find(({ type }) => type === "block");
     const keyspace = new SegmentKeyspace([1, 2]);
     keyspace.loadBlock(block, 1_000, 0);
-    expect([keyspace.computed.guardCount, keyspace.computed.pinned.entries]).toEqual([1, 1]);
+    expect([keyspace.computed.guardCount, keyspace.computed.pinned(ENGINE_COSTS).entries]).toEqual([1, 1]);
     expect(keyspace.computed.guardOf("k")).toBeDefined();
   });
 

@@ -10,8 +10,8 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/shard/store-value.ts",
-        find: "return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(key), 1);",
-        replace: "return shard.entryMeter.refusalOfGrowth(0 * overheadOf(key), 1);",
+        find: "return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(shard.costs, key), 1);",
+        replace: "return shard.entryMeter.refusalOfGrowth(0 * overheadOf(shard.costs, key), 1);",
       },
     ],
     world: "amplifying",

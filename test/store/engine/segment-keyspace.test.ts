@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/base/random.ts";
 import { KeyHasher } from "../../../src/store/engine/key-hasher.ts";
 import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
+import { ENGINE_COSTS } from "../../../src/store/memory-cost.ts";
 import { hashKind } from "../../../src/store/values/hash.ts";
 
 const MIB = 2 ** 20;
@@ -74,7 +75,8 @@ describe("memory", () => {
         const number = random.nextBelow(keys);
         if (random.nextBelow(4) === 0 && driver.keyspace.has(keyOf(number))) driver.delete(number);
         else driver.set(number, text.slice(random.nextBelow(bytesMax)));
-        if (step > 2 * keys) peak = Math.max(peak, driver.memory / driver.keyspace.accountedBytes);
+        if (step > 2 * keys)
+          peak = Math.max(peak, driver.memory / driver.keyspace.accountedBytes(ENGINE_COSTS));
       }
       expect(peak).toBeLessThan(1.5);
     },
@@ -119,11 +121,14 @@ describe("collections", () => {
     const [small, large] = [hashOf(5), hashOf(500)];
     const entry = driver.set(1, small);
     driver.set(2, large);
-    const { accountedBytes } = keyspace;
+    const accountedBytes = keyspace.accountedBytes(ENGINE_COSTS);
     keyspace.maintain();
     expect(keyspace.heapBytes).toBe(small.bytes + large.bytes);
     keyspace.maintain();
-    expect([keyspace.heapBytes, keyspace.accountedBytes]).toEqual([large.bytes, accountedBytes]);
+    expect([keyspace.heapBytes, keyspace.accountedBytes(ENGINE_COSTS)]).toEqual([
+      large.bytes,
+      accountedBytes,
+    ]);
     expect([entry.value.get("field4"), entry.valueBytes]).toEqual(["vvvvvvvv", small.bytes]);
     expect(keyspace.heapBytes).toBe(large.bytes);
   });

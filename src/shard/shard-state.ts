@@ -14,6 +14,7 @@ import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
 import { CurrentEntry, type EntryRules } from "./current-entry.ts";
+import { KeyUsage } from "./eviction/key-usage.ts";
 import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
@@ -52,6 +53,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly options: CacheOptions;
   /** Notes how much keys are used; null if nobody needs it. */
   readonly meter: HeatMeter | null;
+  readonly usage = new KeyUsage();
   keyspace: Keyspace;
   /** The cluster version and the limits of the entry that is being applied. */
   readonly entry = new CurrentEntry();
@@ -189,6 +191,13 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
    * absent.
    */
   live(key: string): Entry | undefined {
+    const entry = this.liveUntouched(key);
+    if (entry !== undefined) this.touch(entry);
+    return entry;
+  }
+
+  /** As {@link ShardState.live}, but the key does not count as used. */
+  liveUntouched(key: string): Entry | undefined {
     const entry = this.keyspace.get(key);
     if (entry === undefined) return undefined;
     if (entry.hasExpiry && this.keyspace.expiryOf(entry) <= this.machineTimeMs) {
@@ -197,7 +206,6 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     }
     if (this.keyspace.fieldExpiries.nextMs <= this.machineTimeMs && !settleFields(this, key, entry))
       return undefined;
-    this.touch(entry);
     return entry;
   }
 
@@ -214,7 +222,8 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
 
   /** Notes that the key was read or written. Only this replica knows. */
   touch(entry: Pick<Entry, "heat">): void {
-    if (this.meter?.isNeeded === true) entry.heat = this.meter.touched(entry.heat);
+    if (this.meter?.isNeeded === true)
+      entry.heat = this.usage.touched(this.meter, entry.heat, this.keyspace.size);
   }
 
   /**
@@ -226,7 +235,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.observers.beforeInsert(key);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
-    const heat = this.meter === null ? 0 : this.meter.fresh();
+    const heat = this.meter?.isNeeded === true ? this.usage.created(this.meter, key, this.keyspace.size) : 0;
     return this.keyspace.insert(key, value, revision, revision, heat);
   }
 

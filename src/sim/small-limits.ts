@@ -23,7 +23,7 @@ const IDLE_TTL_MIN_MS = 1_000;
 const IDLE_TTL_MAX_MS = 8_000;
 
 /** What a process can take where no limit was drawn: a dozen keys, of which nothing may be removed. */
-const MEMORY: DataBounds = Object.freeze({ heapBytes: 1024 * 1024, allBytes: 2_500 });
+const MEMORY: DataBounds = Object.freeze({ heapBytes: 1024 * 1024, allBytes: 1_200 });
 
 /** Of the nodes that were given `limits`; null: they obey those. */
 export function smallMemory({ maxEntries, maxMemoryBytes }: LimitOptions): DataBounds | null {

@@ -3,14 +3,19 @@
  * since the clock hand that chooses victims passed it. It belongs to one replica: it is in no snapshot and no
  * digest, and no command reads it. It only leads to proposals, which all replicas apply alike.
  *
- * Bits 0-3: uses, 0 .. `usesMax`. Bits 4-31: the time of the last use in ticks of {@link TICK_MS}, modulo
- * 2^28 (310 days).
+ * Bits 0-2: uses, 0 .. `usesMax`. Bits 3-8: the shard's epoch at the last use, or 0 if that is unknown. Bits 9-31: the time of the last use in
+ * ticks, modulo 2^23.
  */
 
-const USES_BITS = 4;
+const USES_BITS = 3;
 const USES_MASK = (1 << USES_BITS) - 1;
-const TICK_MASK = 2 ** 28 - 1;
-const TICK_MS = 100;
+/** Epochs run from 1 to this and then begin again. */
+export const EPOCH_MAX = 63;
+const TICK_SHIFT = 9;
+const TICK_MASK = 2 ** 23 - 1;
+const TICK_MS_MIN = 100;
+/** Ticks are long enough that their counter spans this many idle times. A new leader first looks at a key after up to two and a quarter. */
+const IDLE_TIMES_SPANNED = 4;
 
 /** The highest number of uses that each policy counts. @see docs/decisions/0012-eviction.md */
 export const USES_MAX = Object.freeze({
@@ -27,9 +32,11 @@ export class HeatMeter {
   /** May change: what was counted beyond it fades as the hand passes. */
   usesMax: number;
   readonly #nowMs: (() => number) | null;
+  readonly #tickMs: number;
 
   /** `nowMs` returns monotonic milliseconds and is called at every use; null if idle times are not needed. */
-  constructor(usesMax: number, nowMs: (() => number) | null) {
+  constructor(usesMax: number, nowMs: (() => number) | null, idleTtlMs = 0) {
+    this.#tickMs = Math.max(TICK_MS_MIN, Math.ceil((IDLE_TIMES_SPANNED * idleTtlMs) / TICK_MASK));
     this.usesMax = usesMax;
     this.#nowMs = nowMs;
   }
@@ -49,21 +56,20 @@ export class HeatMeter {
     return this.usesMax > 1;
   }
 
-  /** For a new key, which has not been used yet. */
+  /** For a key of whose use nothing is known. */
   fresh(): number {
-    return this.#nowMs === null ? 0 : (Math.floor(this.#nowMs() / TICK_MS) & TICK_MASK) << USES_BITS;
+    return this.#nowMs === null ? 0 : (Math.floor(this.#nowMs() / this.#tickMs) & TICK_MASK) << TICK_SHIFT;
   }
 
-  /** After one more use. Allocates nothing. */
-  touched(heat: number): number {
-    const uses = heat & USES_MASK;
-    return this.fresh() | (uses < this.usesMax ? uses + 1 : uses);
+  /** For a key that is used now, in `epoch`, and has `uses` with that. */
+  used(epoch: number, uses: number): number {
+    return this.fresh() | (epoch << USES_BITS) | Math.min(uses, this.usesMax);
   }
 
   /** How long the key has not been used, in milliseconds, rounded down to a tick. */
   idleMs(heat: number): number {
-    const ticks = ((this.fresh() >>> USES_BITS) - (heat >>> USES_BITS)) & TICK_MASK;
-    return Math.max(0, ticks - 1) * TICK_MS;
+    const ticks = ((this.fresh() >>> TICK_SHIFT) - (heat >>> TICK_SHIFT)) & TICK_MASK;
+    return Math.max(0, ticks - 1) * this.#tickMs;
   }
 }
 
@@ -75,4 +81,14 @@ export function usesOf(heat: number): number {
 /** The hand passed the key: one use less. Only if there is one. */
 export function cooled(heat: number): number {
   return heat - 1;
+}
+
+/** `heat` with its uses set to 0. */
+export function withoutUses(heat: number): number {
+  return heat & ~USES_MASK;
+}
+
+/** The epoch of the last use; 0 if it is unknown. */
+export function epochOf(heat: number): number {
+  return (heat >>> USES_BITS) & EPOCH_MAX;
 }

@@ -177,6 +177,8 @@ export interface Keyspace {
    * is 0 or an earlier result. Returns the next position, 0 after the last key, and -1 if `visit` has returned false.
    */
   sample(position: number, visit: (key: string, entry: Entry) => boolean): number;
+  /** The revision after which about `share` of the keys were created. An estimate that differs between replicas. */
+  revisionBeforeNewest(share: number): number;
   snapshot(): KeyspaceSnapshot;
   /**
    * Adds the keys of an untrusted block, and returns the creation revision of the last one. They must be absent, and created after all other keys

@@ -94,7 +94,7 @@ describe("LATENCY", () => {
 describe("MEMORY and DEBUG", () => {
   test("tell what a key takes, and that there is none", async () => {
     await fixture.ask("SET", "k", "x".repeat(1_000));
-    expect(await fixture.ask("MEMORY", "USAGE", "k")).toBe(1_151);
+    expect(await fixture.ask("MEMORY", "USAGE", "k")).toBe(1_057);
     expect(await fixture.ask("MEMORY", "USAGE", "none")).toBeNull();
     expect(await fixture.ask("DEBUG", "OBJECT", "k")).toMatchObject({
       text: expect.stringContaining("encoding:raw"),

@@ -96,6 +96,8 @@ export class Capacity {
   readonly #heldBack = new Set<ShardId>();
   readonly #counters = { asks: 0, callsFailed: 0, hintsSent: 0, hintsReceived: 0 };
   #checkScheduled = false;
+  /** The cluster version when all replicas were last counted. Their sizes depend on it, and a starting node learns it after it has opened them. */
+  #countedVersion = 0;
   /** The limit was passed, and has not been left by far since. */
   #reached = false;
   /** It was said that the node will soon be full. */
@@ -113,13 +115,13 @@ export class Capacity {
     this.#limits = new CapacityLimits(options);
     const { idleTtlMs, usesMax } = this.limits;
     const nowMs = (): number => clock.nowMs();
-    this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null);
+    this.meter = new HeatMeter(usesMax, idleTtlMs > 0 ? nowMs : null, idleTtlMs);
     this.#memory = new MemoryHeadroom(node.memory, this.held, node.beside);
     this.#processMemory = new MemoryHeadroom(node.memory ?? node.processMemory, this.held, node.beside);
     this.gate = new GrowthGate(this.limits, this.held, this.#memory, nowMs, this.#processMemory);
     // A write may be too large for a node that is not full.
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
-    this.#evictions = new ShardEvictions(shards, nowMs);
+    this.#evictions = new ShardEvictions(shards, clock);
     this.#idle = new IdleRemoval(idleTtlMs, this.#evictions, nowMs);
     calls.handle(MAKE_ROOM, (params, { node }) => this.#makeRoomFor(roomRequestOf(params), node));
     calls.handle(KEYS_USED, (params) => this.#noteUsed(usedKeysOf(params)));
@@ -209,6 +211,7 @@ export class Capacity {
     this.#checkScheduled = true;
     this.#node.clock.defer(() => {
       this.#checkScheduled = false;
+      if (this.#countedVersion !== this.#node.version.current) this.#recount();
       this.#followShare();
       if (!this.limits.isOver(this.held)) return;
       this.#tellCrossing(true);
@@ -262,6 +265,7 @@ export class Capacity {
       present.add(shard);
       this.#count(shard, machine.cache);
     }
+    this.#countedVersion = this.#node.version.current;
     this.held.keepOnly(present);
     this.#followShare();
     const isOver = this.limits.volatile !== null && this.limits.isOver(this.held);

@@ -8,6 +8,7 @@
 import type { VolatilePolicy } from "../../base/eviction-policy.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { OutcomeSink } from "../../host/state-machine.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { EvictItem, EvictOp } from "../../shard/ops/evict.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { ShardService } from "../shard-service.ts";
@@ -25,20 +26,20 @@ interface Target extends Holding {
 
 export class ShardEvictions {
   readonly #service: ShardService;
-  readonly #nowMs: () => number;
+  readonly #clock: Clock;
   readonly #targets = new Map<ShardId, Target>();
-  /** Shards with a removal under way. */
+  /** Shards with a removal under way, or with a search for victims that continues in the next turn. */
   readonly #proposed = new Set<ShardId>();
   readonly counters = { proposals: 0 };
 
-  constructor(service: ShardService, nowMs: () => number) {
+  constructor(service: ShardService, clock: Clock) {
     this.#service = service;
-    this.#nowMs = nowMs;
+    this.#clock = clock;
   }
 
   /** `shard`, which this node leads, is to hold no more than `target`. Of two targets the lower one counts, unless their policies differ. */
   shrink(shard: ShardId, target: Holding, volatile: VolatilePolicy | null = null): void {
-    const nowMs = this.#nowMs();
+    const nowMs = this.#clock.nowMs();
     const before = this.#targets.get(shard);
     const known = before !== undefined && before.untilMs > nowMs && before.volatile === volatile;
     this.#targets.set(shard, {
@@ -62,12 +63,25 @@ export class ShardEvictions {
     const leads = this.#service.group(shard)?.isReadyLeader === true;
     const bytes = (cache?.accountedBytes ?? 0) - target.bytes;
     const entries = (cache?.entryCount ?? 0) - target.entries;
-    if (cache === undefined || !leads || target.untilMs <= this.#nowMs() || (bytes <= 0 && entries <= 0)) {
+    if (
+      cache === undefined ||
+      !leads ||
+      target.untilMs <= this.#clock.nowMs() ||
+      (bytes <= 0 && entries <= 0)
+    ) {
       this.#targets.delete(shard);
       return;
     }
     const { volatile } = target;
     const items = cache.victims.coldest({ bytes, entries }, EVICTIONS_PER_ENTRY_MAX, volatile);
+    if (items.length === 0 && cache.victims.wasInterrupted) {
+      this.#proposed.add(shard);
+      this.#clock.defer(() => {
+        this.#proposed.delete(shard);
+        this.#advance(shard);
+      });
+      return;
+    }
     // Otherwise keys that get an expiry later would be evicted for a need that has passed.
     if (volatile !== null && items.length === 0) this.#targets.delete(shard);
     this.#propose(shard, {

@@ -2,10 +2,12 @@
  * Which keys a leader proposes to remove: the least used ones if memory is short, and those that were not
  * used for the idle time. Choosing changes no state that replicas share.
  *
- * The first is CLOCK with a counter. A hand walks over the keys. If a key was used since the last pass, its
- * counter is lowered and it stays; otherwise it is a victim. With a counter of one bit (`lru`) the result
- * matches exact LRU; with three bits (`lfu`) it prefers keys that are used often. A victim costs 1.2 to 1.6
- * steps on average, and at most 32.
+ * `lru` is CLOCK. The main hand walks over the keys. If a key was used since the last pass, its counter is lowered and it stays; otherwise
+ * it is a victim. That hand never takes a recently used key, whatever its counter says.
+ *
+ * `lfu` is S3-FIFO with an adaptive small queue. The probation hand comes first, and takes new keys that were not used again. The main hand
+ * supplies the remaining victims, with a counter of three bits.
+ * @see Yang et al., "FIFO queues are all you need for cache eviction", SOSP 2023
  * @see docs/decisions/0012-eviction.md for the measurements
  */
 
@@ -13,7 +15,7 @@ import { guardedKeyOf, LOADING } from "../../base/computed-keys.ts";
 import type { VolatilePolicy } from "../../base/eviction-policy.ts";
 import { isCheckpointKey } from "../../base/import-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
-import { cooled, usesOf } from "../../store/heat.ts";
+import { cooled, USES_MAX, usesOf, withoutUses } from "../../store/heat.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
@@ -21,12 +23,17 @@ import type { EvictItem } from "../ops/evict.ts";
 import type { ShardState } from "../shard-state.ts";
 import { ClockHand } from "./clock-hand.ts";
 import { ExpiringHand } from "./expiring-hand.ts";
+import { MAIN_HAND, PROBATION_HAND } from "./ghosts.ts";
+import { RECENT_EPOCHS } from "./key-usage.ts";
+import { ProbationHand } from "./probation-hand.ts";
 
-/** Keys looked at for one victim. If all were used, the least used one is taken. */
-const STEPS_PER_VICTIM_MAX = 32;
+/** Keys that a volatile policy compares for one victim. */
+const SAMPLE_KEYS_MAX = 32;
+/** Laps over a small shard for one proposal: enough to age and cool any key. */
+const LAPS_MAX = 32;
 /** What a hand walks for one victim on average, rounded up. */
 const STEPS_PER_VICTIM = 2;
-/** Pinned and spared keys that the hand passes for one proposal. */
+/** Keys other than victims that the hands pass for one proposal, which bounds the pause. */
 const SKIPS_MAX = 20_000;
 /** Spared keys are evicted like others when they hold more than this many times the bytes of those. */
 const SPARED_RATIO_MAX = 8;
@@ -44,9 +51,14 @@ export class Victims {
   readonly #hand: ClockHand;
   readonly #idleHand: ClockHand;
   readonly #expiringHand: ExpiringHand;
+  readonly #probationHand = new ProbationHand();
   /** Victims that were chosen here and are not known to be removed yet. */
   #chosenHere = 0;
   #skipsLeft = 0;
+  /** Keys that the main hand has passed since the last evictable one that was not recent. */
+  #stepsWithoutOldKey = 0;
+  /** The current choice has passed keys that a later one need not pass again, or may take. */
+  #hasAdvanced = false;
   /** What the hand has passed since it last decided on `#evictsSpared`, which it does once per lap. */
   #passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
   #evictsSpared = false;
@@ -58,27 +70,40 @@ export class Victims {
     this.#expiringHand = new ExpiringHand(shard);
   }
 
-  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Costs O(answer). With a `volatile` policy, only keys that expire. */
+  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Fewer if {@link Victims.wasInterrupted}. With a `volatile` policy, only keys that expire. */
   coldest(wanted: Wanted, keysMax: number, volatile: VolatilePolicy | null = null): EvictItem[] {
-    const hand = volatile === null ? this.#hand : this.#expiringHand;
+    const { keyspace, meter, usage, costs } = this.#shard;
     const countsUses = volatile !== "volatile-ttl" && volatile !== "volatile-random";
+    const hasProbation = countsUses && meter?.countsUses === true;
+    if (hasProbation) this.#probationHand.begin(keyspace, usage.ghosts.probationShare);
+    else this.#forgetProbation();
     this.#expiringHand.begin(volatile === "volatile-ttl");
     const chosen = new Map<string, number>();
-    this.#skipsLeft = Math.min(SKIPS_MAX, this.#shard.keyspace.size * STEPS_PER_VICTIM_MAX);
+    this.#skipsLeft = Math.min(SKIPS_MAX, keyspace.size * LAPS_MAX);
+    this.#hasAdvanced = false;
     let bytes = 0;
     let itemBytes = 0;
     while (bytes < wanted.bytes || chosen.size < wanted.entries) {
       if (chosen.size >= keysMax || itemBytes >= ITEM_BYTES_MAX) break;
-      const key = this.#nextVictim(hand, countsUses, chosen);
-      const entry = key === null ? undefined : this.#shard.keyspace.get(key);
+      const unproven = this.#nextUnproven(volatile !== null);
+      const key =
+        unproven ?? (volatile === null ? this.#nextUnused(chosen) : this.#nextExpiring(countsUses, chosen));
+      const entry = key === null ? undefined : keyspace.get(key);
       if (key === null || entry === undefined) break;
       chosen.set(key, entry.version);
-      bytes += entryBytes(this.#shard.costs, key, entry.valueBytes, entry.hasExpiry);
+      if (hasProbation) usage.ghosts.add(key, unproven === null ? MAIN_HAND : PROBATION_HAND, keyspace.size);
+      bytes += entryBytes(costs, key, entry.valueBytes, entry.hasExpiry);
       itemBytes += key.length;
     }
     this.#expiringHand.end();
+    this.#probationHand.end();
     this.#chosenHere += chosen.size;
     return [...chosen].map(([key, version]) => ({ key, version }));
+  }
+
+  /** Whether the last {@link Victims.coldest} stopped at its bound on the pause, and another call will get further. */
+  get wasInterrupted(): boolean {
+    return this.#skipsLeft <= 0 && this.#hasAdvanced;
   }
 
   /**
@@ -110,6 +135,7 @@ export class Victims {
   keepPace(victims: number): void {
     const own = Math.min(this.#chosenHere, victims);
     this.#chosenHere -= own;
+    if (own < victims) this.#forgetProbation();
     if (this.#shard.meter?.isNeeded !== true) return;
     const hand = this.#hand;
     for (let step = (victims - own) * STEPS_PER_VICTIM; step > 0 && hand.next(); step--) {
@@ -122,28 +148,70 @@ export class Victims {
   sweep(): void {
     this.#hand.sweep();
     this.#idleHand.sweep();
+    this.#shard.usage.ghosts.trim(this.#shard.keyspace.size);
   }
 
-  #nextVictim(
-    hand: ClockHand | ExpiringHand,
-    countsUses: boolean,
-    chosen: ReadonlyMap<string, number>,
-  ): string | null {
+  #forgetProbation(): void {
+    this.#probationHand.reset();
+    this.#shard.usage.ghosts.clear();
+  }
+
+  /** The next key that ends its probation unused. The others start again without uses: a burst after a write says little about later use. */
+  #nextUnproven(onlyExpiring: boolean): string | null {
+    const hand = this.#probationHand;
+    for (; this.#skipsLeft > 0 && hand.next(); this.#skipsLeft--) {
+      const { key, entry } = hand;
+      this.#hasAdvanced = true;
+      if (entry === undefined || (onlyExpiring && !entry.hasExpiry)) continue;
+      if (usesOf(entry.heat) > 0) entry.heat = withoutUses(entry.heat);
+      else if (retentionOf(key, entry) === "evictable") return key;
+    }
+    return null;
+  }
+
+  /** The next key that is neither used nor recent. Neighbours in order of creation may all be hot, so the bound on the pause forces no victim. */
+  #nextUnused(chosen: ReadonlyMap<string, number>): string | null {
+    const { usage, keyspace } = this.#shard;
+    const hand = this.#hand;
+    for (; this.#skipsLeft > 0 && hand.next(); this.#skipsLeft--) {
+      const { key, entry } = hand;
+      this.#stepsWithoutOldKey++;
+      if (entry === undefined || chosen.has(key) || !this.#mayEvict(key, entry)) continue;
+      this.#hasAdvanced = true;
+      const { heat } = entry;
+      if (usage.ageOf(heat) >= RECENT_EPOCHS) {
+        this.#stepsWithoutOldKey = 0;
+        if (usesOf(heat) === 0) return key;
+        entry.heat = cooled(heat);
+      } else if (this.#stepsWithoutOldKey > keyspace.size) {
+        // Only recent keys are left, so the least recent of them have to go.
+        this.#stepsWithoutOldKey = 0;
+        usage.endEpoch();
+      }
+    }
+    return null;
+  }
+
+  /** Likewise among the keys that expire. The hand samples them, so the coldest of a few is not among the hottest. */
+  #nextExpiring(countsUses: boolean, chosen: ReadonlyMap<string, number>): string | null {
+    const hand = this.#expiringHand;
     let coldest: string | null = null;
-    let coldestUses = Number.POSITIVE_INFINITY;
-    for (let step = 0; step < STEPS_PER_VICTIM_MAX && hand.next(); step++) {
+    let coldestRank = Number.POSITIVE_INFINITY;
+    for (let step = 0; step < SAMPLE_KEYS_MAX && hand.next(); step++) {
       const { key, entry } = hand;
       if (entry === undefined || chosen.has(key)) continue;
       if (!this.#mayEvict(key, entry)) {
         if (this.#skipsLeft-- > 0) step--;
         continue;
       }
-      const uses = usesOf(entry.heat);
-      if (uses === 0 || !countsUses) return key;
-      entry.heat = cooled(entry.heat);
-      if (uses >= coldestUses) continue;
+      const { heat } = entry;
+      const recency = Math.max(0, RECENT_EPOCHS - this.#shard.usage.ageOf(heat));
+      const rank = recency * (USES_MAX.lfu + 1) + usesOf(heat);
+      if (rank === 0 || !countsUses) return key;
+      if (recency === 0) entry.heat = cooled(heat);
+      if (rank >= coldestRank) continue;
       coldest = key;
-      coldestUses = uses;
+      coldestRank = rank;
     }
     return coldest;
   }

@@ -63,7 +63,7 @@ export const evictOp: LogOpSpec<EvictOp> = {
     let removed = 0;
     for (const { key, version } of items) {
       if (shard.isClaimed(key)) continue;
-      const entry = shard.live(key);
+      const entry = shard.liveUntouched(key);
       if (entry === undefined || entry.version !== version) continue;
       if (onlyExpiring && !entry.hasExpiry) continue;
       shard.evict(key, entry, reason);

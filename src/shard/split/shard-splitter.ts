@@ -148,6 +148,7 @@ export class ShardSplitter {
     shard.clockMarks = parent.clockMarks;
     shard.recordsUntilMs = parent.recordsUntilMs;
     shard.marksCompleteSinceMs = parent.marksCompleteSinceMs;
+    shard.usage.epoch = parent.usage.epoch;
     shard.libraries = parent.libraries;
     // After a forced recovery this child may replace a lost one, whose session ids routers still use.
     shard.sessions.raiseLastId(parent.sessions.lastId);

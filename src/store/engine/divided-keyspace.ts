@@ -196,6 +196,10 @@ export class DividedKeyspace implements Keyspace, Halves {
     return next < 0 ? next : next * HALVES + half;
   }
 
+  revisionBeforeNewest(share: number): number {
+    return (this.staying.size >= this.leaving.size ? this.staying : this.leaving).revisionBeforeNewest(share);
+  }
+
   snapshot(): KeyspaceSnapshot {
     return new MergedSnapshot(this.staying.snapshot(), this.leaving.snapshot());
   }

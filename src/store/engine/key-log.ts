@@ -105,6 +105,22 @@ export class KeyLog {
     return segments[index];
   }
 
+  /** The revision after which the newest records with at least `share` of the live bytes were created. Reads the records of one segment. */
+  revisionBeforeNewest(share: number): number {
+    let surplusBytes = -Math.max(1, share * this.#liveBytes);
+    for (let index = this.#segments.length - 1; index >= 0; index--) {
+      const { view, liveBytes, usedBytes, baseRevision } = this.#segments[index] as Segment;
+      surplusBytes += liveBytes;
+      for (let at = 0, bytes = 0; surplusBytes >= 0 && at < usedBytes; at += bytes) {
+        bytes = recordBytesAt(view, at);
+        if (placeAt(view, at) === DEAD) continue;
+        surplusBytes -= bytes;
+        if (surplusBytes < 0) return baseRevision + revisionOffsetAt(view, at) - 1;
+      }
+    }
+    return 0;
+  }
+
   /** Index of the last segment whose base is at most `revision`; -1 if there is none. */
   #indexFor(revision: number): number {
     let low = 0;

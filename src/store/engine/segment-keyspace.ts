@@ -273,6 +273,10 @@ export class SegmentKeyspace implements Keyspace, Records {
     });
   }
 
+  revisionBeforeNewest(share: number): number {
+    return this.#log.revisionBeforeNewest(share);
+  }
+
   snapshot(): KeyspaceSnapshot {
     const snapshots = this.#snapshots;
     const snapshot: SegmentSnapshot = new SegmentSnapshot(this, this.#parts(), this.#lastCreated, () =>

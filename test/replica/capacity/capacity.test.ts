@@ -250,7 +250,7 @@ describe("a node that removes nothing", () => {
 });
 
 describe("a node whose process cannot take more", () => {
-  const MEMORY = { heapBytes: 1e9, allBytes: 60_000 };
+  const MEMORY = { heapBytes: 1e9, allBytes: 27_000 };
 
   test("spares it together with leaders that have room, removes nothing, and goes on when there is room", async () => {
     const cluster = await clusterOf(12, 2, {});

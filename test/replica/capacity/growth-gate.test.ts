@@ -83,7 +83,7 @@ describe("the gate", () => {
       world.gate.onFull = full;
       world.held.bytes = 8_000;
       expect(world.admit(setCommand("far from it", "1"))).toBe(SINK);
-      world.held.bytes = 9_600;
+      world.held.bytes = 9_850;
       const first = world.admit(setCommand("a", "1"));
       const second = world.admit(setCommand("b", "1"));
       expect([first, second]).not.toContain(null);

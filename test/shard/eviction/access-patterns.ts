@@ -96,7 +96,7 @@ function keyOf(rank: number): string {
 }
 
 /** @see Gray et al., Quickly generating billion-record synthetic databases (1994) */
-function zipfRanks(random: Random, count: number, theta: number): () => number {
+export function zipfRanks(random: Random, count: number, theta: number): () => number {
   let sum = 0;
   for (let rank = 1; rank <= count; rank++) sum += rank ** -theta;
   const two = 1 + 0.5 ** theta;

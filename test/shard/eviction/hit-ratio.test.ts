@@ -19,3 +19,41 @@ describe.each(["lru", "lfu"] as const)("the policy %s", (policy) => {
     }
   });
 });
+
+/** Requests `count` keys from `first` on, and returns the number of hits. */
+function request(cache, prefix: string, count: number, first = 0): number {
+  return Array.from({ length: count }, (_, at) => cache(`${prefix}:${first + at}`)).filter(Boolean).length;
+}
+
+it.each([
+  ["lru", 1],
+  ["lfu", 1],
+  ["lfu", 8],
+] as const)(
+  "%s keeps the hottest keys, which are also the oldest, among keys that are read %i times",
+  (policy, reads) => {
+    const cache = shardOf(policy, 1_000, 16);
+    request(cache, "counter", 100);
+    let hits = 0;
+    for (let at = 0; at < 4_000; at++) {
+      for (let read = 0; read <= reads; read++) cache(`page:${at}`);
+      hits += request(cache, "counter", 1, at % 100);
+    }
+    expect(hits).toBe(4_000);
+  },
+);
+
+it("lfu admits a new working set to a full shard, and keeps it through a scan", () => {
+  const cache = shardOf("lfu", 500, 8);
+  request(cache, "old", 600);
+  for (let round = 0; round < 8; round++) request(cache, "used", 200);
+  request(cache, "scan", 5_000);
+  expect(request(cache, "used", 200)).toBe(200);
+});
+
+it("lfu lengthens probation when new keys are read again late", () => {
+  const cache = shardOf("lfu", 500, 8);
+  let hits = 0;
+  for (let at = 0; at < 4_000; at++) hits += Number(cache(`key:${at + 100}`)) + Number(cache(`key:${at}`));
+  expect(hits).toBeGreaterThan(3_500);
+});

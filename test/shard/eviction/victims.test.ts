@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
+import { IDLE_MS_MAX } from "../../../src/base/limits.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
 import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
 import { ENGINE_COSTS, entryBytes } from "../../../src/store/memory-cost.ts";
@@ -97,20 +98,33 @@ describe("the choice of victims", () => {
     expect(unmoved.machine.victims.coldest({ bytes: 0, entries: 1 }, 1)).toMatchObject([{ key: "key:0" }]);
   });
 
-  it("under lfu prefers what was used once to what was used often, for as many laps as it was", () => {
-    const leader = filled(4, "lfu");
-    for (let round = 0; round < 3; round++) leader.get("key:0");
-    leader.get("key:1");
-    expect(leader.evict(2)).toEqual(["key:2", "key:3"]);
-    expect(leader.evict(1)).toEqual(["key:1"]);
+  it("under lfu takes what was used once before what was used often", () => {
+    const leader = filled(2, "lfu");
+    leader.get("key:0", "key:0", "key:0", "key:1");
+    for (let at = 0; at < 40; at++) leader.set(`new:${at}`);
+    expect(leader.evict(42).filter((key) => key.startsWith("key:"))).toEqual(["key:1", "key:0"]);
   });
 
-  it("finds one also when every key is in use, in a bounded number of steps", () => {
-    const leader = filled(10_000);
-    for (let at = 0; at < 10_000; at++) leader.get(`key:${at}`);
-    expect(leader.evict(1)).toHaveLength(1);
-    // Each victim costs 32 steps at most, so the hand cannot have looked at all keys.
-    expect(leader.evict(200)).toHaveLength(200);
+  it("interrupts a long search instead of taking a key that is in use", () => {
+    const leader = filled(25_000);
+    for (let at = 24_999; at >= 0; at--) leader.get(`key:${at}`);
+    expect(leader.evict(1)).toEqual([]);
+    expect(leader.machine.victims.wasInterrupted).toBe(true);
+    expect(Number(leader.evict(1)[0].slice(4))).toBeGreaterThan(8_000);
+  });
+
+  it("does not ask to continue where no key may be evicted", () => {
+    const leader = new Leader("lfu");
+    leader.set("crema:import:0");
+    expect([leader.evict(1), leader.machine.victims.wasInterrupted]).toEqual([[], false]);
+  });
+
+  it("under lfu a new leader, which has seen no reads, begins with keys on probation", () => {
+    const numbers = filled(1_000, "lfu")
+      .evict(16)
+      .map((key) => Number(key.slice(4)));
+    expect(Math.min(...numbers)).toBeGreaterThan(800);
+    expect(Math.max(...numbers)).toBeLessThan(900);
   });
 
   it("names no key twice, and stops when there is none left", () => {
@@ -193,6 +207,15 @@ describe("idle keys", () => {
     expect(leader.machine.victims.idle(1_000, 10, 10)).toEqual([]);
     leader.nowMs += 1_000;
     expect(leader.machine.victims.idle(1_000, 10, 10)).toHaveLength(1);
+  });
+
+  it("are recognized after twice the longest idle time", () => {
+    let nowMs = 0;
+    const meter = new HeatMeter(1, () => nowMs, IDLE_MS_MAX);
+    const heat = meter.used(1, 1);
+    nowMs = 2 * IDLE_MS_MAX;
+    expect(meter.idleMs(heat)).toBeLessThanOrEqual(nowMs);
+    expect(meter.idleMs(heat)).toBeGreaterThan(nowMs - 3_000);
   });
 
   it("are none where nobody counts use", () => {

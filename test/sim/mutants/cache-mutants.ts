@@ -120,8 +120,8 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/store/heat.ts",
-        find: "    return Math.max(0, ticks - 1) * TICK_MS;\n",
-        replace: "    return Math.max(0, ticks - 1) * TICK_MS * 2;\n",
+        find: "    return Math.max(0, ticks - 1) * this.#tickMs;\n",
+        replace: "    return Math.max(0, ticks - 1) * this.#tickMs * 2;\n",
       },
     ],
     world: "limits",

@@ -21,6 +21,16 @@ export function linearAxis(values: readonly number[]): Axis {
   return { ticks, place: (value) => value / (intervals * step) };
 }
 
+/** Linear, between round numbers around the values, which may be negative. */
+export function fittedAxis(values: readonly number[]): Axis {
+  const min = Math.min(...values);
+  const [, step = 1] = linearAxis(values.map((value) => value - min)).ticks;
+  const first = Math.floor(min / step);
+  const intervals = Math.max(1, Math.ceil(Math.max(...values) / step) - first);
+  const ticks = Array.from({ length: intervals + 1 }, (_, at) => (first + at) * step);
+  return { ticks, place: (value) => (value / step - first) / intervals };
+}
+
 /** Logarithmic, between the powers of ten around the values. Throws `RangeError` for a value that is not above 0, or none. */
 export function decadeAxis(values: readonly number[]): Axis {
   const positive = checked(values, Number.MIN_VALUE);

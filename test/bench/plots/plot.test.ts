@@ -73,6 +73,11 @@ describe("a plot", () => {
     expect(dots(elements, 0)).toEqual([[(firstX + lastX) / 2, top + panelHeight]]);
   });
 
+  it("fits an axis to values that do not begin at 0", () => {
+    const elements = draw({ panels: [panel("fitted", [-2, 6], [1, 2])] });
+    expect(dots(elements, 0).map(([, y]) => y)).toEqual([top + panelHeight, top]);
+  });
+
   it.each([
     ["no panels", []],
     ["no points", [panel("linear", [], [])]],

@@ -2,7 +2,7 @@
  * A plot as SVG, for documents: what happens as one thing grows. The sizes stand on a logarithmic axis that one or more panels
  * share. It brings its own background, for light and for dark pages, and loads nothing.
  */
-import { type Axis, decadeAxis, linearAxis, sizeAxis } from "./axis.ts";
+import { type Axis, decadeAxis, fittedAxis, linearAxis, sizeAxis } from "./axis.ts";
 
 export interface Plot {
   readonly title: string;
@@ -16,7 +16,8 @@ export interface Plot {
 export interface Panel {
   /** Of its values, with their unit. */
   readonly label: string;
-  readonly scale: "linear" | "logarithmic";
+  /** `fitted` is linear, but need not begin at 0. */
+  readonly scale: "linear" | "fitted" | "logarithmic";
   /** At most as many as there are colours: {@link COLOURS}. */
   readonly lines: readonly Line[];
 }
@@ -38,11 +39,13 @@ export const GEOMETRY = Object.freeze({
   bottom: 56,
 });
 
-/** Each line's, in light and in dark; the second is dashed and the third dotted, for those who see no difference. */
+/** Each line's, in light and in dark; the dashes differ too, for those who see no difference. */
 const COLOURS = [
   { light: "#0550ae", dark: "#79c0ff", dash: "none" },
   { light: "#bc4c00", dark: "#ffa657", dash: "8 4" },
   { light: "#116329", dark: "#7ee787", dash: "2 3" },
+  { light: "#8250df", dark: "#d2a8ff", dash: "10 3 2 3" },
+  { light: "#59636e", dark: "#9198a1", dash: "4 4" },
 ] as const;
 const LEGEND_WIDTH = 120;
 
@@ -72,7 +75,7 @@ function panelSvg({ label, scale, lines }: Panel, sizes: Axis, top: number): rea
   if (lines.length > COLOURS.length) throw new RangeError(`${lines.length} lines in one panel`);
   const { width, left, right, panelHeight } = GEOMETRY;
   const values = lines.flatMap(({ points }) => points.map(({ value }) => value));
-  const axis = scale === "linear" ? linearAxis(values) : decadeAxis(values);
+  const axis = { linear: linearAxis, fitted: fittedAxis, logarithmic: decadeAxis }[scale](values);
   const yOf = (value: number) => pixel(top + panelHeight * (1 - axis.place(value)));
   const middle = top + panelHeight / 2;
   return [

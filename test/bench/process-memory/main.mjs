@@ -1,7 +1,7 @@
 /**
  * Resident memory and longest pauses of one node with Node.js' default heap. Needs Linux.
  *
- *     npm run bench:memory -- SCENARIO [MILLIONS [VALUE_BYTES]]
+ *     npm run bench:memory -- SCENARIO [MILLIONS [VALUE_BYTES [NODE_FLAGS]]]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +17,7 @@ const PROGRAM = fileURLToPath(new URL("../../../lib/crema-node.js", import.meta.
 const PIPELINED = 500;
 const IDLE_MS = 15_000;
 
-const [scenario, millions = "1", valueBytes = "64"] = process.argv.slice(2);
+const [scenario, millions = "1", valueBytes = "64", ...nodeFlags] = process.argv.slice(2);
 const count = Number(millions) * 1e6;
 const value = "v".repeat(Number(valueBytes));
 const keyOf = (at) => `key:${String(at).padStart(12, "0")}`;
@@ -58,7 +58,7 @@ const SCENARIOS = {
 async function start(...flags) {
   const ports = ["--port", "0", "--resp-port", "0", "--no-http", "--log-format", "json"];
   const execArgv = [...process.execArgv, "--import", new URL("probe.mjs", import.meta.url).href];
-  const child = fork(PROGRAM, [...ports, ...flags], {
+  const child = fork(PROGRAM, [...ports, ...flags, ...nodeFlags], {
     execArgv,
     stdio: ["ignore", "pipe", "inherit", "ipc"],
   });
@@ -111,7 +111,7 @@ async function send(port, total, commandOf, pipelined = PIPELINED, expected = ""
 }
 
 if (!Object.hasOwn(SCENARIOS, scenario) || !(count > 0)) {
-  console.error(`usage: main.mjs ${Object.keys(SCENARIOS).join("|")} [MILLIONS [VALUE_BYTES]]`);
+  console.error(`usage: main.mjs ${Object.keys(SCENARIOS).join("|")} [MILLIONS [VALUE_BYTES [NODE_FLAGS]]]`);
   process.exit(2);
 }
 const running = [];

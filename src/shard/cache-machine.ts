@@ -13,7 +13,7 @@ import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
-import type { MemoryCosts } from "../store/memory-cost.ts";
+import { costsAt, type MemoryCosts } from "../store/memory-cost.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
@@ -388,11 +388,12 @@ export class CacheMachine {
 
   /** Bytes as limits count them: keys, values and overhead. @see memory-cost.ts */
   get accountedBytes(): number {
-    return this.accountedBytesBy(this.costs);
+    return this.#shard.keyspace.accountedBytes(this.costs);
   }
 
-  accountedBytesBy(costs: MemoryCosts): number {
-    return this.#shard.keyspace.accountedBytes(costs);
+  /** Bytes as a log entry of `clusterVersion` counts them. */
+  accountedBytesAt(clusterVersion: number): number {
+    return this.#shard.keyspace.accountedBytes(costsAt(clusterVersion));
   }
 
   /** @see ShardState.reportedCosts */

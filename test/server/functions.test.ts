@@ -67,7 +67,8 @@ describe("over several shards", () => {
     await fixture.ask("SET", "a", "x");
     await fixture.ask("MEMORY", "USAGE", "a");
     const [name, , bytes] = (await fixture.ask("EXEC")) as readonly unknown[];
-    expect(bytes).toBe(152);
+    expect(bytes).toBe(await fixture.ask("MEMORY", "USAGE", "a"));
+    expect(bytes).toBe(58);
     expect(await fixture.ask("EVALSHA", String(name), "1", "b")).toBe(7);
   });
 });

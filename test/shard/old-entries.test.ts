@@ -2,7 +2,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
-import { HEAP_COSTS } from "../../src/store/memory-cost.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
 import { MeteredShard, script } from "./metering/metered-shard.ts";
@@ -15,7 +14,7 @@ test("entries of 0.2.0 with a packing threshold, a trim size or OBJECT ENCODING 
   for (const line of lines) {
     const { what, op, reply, bytes } = JSON.parse(line);
     const { command } = decodeSessionOp(new ByteReader(Buffer.from(op, "base64")));
-    expect([shard.run(command), shard.machine.accountedBytesBy(HEAP_COSTS)], what).toEqual([reply, bytes]);
+    expect([shard.run(command), shard.machine.accountedBytesAt(3)], what).toEqual([reply, bytes]);
   }
 });
 

@@ -9,7 +9,6 @@ import type { ShardSize } from "../../replica/capacity/growth-gate.ts";
 import { repairPhaseOf } from "../../replica/repair-gate.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
-import { costsAt } from "../../store/memory-cost.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
@@ -73,7 +72,7 @@ export function createShardMachine(
 
 /** The size of a replica as an entry of cluster version `version` counts it. */
 function sizeAt({ cache }: ShardMachine, version: number): ShardSize {
-  return { accountedBytes: cache.accountedBytesBy(costsAt(version)), entryCount: cache.entryCount };
+  return { accountedBytes: cache.accountedBytesAt(version), entryCount: cache.entryCount };
 }
 
 /** Closes or opens the replicas of recovered shards, as the cluster map says. */

@@ -8,7 +8,6 @@ import type { Entry } from "../../raft/entry.ts";
 import { ShardMachine } from "../../replica/shard-machine.ts";
 import { isSingle } from "../../shard/log-op.ts";
 import { amplifies } from "../../shard/metering/amplifiers.ts";
-import { costsAt } from "../../store/memory-cost.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -35,7 +34,7 @@ export class EntryLimitsKept implements Checker {
     if (entry.kind !== "data" || before?.index !== entry.index - 1 || bytes - before.bytes < GROWTH_BYTES_MIN)
       return;
     const { commands, rules } = decodeBatch(entry.data);
-    if (machine.cache.accountedBytesBy(costsAt(rules.version)) <= rules.bytesMax) return;
+    if (machine.cache.accountedBytesAt(rules.version) <= rules.bytesMax) return;
     if (!commands.every(({ command }) => isSingle(command) && amplifies(command, SHARD_COMMANDS))) return;
     const found = { group: id, index: entry.index, before: before.bytes, bytes, bytesMax: rules.bytesMax };
     this.#context.report("computed values stay within the limit of their entry", found, [life]);

@@ -7,7 +7,7 @@ import { readCheckpoint } from "../../../src/disk/checkpoint-file.ts";
 import { ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { BLOCK_VALUE_BYTES_MAX } from "../../../src/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
-import { ENGINE_COSTS, HEAP_COSTS } from "../../../src/store/memory-cost.ts";
+import { ENGINE_COSTS } from "../../../src/store/memory-cost.ts";
 import { decodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
 import { loaded, slicesOf, variedShard } from "./varied-shard.ts";
 
@@ -77,7 +77,7 @@ describe("a snapshot in blocks", () => {
     const expected = JSON.parse(readFileSync(new URL("key-blocks.json", import.meta.url), "utf8"));
     const machine = loaded(slices);
     expect(typesOf(slices)).toEqual(expected.records);
-    expect([machine.digest(), machine.accountedBytesBy(HEAP_COSTS)]).toEqual([
+    expect([machine.digest(), machine.accountedBytesAt(3)]).toEqual([
       expected.digest,
       expected.accountedBytes,
     ]);

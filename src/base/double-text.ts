@@ -9,6 +9,7 @@ const WHOLE_MAX = 2 ** 62;
 const ZEROS_MAX = 7;
 
 export function scoreDigits(score: number): string {
+  if (Number.isSafeInteger(score)) return String(score);
   if (Number.isNaN(score)) return "nan";
   if (!Number.isFinite(score)) return score > 0 ? "inf" : "-inf";
   if (Number.isInteger(score) && Math.abs(score) <= WHOLE_MAX) return String(BigInt(score));

@@ -2,6 +2,7 @@
  * How a query sees a key: present, absent, or present only until its expiry is committed.
  */
 
+import { listFor } from "../base/short-list.ts";
 import {
   dueHashOf,
   type Entry,
@@ -106,18 +107,24 @@ export function peekMany(
   keys: readonly string[],
   nowMs: number | null,
 ): (Entry | undefined)[] | ExpiredFirst {
-  const found: (Entry | undefined)[] = [];
+  const found = listFor<Entry | undefined>(keys.length);
+  for (let at = 0; at < keys.length; at++) {
+    const entry = peek(shard, keys[at] as string, nowMs);
+    if (entry instanceof ExpiredFirst) return expiredAmong(shard, keys.slice(at), nowMs);
+    found[at] = entry;
+  }
+  return found;
+}
+
+function expiredAmong(shard: ShardState, keys: readonly string[], nowMs: number | null): ExpiredFirst {
   const expired = new Map<string, number>();
   for (const key of keys) {
     const entry = peek(shard, key, nowMs);
     if (entry instanceof ExpiredFirst)
       for (const item of entry.items) expired.set(item.key, item.expiresAtMs);
-    else found.push(entry);
     if (expired.size >= EXPIRED_FIRST_MAX) break;
   }
-  if (expired.size > 0)
-    return new ExpiredFirst([...expired].map(([key, expiresAtMs]) => ({ key, expiresAtMs })));
-  return found;
+  return new ExpiredFirst([...expired].map(([key, expiresAtMs]) => ({ key, expiresAtMs })));
 }
 
 /** Looks several keys up and counts. */

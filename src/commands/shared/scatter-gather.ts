@@ -43,13 +43,12 @@ function splitByShard(shardApi: ShardApi, keys: NamedKeys, first: number, end: n
   for (let position = first; position < end; position++) {
     const key = keys.keyAt(position);
     const shard = shardApi.shardOf(key);
-    let part = parts.get(shard);
-    if (part === undefined) {
-      part = { shard, keys: [], positions: [] };
-      parts.set(shard, part);
+    const part = parts.get(shard);
+    if (part === undefined) parts.set(shard, { shard, keys: [key], positions: [position] });
+    else {
+      part.keys.push(key);
+      part.positions.push(position);
     }
-    part.keys.push(key);
-    part.positions.push(position);
   }
   return [...parts.values()];
 }
@@ -111,7 +110,7 @@ export function gatherByKey(
     const end = Math.min(keys.count, first + KEYS_AT_ONCE_MAX);
     const parts = splitByShard(context.shardApi, keys, first, end);
     const merge = (answers: readonly Reply[]): void => {
-      for (const [index, part] of parts.entries()) take(answers[index] ?? null, part);
+      for (let at = 0; at < parts.length; at++) take(answers[at] ?? null, parts[at] as ShardPart);
       if (context.settled) return;
       if (end === keys.count) done();
       else context.later(() => step(end));

@@ -33,9 +33,9 @@ export const MGET = defineCommand({
       reading(context, (part) => ({ type: "get-many", keys: part.keys })),
       (answer, part) => {
         const found = replyArray(answer);
-        for (const [at, position] of part.positions.entries()) {
+        for (let at = 0; at < part.positions.length; at++) {
           const value = found[at] ?? null;
-          values[position] = value;
+          values[part.positions[at] as number] = value;
           if (typeof value === "string") bytes += value.length;
         }
         if (bytes > ANSWER_BYTES_MAX) {

@@ -30,6 +30,11 @@ export class CrossShardRead {
   readonly #deadlineMs: number;
   readonly #sink: ReplySink;
   #rounds = 0;
+  /** Of the current round. */
+  #answers: Reply[] = [];
+  #left = 0;
+  #isWhole = true;
+  #failure: CremaError | null = null;
   /** Of the first round, which alone has its place among the requests of the caller; null if it has failed. */
   #firstAnswers: Reply = null;
 
@@ -48,40 +53,46 @@ export class CrossShardRead {
   }
 
   begin(): void {
+    const questions = this.#questions;
+    const leftMs = this.#leftMs;
     this.#rounds++;
-    const known = this.#questions.map(({ shard }) => this.#known.get(shard) ?? 0);
-    const answers = new Array<Reply>(known.length).fill(null);
-    let left = answers.length;
-    let failure: CremaError | null = null;
-    let isWhole = true;
-    const answered = (): void => {
-      if (--left > 0) return;
-      if (this.#rounds === 1 && failure === null) this.#firstAnswers = answers;
-      // A transaction follows its keys over a split.
-      if (failure?.code === "CREMA_MISPLACED") this.#transact();
-      else if (failure !== null) this.#sink.fail(failure);
-      else if (isWhole) this.#reply(answers);
-      else if (this.#rounds < ROUNDS) this.begin();
-      else this.#transact();
-    };
-    for (const [at, { shard, query }] of this.#questions.entries()) {
-      const before = known[at] ?? 0;
-      const question = { type: MARKED[query.type], keys: query.keys };
-      this.#shardApi.read(shard, question, "linearizable", this.#leftMs, {
-        reply: (reply) => {
-          const [applied, changed, answer] = reply as readonly [number, number, Reply];
-          answers[at] = answer;
-          // After a recovery by force a shard may number its entries from an earlier one on.
-          if (changed > before || applied < before) isWhole = false;
-          this.#known.set(shard, applied);
-          answered();
-        },
-        fail: (error) => {
-          failure ??= error;
-          answered();
-        },
-      });
+    this.#answers = new Array<Reply>(questions.length).fill(null);
+    this.#left = questions.length;
+    this.#isWhole = true;
+    // All sinks come first, because an answer at once raises what is known.
+    const sinks = questions.map(({ shard }, at) => new PartSink(this, at, this.#known.get(shard) ?? 0));
+    for (let at = 0; at < questions.length; at++) {
+      const { shard, query } = questions[at] as KeysQuestion;
+      const marked = { type: MARKED[query.type], keys: query.keys };
+      this.#shardApi.read(shard, marked, "linearizable", leftMs, sinks[at] as PartSink);
     }
+  }
+
+  /** The question at `at` has its reply. Its shard had applied the entry at `before` when this round began. */
+  onPartReply(at: number, before: number, reply: Reply): void {
+    const [applied, changed, answer] = reply as readonly [number, number, Reply];
+    this.#answers[at] = answer;
+    // After a recovery by force a shard may number its entries from an earlier one on.
+    if (changed > before || applied < before) this.#isWhole = false;
+    this.#known.set((this.#questions[at] as KeysQuestion).shard, applied);
+    this.#endPart();
+  }
+
+  onPartFailure(error: CremaError): void {
+    this.#failure ??= error;
+    this.#endPart();
+  }
+
+  #endPart(): void {
+    if (--this.#left > 0) return;
+    const failure = this.#failure;
+    if (this.#rounds === 1 && failure === null) this.#firstAnswers = this.#answers;
+    // A transaction follows its keys over a split.
+    if (failure?.code === "CREMA_MISPLACED") this.#transact();
+    else if (failure !== null) this.#sink.fail(failure);
+    else if (this.#isWhole) this.#reply(this.#answers);
+    else if (this.#rounds < ROUNDS) this.begin();
+    else this.#transact();
   }
 
   #transact(): void {
@@ -99,6 +110,26 @@ export class CrossShardRead {
 
   get #leftMs(): number {
     return Math.max(1, this.#deadlineMs - this.#shardApi.nowMs());
+  }
+}
+
+class PartSink implements ReplySink {
+  readonly #read: CrossShardRead;
+  readonly #at: number;
+  readonly #before: number;
+
+  constructor(read: CrossShardRead, at: number, before: number) {
+    this.#read = read;
+    this.#at = at;
+    this.#before = before;
+  }
+
+  reply(reply: Reply): void {
+    this.#read.onPartReply(this.#at, this.#before, reply);
+  }
+
+  fail(error: CremaError): void {
+    this.#read.onPartFailure(error);
   }
 }
 

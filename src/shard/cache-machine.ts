@@ -77,7 +77,7 @@ export class CacheMachine {
   readonly splitter: ShardSplitter;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
-  /** Whether watchers need every change. Otherwise strings may be overwritten in place. */
+  /** Whether watchers need every change. Otherwise SETs may be applied from their bytes. */
   isWatched = true;
   /** Whether reads in log entries (transactions, scripts) count as hits and misses here. All replicas run them, and only one should count. */
   countsLoggedReads = true;

@@ -17,8 +17,8 @@ const EVENT = 3;
 const SIZE = 4;
 const FIELDS = 5;
 
-/** A change whose key is a log entry has offsets instead of strings: each is the start times this, plus the length. */
-const LENGTHS = 1_024;
+/** A change whose key is a log entry has offsets instead of strings: the start of the value, and the start of the key times this plus its length. */
+const KEY_LENGTHS = 128;
 
 export class ChangeHistory {
   readonly #capacity: number;
@@ -48,7 +48,7 @@ export class ChangeHistory {
     return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length));
   }
 
-  /** Records a `put` whose key and value, each shorter than 1,024 bytes, lie in `entry`. Its bytes must never change. */
+  /** Records a `put` whose key, shorter than 128 bytes, and value lie in `entry`. Its bytes must never change. */
   recordPut(
     entry: Uint8Array,
     keyStart: number,
@@ -56,13 +56,7 @@ export class ChangeHistory {
     valueStart: number,
     valueBytes: number,
   ): void {
-    this.#add(
-      "put",
-      entry,
-      valueStart * LENGTHS + valueBytes,
-      keyStart * LENGTHS + keyBytes,
-      keyBytes + valueBytes,
-    );
+    this.#add("put", entry, valueStart, keyStart * KEY_LENGTHS + keyBytes, keyBytes + valueBytes);
   }
 
   /** Replaces the change of the same revision, if that is still kept. */
@@ -113,12 +107,13 @@ export class ChangeHistory {
     assert(type !== undefined, "a kept revision has its change", { revision });
     const entry = ring[at + KEY];
     if (entry instanceof Uint8Array) {
-      const read = (span: number): string => readLatin1(entry, Math.floor(span / LENGTHS), span % LENGTHS);
+      const keySpan = ring[at + EVENT] as number;
+      const keyBytes = keySpan % KEY_LENGTHS;
       return {
         revision,
         type: "put",
-        key: read(ring[at + EVENT] as number),
-        value: read(ring[at + VALUE] as number),
+        key: readLatin1(entry, Math.floor(keySpan / KEY_LENGTHS), keyBytes),
+        value: readLatin1(entry, ring[at + VALUE] as number, (ring[at + SIZE] as number) - keyBytes),
         event: undefined,
       };
     }
@@ -134,7 +129,7 @@ export class ChangeHistory {
   #forgetOldest(): void {
     const at = this.#placeOf(this.#last - this.#count + 1);
     this.#bytes -= this.#ring[at + SIZE] as number;
-    this.#ring.fill(undefined, at, at + FIELDS);
+    for (let field = 0; field < FIELDS; field++) this.#ring[at + field] = undefined;
     this.#count--;
   }
 

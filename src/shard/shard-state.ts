@@ -145,10 +145,10 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     return claimed.has(key) || (this.entry.allows(SINCE.exactKeyLocks) && claimed.holdsAll);
   }
 
-  /** Whether a string may be overwritten in place, with {@link ShardObserver.overwritten} as the only notification. */
-  get allowsOverwrites(): boolean {
+  /** Whether a SET may be applied from its bytes, with {@link ShardObserver.appliedEncodedSet} as the only notification. */
+  get allowsEncodedSets(): boolean {
     return (
-      this.observers.acceptsOverwrites && this.claimed.count === 0 && this.keyspace.computed.guardCount === 0
+      this.observers.acceptsEncodedSets && this.claimed.count === 0 && this.keyspace.computed.guardCount === 0
     );
   }
 
@@ -226,6 +226,11 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
       entry.heat = this.usage.touched(this.meter, entry.heat, this.keyspace.size);
   }
 
+  /** Notes that `key` is being created, and returns its heat. */
+  heatOfNewKey(key: string): number {
+    return this.meter?.isNeeded === true ? this.usage.created(this.meter, key, this.keyspace.size) : 0;
+  }
+
   /**
    * Adds an absent key, without expiry. Here and below `event` is that of the change. `isLocal`: the value comes from a key of this shard, so its
    * fields keep their deadlines; otherwise they expire at their times since 1970.
@@ -235,8 +240,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.observers.beforeInsert(key);
     if (event !== UNTOLD) this.note(key, "new");
     const revision = this.#recordValue(key, value, event);
-    const heat = this.meter?.isNeeded === true ? this.usage.created(this.meter, key, this.keyspace.size) : 0;
-    return this.keyspace.insert(key, value, revision, revision, heat);
+    return this.keyspace.insert(key, value, revision, revision, this.heatOfNewKey(key));
   }
 
   /** Overwrites a present key; its expiry stays. */

@@ -10,6 +10,7 @@ import { Hash } from "./collections/hash.ts";
 import type { ComputedKeys } from "./computed-index.ts";
 import type { FieldExpiries } from "./field-expiry-index.ts";
 import type { MemoryCosts } from "./memory-cost.ts";
+import type { Text } from "./value-bytes.ts";
 import type { StoredValue } from "./value-table.ts";
 
 /** The expiry of a key that has none, in machine milliseconds. */
@@ -142,9 +143,15 @@ export interface Keyspace {
   /** Whether `entry` came from this keyspace. */
   owns(entry: Entry): boolean;
   /** Adds an absent key, without expiry. `createdRevision` is higher than that of any key added before. */
-  insert(key: string, value: StoredValue, version: number, createdRevision: number, heat: number): Entry;
+  insert(
+    key: string,
+    value: StoredValue | Text,
+    version: number,
+    createdRevision: number,
+    heat: number,
+  ): Entry;
   /** Gives a key another value. Its position and expiry stay. */
-  replace(key: string, entry: Entry, value: StoredValue, version: number): void;
+  replace(key: string, entry: Entry, value: StoredValue | Text, version: number): void;
   /** Must be called before the collection of a key is changed in place. Read {@link Entry.value} after it. */
   willChange(key: string, entry: Entry): void;
   /** Must be called after that. `bytesBefore` is the former {@link Entry.valueBytes}. */

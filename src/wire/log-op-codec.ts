@@ -40,7 +40,7 @@ export interface Batch {
 
 /**
  * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
- * `keepsSets` allows short SETs to stay encoded; then the bytes must never change.
+ * `keepsSets` allows SETs to stay encoded; then the bytes must never change.
  */
 export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
   if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
@@ -61,13 +61,13 @@ export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
 /** `entry`: the bytes of `reader`, if SETs may stay encoded. */
 function readCommands(reader: ByteReader, count: number, entry: Uint8Array | null): SessionOp[] {
   const commands = listFor<SessionOp>(count);
-  let encoded = 0;
+  let pinnedBytesMax = 0;
   for (let done = 0; done < count; done++) {
     const command = decodeSessionOp(reader, entry);
     commands[done] = command;
-    if (command instanceof EncodedSet) encoded++;
+    if (command instanceof EncodedSet) pinnedBytesMax += command.valueBytes + PINNED_BYTES_PER_SET_MAX;
   }
-  if (encoded === 0 || entry === null || entry.length <= encoded * PINNED_BYTES_PER_SET_MAX) return commands;
+  if (pinnedBytesMax === 0 || entry === null || entry.length <= pinnedBytesMax) return commands;
   return commands.map(({ session, sequence, lowWater, command }) => ({
     session,
     sequence,
@@ -131,7 +131,7 @@ export function mayTakeLong(encoded: Uint8Array, start = 0): boolean {
   return spec !== undefined && hasEntryShare(spec);
 }
 
-/** `source`: the bytes of `reader`, if a short SET may stay encoded and refer to them. */
+/** `source`: the bytes of `reader`, if a SET may stay encoded and refer to them. */
 export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = null): SessionOp {
   const session = reader.varint();
   const sequence = reader.varint();

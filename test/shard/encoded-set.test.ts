@@ -13,7 +13,7 @@ import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { BOOT, NODE, setCommand } from "./shard-driver.ts";
 
 const KEYS = ["a", "key:2", "k".repeat(127), "k".repeat(128), "crema:load:{a}", "tag:x", "\xe9\x00"];
-const LENGTHS = [0, 1, 8, 9, 20, 24, 33, 64, 64, 64, 127, 128, 500, 512, 513, 3_000];
+const LENGTHS = [0, 1, 8, 9, 20, 24, 33, 64, 64, 64, 127, 128, 500, 512, 513, 3_000, 16_383, 16_384];
 
 function entryOf(stampMs: number, commands, isMetered = true) {
   const builder = new BatchBuilder();
@@ -90,13 +90,13 @@ test.each([1, 2, 3, 4, 5, 6])("replies, state, history and snapshots are equal (
     if (index % 20 === 0) snapshot = { source: encoded.machine.beginSnapshot(), digest: ours.digest() };
     if (index % 20 === 3 && snapshot !== null) expect(restoredDigest(snapshot.source)).toBe(snapshot.digest);
   }
-  // Only a SET that was overwritten from its bytes is not reported.
+  // Only a SET that was applied from its bytes is not reported.
   expect(decoding.heard.count - encoded.heard.count).toBeGreaterThan(20);
 });
 
 test("an entry that is much larger than its SETs is not kept alive by them", () => {
   const set = { session: 1, sequence: 1, lowWater: 1, command: setCommand("k", "v") };
-  const large = { ...set, command: setCommand("k", "v".repeat(5_000)) };
+  const large = { ...set, command: setCommand("k", "v".repeat(20_000)) };
   expect(decodeBatch(entryOf(1, [set, set]), true).commands[0]).toBeInstanceOf(EncodedSet);
   expect(decodeBatch(entryOf(1, [set, large]), true).commands).toEqual([set, large]);
 });

@@ -104,7 +104,7 @@ export class ChangeRecorder implements ShardObserver {
     else this.#write(this.#recordOf(key, VALUE, new Map([[key, [onKeyWith("HDEL", key, fields).args]]]), 0));
   }
 
-  overwritten(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
+  appliedEncodedSet(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
     this.#openGroup(null);
     const wallMs = expiresAtMs === null ? 0 : this.#settings.wallMsOf(expiresAtMs);
     writeEncodedSet(this.#writer, set, view, version, wallMs);

@@ -38,8 +38,8 @@ export class HeldChanges implements ShardObserver {
     this.changed(blank);
   }
 
-  /** A string is overwritten in place only while the shard has no watchers. */
-  overwritten(): void {}
+  /** A SET is applied from its bytes only while the shard has no watchers. */
+  appliedEncodedSet(): void {}
 
   savepoint(): () => void {
     const [count, bytesLeft] = [this.#count, this.#bytesLeft];

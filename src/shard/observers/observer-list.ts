@@ -10,15 +10,15 @@ import type { SetSpans, ShardObserver } from "./shard-observer.ts";
 export class ObserverList implements Required<ShardObserver> {
   /** Replaced instead of changed, so that an observer can be removed during a call. */
   #all: readonly ShardObserver[] = [];
-  #acceptsOverwrites = true;
+  #acceptsEncodedSets = true;
 
   get all(): readonly ShardObserver[] {
     return this.#all;
   }
 
-  /** Whether every observer implements {@link ShardObserver.overwritten}. */
-  get acceptsOverwrites(): boolean {
-    return this.#acceptsOverwrites;
+  /** Whether every observer implements {@link ShardObserver.appliedEncodedSet}. */
+  get acceptsEncodedSets(): boolean {
+    return this.#acceptsEncodedSets;
   }
 
   add(observer: ShardObserver): void {
@@ -62,8 +62,8 @@ export class ObserverList implements Required<ShardObserver> {
     for (const observer of this.#all) observer.changed?.(change);
   }
 
-  overwritten(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
-    for (const observer of this.#all) observer.overwritten?.(set, view, version, expiresAtMs);
+  appliedEncodedSet(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
+    for (const observer of this.#all) observer.appliedEncodedSet?.(set, view, version, expiresAtMs);
   }
 
   expiryChanged(key: string): void {
@@ -120,6 +120,6 @@ export class ObserverList implements Required<ShardObserver> {
 
   #replace(all: readonly ShardObserver[]): void {
     this.#all = all;
-    this.#acceptsOverwrites = all.every((observer) => observer.overwritten !== undefined);
+    this.#acceptsEncodedSets = all.every((observer) => observer.appliedEncodedSet !== undefined);
   }
 }

@@ -32,10 +32,10 @@ export interface ShardObserver {
   /** A change has got its revision. The keyspace does not reflect it yet, unless a collection was changed in place. */
   changed?(change: Change): void;
   /**
-   * Replaces all other calls for a string that was overwritten in place. The shard takes that fast path only while every observer has this
+   * Replaces all other calls for a SET that was applied from its bytes. The shard takes that fast path only while every observer has this
    * method. `view` is on the bytes of the entry, and `expiresAtMs` is machine time; null: never.
    */
-  overwritten?(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void;
+  appliedEncodedSet?(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void;
   expiryChanged?(key: string): void;
   /** Follows the change by which a hash has lost some of its fields to expiry. */
   fieldsExpired?(key: string, fields: readonly string[]): void;

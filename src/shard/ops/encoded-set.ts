@@ -1,17 +1,18 @@
 /**
- * An unconditional SET of a short value, applied from the bytes of its log entry. It has the same effect as the `set` operation, and becomes
- * that operation unless it overwrites a string in place while nothing observes the shard.
+ * An unconditional SET of a value below 16 KiB, applied from the bytes of its log entry. It has the same effect as the `set` operation, and
+ * becomes that operation if the key is a collection, has expired or is refused, or if an observer of the shard needs the value as a string.
  * @see docs/decisions/0048-byte-path.md
  */
 import { readLatin1 } from "../../base/latin1.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import { ValueBytes } from "../../store/value-bytes.ts";
 import type { SessionOp } from "../log-op.ts";
 import type { ShardState } from "../shard-state.ts";
 import { NO_TTL } from "../time-to-live.ts";
 import { SET, type SetOp, WITH_TTL } from "./set.ts";
 
-/** Longer values are never overwritten inside their record. */
-const VALUE_BYTES_MAX = 512;
+/** The largest length that a varint of two bytes holds. The store keeps longer values as strings. */
+const VALUE_BYTES_MAX = 2 ** 14 - 1;
 /** Varints of up to this many bytes are safe integers. */
 const TTL_BYTES_MAX = 7;
 /** Hashing reads this far beyond a key. */
@@ -121,33 +122,58 @@ export class EncodedSets {
     this.begin(NO_COMMANDS, false);
   }
 
-  /** Whether {@link overwrite} may be tried for `sent`, the command at `position`. */
+  /** Whether {@link apply} may be tried for `sent`, the command at `position`. */
   takes(sent: SessionOp, position: number): sent is EncodedSet {
-    if (!(sent instanceof EncodedSet) || this.#commands === NO_COMMANDS || !this.#shard.allowsOverwrites)
+    if (!(sent instanceof EncodedSet) || this.#commands === NO_COMMANDS || !this.#shard.allowsEncodedSets)
       return false;
     this.#view ??= new DataView(sent.data.buffer, sent.data.byteOffset, sent.data.length);
     if (position >= this.#hashedTo) this.#prefetch(position, this.#view);
     return true;
   }
 
-  /** Overwrites the value in place and returns its new version. Returns 0, and changes nothing, if that is not possible. */
-  overwrite(set: EncodedSet): number {
+  /** Stores the value and returns its version. Returns 0, and changes nothing, if the SET has to be decoded. */
+  apply(set: EncodedSet): number {
     const shard = this.#shard;
     const view = this.#view as DataView;
     const record = shard.keyspace.byBytes;
     const version = shard.revision + 1;
-    if (
-      !record.select(set.hash, view, set.keyStart, set.keyBytes) ||
-      record.expiresAtMs <= shard.machineTimeMs ||
-      !record.overwrite(view, set.valueStart, set.valueBytes, version)
-    )
-      return 0;
-    shard.touch(record);
-    shard.history.recordPut(set.data, set.keyStart, set.keyBytes, set.valueStart, set.valueBytes);
     const expiresAtMs = set.ttlMs === NO_TTL ? NEVER_MS : shard.machineTimeMs + set.ttlMs;
-    record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
-    shard.observers.overwritten(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
+    const exists = record.select(set.hash, view, set.keyStart, set.keyBytes);
+    if (exists && record.expiresAtMs <= shard.machineTimeMs) return 0;
+    if (exists && record.overwrite(view, set.valueStart, set.valueBytes, version)) {
+      this.#recordPut(set);
+      shard.touch(record);
+      record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
+    } else if (!this.#store(set, exists, version, expiresAtMs)) return 0;
+    shard.observers.appliedEncodedSet(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
     return version;
+  }
+
+  /** For a new key, or a value that does not fit into the record of its key. */
+  #store(set: EncodedSet, exists: boolean, version: number, expiresAtMs: number): boolean {
+    const shard = this.#shard;
+    const { keyspace } = shard;
+    const key = readLatin1(set.data, set.keyStart, set.keyBytes);
+    let entry = exists ? keyspace.get(key) : undefined;
+    if (
+      entry?.isString === false ||
+      (entry === undefined && shard.full) ||
+      shard.fence?.admits(key) === false
+    )
+      return false;
+    this.#recordPut(set);
+    const value = new ValueBytes(set.data, set.valueStart, set.valueBytes);
+    if (entry === undefined) entry = keyspace.insert(key, value, version, version, shard.heatOfNewKey(key));
+    else {
+      shard.touch(entry);
+      keyspace.replace(key, entry, value, version);
+    }
+    keyspace.setExpiry(key, entry, expiresAtMs, shard.momentAt(expiresAtMs));
+    return true;
+  }
+
+  #recordPut({ data, keyStart, keyBytes, valueStart, valueBytes }: EncodedSet): void {
+    this.#shard.history.recordPut(data, keyStart, keyBytes, valueStart, valueBytes);
   }
 
   #prefetch(first: number, view: DataView): void {

@@ -80,13 +80,13 @@ export class SessionCommands {
     return reply;
   }
 
-  /** As `#applyOne`, which decodes the SET if it cannot overwrite a value in place. */
+  /** As `#applyOne`, which decodes the SET if it cannot be applied from its bytes. */
   #applyEncoded(index: LogIndex, sent: EncodedSet): Reply | LateReply {
     const session = this.#shard.sessions.find(sent.session);
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
-    const version = session.shardCount < this.#shard.splitCount ? 0 : this.#sets.overwrite(sent);
+    const version = session.shardCount < this.#shard.splitCount ? 0 : this.#sets.apply(sent);
     if (version === 0) return this.#applyOne(index, sent);
     session.remember(sent.sequence, version);
     this.commandsApplied++;

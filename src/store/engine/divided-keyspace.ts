@@ -18,6 +18,7 @@ import type {
   KeyspaceSnapshot,
 } from "../keyspace.ts";
 import type { MemoryCosts } from "../memory-cost.ts";
+import type { Text } from "../value-bytes.ts";
 import { kindOf, type StoredValue } from "../value-table.ts";
 import {
   type Halves,
@@ -122,14 +123,20 @@ export class DividedKeyspace implements Keyspace, Halves {
   }
 
   /** A half takes keys in order of creation only, so a new key waits behind the frontier like all others. */
-  insert(key: string, value: StoredValue, version: number, createdRevision: number, heat: number): Entry {
+  insert(
+    key: string,
+    value: StoredValue | Text,
+    version: number,
+    createdRevision: number,
+    heat: number,
+  ): Entry {
     this.insertions++;
     if (this.#frontier !== null) this.#added++;
     const half = this.#frontier === null && this.#leaves(key) ? this.leaving : this.staying;
     return half.insert(key, value, version, createdRevision, heat);
   }
 
-  replace(key: string, entry: Entry, value: StoredValue, version: number): void {
+  replace(key: string, entry: Entry, value: StoredValue | Text, version: number): void {
     this.#halfOf(entry).replace(key, entry, value, version);
   }
 

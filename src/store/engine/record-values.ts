@@ -8,8 +8,9 @@
  * - a larger collection as an object on the heap, which moves most of its pages outside it.
  */
 
-import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
+import { readLatin1 } from "../../base/latin1.ts";
 import { COPIED_BYTES_MAX } from "../../base/limits.ts";
+import { isText, type Text, writeText } from "../value-bytes.ts";
 import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
 import { LargeString, LargeStrings } from "./large-strings.ts";
@@ -110,8 +111,8 @@ export class RecordValues {
   }
 
   /** Replaces the value. The record itself does not move. */
-  write(segment: Segment, at: number, value: StoredValue): void {
-    if (typeof value === "string") {
+  write(segment: Segment, at: number, value: StoredValue | Text): void {
+    if (isText(value)) {
       this.#writeText(segment, at, value, false);
       return;
     }
@@ -204,14 +205,14 @@ export class RecordValues {
     return (this.#objectAt(view, at) as LargeString).text;
   }
 
-  #writeText(segment: Segment, at: number, text: string, isCollection: boolean): void {
+  #writeText(segment: Segment, at: number, text: Text, isCollection: boolean): void {
     const { view } = segment;
     const { length } = text;
     const start = valueAt(view, at);
     const areaBytes = at + recordBytesAt(view, at) - start;
     if (length <= areaBytes && length <= INLINE_BYTES_MAX) {
       if (placeAt(view, at) !== INLINE || isCollectionAt(view, at)) this.release(segment, at);
-      writeLatin1(segment.bytes, start, text);
+      writeText(segment.bytes, start, text);
       setPlace(view, at, INLINE, isCollection, length);
       if (areaBytes - length > SLACK_BYTES) this.#fit(segment, at, length);
       return;
@@ -227,7 +228,7 @@ export class RecordValues {
       view.setInt32(start, this.#overflow.add(segment.addressOf(at), text), true);
       setPlace(view, at, OVERFLOW, isCollection);
     } else {
-      view.setInt32(start, this.#addObject(this.#large.add(text)), true);
+      view.setInt32(start, this.#addObject(this.#large.add(text as string)), true);
       setPlace(view, at, LARGE_STRING, isCollection);
     }
     this.#fit(segment, at, 0);

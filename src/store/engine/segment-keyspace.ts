@@ -22,6 +22,7 @@ import {
   NEVER_MS,
 } from "../keyspace.ts";
 import { type MemoryCosts, OUTSIDE_HEAP_BYTES_MIN } from "../memory-cost.ts";
+import { isText, type Text } from "../value-bytes.ts";
 import { bytesOf, type StoredValue } from "../value-table.ts";
 import { BlockLoader, type EngineParts } from "./block-loader.ts";
 import { ByteAccess } from "./byte-access.ts";
@@ -135,7 +136,7 @@ export class SegmentKeyspace implements Keyspace, Records {
 
   insert(
     key: string,
-    value: StoredValue,
+    value: StoredValue | Text,
     version: number,
     createdRevision: number,
     heat: number,
@@ -143,7 +144,8 @@ export class SegmentKeyspace implements Keyspace, Records {
     if (createdRevision <= this.#lastCreated || key.length > NAME_BYTES_MAX)
       throw new InvariantError("invariant broken: keys fit their limit and are added in order of creation");
     this.#lastCreated = createdRevision;
-    const inlineBytes = typeof value === "string" && value.length <= INLINE_BYTES_MAX ? value.length : 0;
+    const valueBytes = isText(value) ? value.length : bytesOf(value);
+    const inlineBytes = isText(value) && valueBytes <= INLINE_BYTES_MAX ? valueBytes : 0;
     const recordBytes = recordBytesFor(key.length, inlineBytes);
     const database = databaseOf(key);
     const segment = this.#log.append(key.length, recordBytes, createdRevision, database);
@@ -153,19 +155,20 @@ export class SegmentKeyspace implements Keyspace, Records {
     writeKey(segment.bytes, segment.view, at + HEADER_BYTES, key);
     this.values.write(segment, at, value);
     this.#index.add(this.#hashAt(segment, at), segment.addressOf(at));
-    this.#count(key, database, bytesOf(value), 1);
+    this.#count(key, database, valueBytes, 1);
     const entry = new RecordEntry(this, key, segment, at);
     this.computed.added(key, entry);
-    if (typeof value !== "string") this.fieldExpiries.added(key, value);
+    if (!isText(value)) this.fieldExpiries.added(key, value);
     return entry;
   }
 
-  replace(key: string, entry: RecordEntry, value: StoredValue, version: number): void {
+  replace(key: string, entry: RecordEntry, value: StoredValue | Text, version: number): void {
     if (this.#snapshots.length !== 0) this.#keep(key, entry);
     const segment = entry.locate();
     const { at } = entry;
-    if (typeof value !== "string" || isCollectionAt(segment.view, at)) this.fieldExpiries.update(key, value);
-    this.valueBytes += bytesOf(value) - this.values.bytesOf(segment, at);
+    if (!isText(value)) this.fieldExpiries.update(key, value);
+    else if (isCollectionAt(segment.view, at)) this.fieldExpiries.remove(key);
+    this.valueBytes += (isText(value) ? value.length : bytesOf(value)) - this.values.bytesOf(segment, at);
     this.values.write(segment, at, value);
     setVersion(segment.view, at, version);
     this.computed.changed(key);

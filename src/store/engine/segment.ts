@@ -11,6 +11,8 @@ export const SEGMENT_BYTES = SLOT_BYTES;
 export const NO_ADDRESS = 0;
 
 const SEGMENT_BYTES_MIN = 512;
+/** With fewer segments, keys that expire in order of creation leave enough garbage in the first one to start a compaction of the whole log. */
+const SEGMENTS_MIN = 16;
 const OFFSET_BITS = 15;
 const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 /** With full-sized segments, 32 GiB per keyspace. */
@@ -98,7 +100,7 @@ export class SegmentPool {
   /** A segment for a record of `recordBytes` in a log of `logBytes`. Small logs get small segments, because a node may hold thousands of shards. */
   allocate(recordBytes: number, logBytes: number): Segment {
     let bytes = SEGMENT_BYTES_MIN;
-    while (bytes < SEGMENT_BYTES && (bytes < 4 * recordBytes || 4 * bytes < logBytes)) bytes *= 2;
+    while (bytes < SEGMENT_BYTES && (bytes < 4 * recordBytes || SEGMENTS_MIN * bytes < logBytes)) bytes *= 2;
     const id = this.#freeIds.pop() ?? this.#byId.length;
     assert(id < IDS_MAX, "the segments of a keyspace have addresses", { id });
     const segment = new Segment(id, bytes, bytes === SEGMENT_BYTES ? this.#takeSlot() : null);

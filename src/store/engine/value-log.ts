@@ -5,7 +5,8 @@
  * A block is the address of its record (u32; none if the block is dead), its size and the length of the value (u16 each), then the value.
  * When a fifth of the log is garbage, the live blocks of the emptiest segment move to the end.
  */
-import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
+import { readLatin1 } from "../../base/latin1.ts";
+import { type Text, writeText } from "../value-bytes.ts";
 import { valueAt } from "./record.ts";
 import { aligned, copyRecord, NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
 
@@ -25,9 +26,9 @@ export class ValueLog {
   }
 
   /** Stores `value` for the record at address `owner`, and returns the address of its block. */
-  add(owner: number, value: string): number {
+  add(owner: number, value: Text): number {
     const block = this.allocate(owner, value.length);
-    writeLatin1(this.#pool.segmentOf(block).bytes, valueOffsetOf(block), value);
+    writeText(this.#pool.segmentOf(block).bytes, valueOffsetOf(block), value);
     return block;
   }
 
@@ -44,7 +45,7 @@ export class ValueLog {
   }
 
   /** Overwrites a block, unless `value` is too long or would leave more than a quarter of it unused. Returns whether it did. */
-  overwrite(block: number, value: string): boolean {
+  overwrite(block: number, value: Text): boolean {
     const segment = this.#pool.segmentOf(block);
     const at = offsetOf(block);
     const bytes = segment.view.getUint16(at + 4, true);
@@ -132,9 +133,9 @@ export function valueOffsetOf(block: number): number {
   return offsetOf(block) + BLOCK_HEADER_BYTES;
 }
 
-function write({ bytes, view }: Segment, at: number, value: string): void {
+function write({ bytes, view }: Segment, at: number, value: Text): void {
   view.setUint16(at + 6, value.length, true);
-  writeLatin1(bytes, at + BLOCK_HEADER_BYTES, value);
+  writeText(bytes, at + BLOCK_HEADER_BYTES, value);
 }
 
 function garbageShareOf({ usedBytes, liveBytes, bytes }: Segment): number {

@@ -63,7 +63,7 @@ export default defineConfig({
       },
     ],
     ...(IS_CI ? { reporters: ["default", new SkipReporter()] } : {}),
-    setupFiles: ["test/support/property-seed.ts"],
+    setupFiles: ["test/support/property-seed.ts", "test/support/remove-folders.ts"],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
     sequence: { sequencer: WaitingFirst },
     // Waits inside tests have limits of their own; this one is for what hangs, also on a machine that is busy with other things.

@@ -3,7 +3,7 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -13,6 +13,7 @@ import { readBackupFile } from "../../../cli/backup/backup-file.ts";
 import { decodeBackupEntries } from "../../../src/wire/backup/backup-codec.ts";
 import { ROOT } from "../../architecture/imports.ts";
 import { SHORT_LIFE } from "../../support/short-life.ts";
+import { temporaryFolders } from "../../support/temporary-folders.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { packageProgram } from "../package-program.ts";
 
@@ -60,10 +61,10 @@ async function run(
   return { code, output, errors };
 }
 
-/** A folder that goes with the test. */
+/** A folder that is removed after the tests of the file, when their nodes have stopped writing to it. */
 export async function testFolder(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "crema-test-"));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  temporaryFolders.push(folder);
   return folder;
 }
 

@@ -335,6 +335,7 @@ export class ClusterClient {
 
 export const NO_REPLICAS: Replicas = Object.freeze({
   answerHere: (_shard, _query, _floor, sink) => sink.dropped("not-leader"),
+  answers: () => {},
   appliedIndex: () => 0,
   canReadLocally: () => false,
   group: () => undefined,
@@ -346,6 +347,7 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   readBatch: (_shard, queries, sink) => refuseAll(queries.length, sink),
   readString: () => false,
   readIfHere: () => undefined,
+  reportsLocalReads: () => false,
   readSoon: () => false,
 } satisfies Replicas);
 

@@ -14,6 +14,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     writes_total: "Writes that clients sent to this node, whichever node leads their shard.",
     reads_total: "Reads that clients sent to this node, whichever node leads their shard.",
     local_reads_total: "Reads served from a local replica without contacting the leader.",
+    replica_reads_total:
+      "Linearizable reads served from a local replica, after one other voter has confirmed them.",
     request_failures_total:
       "Reads and writes of this node's clients that failed or were refused. The error codes are in docs/reference/errors.md.",
     request_retries_total:

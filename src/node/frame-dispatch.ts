@@ -5,13 +5,17 @@
 import type { Watches } from "../changes/watches.ts";
 import type { Eventual } from "../eventual/eventual.ts";
 import type { PubSub } from "../pubsub/pubsub.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import type { Forwarding } from "../routing/forwarding.ts";
+import { readConfirmationResponse, serveConfirmation } from "../routing/replica-reads/confirmation-frames.ts";
 import type { Router } from "../routing/router.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import {
+  FRAME_CONFIRM_READ,
   FRAME_EVENTUAL,
   FRAME_MESSAGES,
   FRAME_RAFT,
+  FRAME_READ_CONFIRMED,
   FRAME_REQUESTS,
   FRAME_RESPONSES,
   FRAME_WATCH,
@@ -25,6 +29,7 @@ import type { MemberReleases } from "./status/member-releases.ts";
 export interface LinkedMember extends ListeningMember {
   readonly turns: TurnWatch;
   readonly router: Router;
+  readonly shards: Replicas;
   readonly forwarding: Forwarding;
   readonly watches: Watches;
   readonly messages: PubSub;
@@ -47,6 +52,14 @@ export function dispatchFrames(node: LinkedMember): void {
   links.setRoute(FRAME_RESPONSES, (channel, body) => {
     turns.begins("frame", "of responses");
     node.forwarding.onResponseFrame(channel, body);
+  });
+  links.setRoute(FRAME_CONFIRM_READ, (channel, body) => {
+    turns.begins("frame", "of requests");
+    serveConfirmation(node.shards, channel, body);
+  });
+  links.setRoute(FRAME_READ_CONFIRMED, (channel, body) => {
+    turns.begins("frame", "of responses");
+    node.router.onReadConfirmation(channel.remote.node, readConfirmationResponse(body));
   });
   links.setRoute(FRAME_WATCH, (channel, body) => {
     turns.begins("frame", "of watched changes");

@@ -29,7 +29,7 @@ import type { RaftMessage, SnapshotMetadata } from "./messages.ts";
 import type { MembershipResult, ProposeResult, ReadResult, TransferResult } from "./outcomes.ts";
 import { proposeData } from "./proposing.ts";
 import { doubtContact, wake, wakeOn } from "./quiescence.ts";
-import { askForRead } from "./reading.ts";
+import { askForRead, isQuorumWith, readIndexWith } from "./reading.ts";
 import type { HardState, Ready, Role } from "./ready.ts";
 import { advanceCommit, flush, onAppendResponse, onOwnLogDurable } from "./replication.ts";
 import { tickStandbys } from "./standby.ts";
@@ -183,6 +183,16 @@ export class Raft {
     if (leading === null) return "not-leader";
     wake(this.#state);
     return askForRead(this.#state, leading, context);
+  }
+
+  /** Confirms a read without a heartbeat round. @see readIndexWith */
+  readIndexWith(voter: NodeId, term: number): LogIndex | null {
+    return readIndexWith(this.#state, voter, term);
+  }
+
+  /** Whether this replica and `other` together are a quorum of the current configuration. */
+  isQuorumWith(other: NodeId): boolean {
+    return isQuorumWith(this.#state, other);
   }
 
   /** Starts to hand leadership to `to`. Gives up after an election timeout. */

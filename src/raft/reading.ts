@@ -1,5 +1,5 @@
 /** Linearizable reads at the leader. @see Raft §8, Raft dissertation §6.4 */
-import type { NodeId } from "../base/ids.ts";
+import type { LogIndex, NodeId } from "../base/ids.ts";
 import type { Leading } from "./leading.ts";
 import type { ReadResult } from "./outcomes.ts";
 import type { RaftState } from "./state.ts";
@@ -12,7 +12,7 @@ import type { RaftState } from "./state.ts";
 export function askForRead(state: RaftState, leading: Leading, context: number): ReadResult {
   if (state.commit < leading.termStart) return "not-ready";
   leading.idleHeartbeats = 0;
-  if (decidesAlone(state)) {
+  if (isQuorumWith(state, state.self)) {
     state.readsGranted.push({ context, index: state.commit });
     return "queued";
   }
@@ -21,12 +21,27 @@ export function askForRead(state: RaftState, leading: Leading, context: number):
   return "queued";
 }
 
-/** This replica is a majority by itself. */
-function decidesAlone(state: RaftState): boolean {
-  const { voters, votersOutgoing } = state.configuration;
-  return isOnly(voters, state.self) && (votersOutgoing.length === 0 || isOnly(votersOutgoing, state.self));
+/**
+ * The read index for reads that had arrived when `voter` was in `term`; null unless that confirms them. If this leader and that voter are a
+ * quorum, and both were in this term after a read arrived, no later term can have committed anything before it.
+ */
+export function readIndexWith(state: RaftState, voter: NodeId, term: number): LogIndex | null {
+  const { leading } = state;
+  if (leading === null || term !== state.term || state.commit < leading.termStart) return null;
+  return isQuorumWith(state, voter) ? state.commit : null;
 }
 
-function isOnly(voters: readonly NodeId[], node: NodeId): boolean {
-  return voters.length === 1 && voters[0] === node;
+/** Whether this replica and `other` together are a majority of the voters, and of the outgoing voters if there are any. */
+export function isQuorumWith({ self, configuration }: RaftState, other: NodeId): boolean {
+  const { voters, votersOutgoing } = configuration;
+  return (
+    areMajority(voters, self, other) &&
+    (votersOutgoing.length === 0 || areMajority(votersOutgoing, self, other))
+  );
+}
+
+function areMajority(voters: readonly NodeId[], one: NodeId, other: NodeId): boolean {
+  let count = 0;
+  for (const voter of voters) if (voter === one || voter === other) count++;
+  return 2 * count > voters.length;
 }

@@ -4,12 +4,11 @@ import type { ShardId } from "../base/ids.ts";
 import type { AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { ReadSink } from "../host/state-machine.ts";
-import { ExpiredFirst } from "../shard/expired-first.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import { ByteViews } from "../wire/byte-views.ts";
 import { mayTakeLong } from "../wire/log-op-codec.ts";
-import { isMisplacedQuery } from "./misplaced-query.ts";
+import { answerConfirmed } from "./confirmed-reads.ts";
 import type { ShardMachine } from "./shard-machine.ts";
 
 /** What a batch needs of the `ShardService`. */
@@ -97,11 +96,8 @@ export class BatchRead implements ReadSink {
     for (let left = this.#perGrant; left > 0; left--) {
       const query = this.#queries[this.#next++] as Query;
       this.#service.answers(query);
-      const reply =
-        cache.hasToWait(query) || cache.takesLong(query) || isMisplacedQuery(cache, query)
-          ? undefined
-          : cache.query(query, nowMs);
-      if (reply === undefined || reply instanceof ExpiredFirst) this.#readSingly(query, this.#sink.split());
+      const reply = answerConfirmed(cache, query, nowMs);
+      if (reply === undefined) this.#readSingly(query, this.#sink.split());
       else this.#sink.answered(reply, cache.appliedIndex);
     }
   }

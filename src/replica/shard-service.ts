@@ -41,6 +41,7 @@ import { ShardMachine } from "./shard-machine.ts";
 export type Replicas = Pick<
   ShardService,
   | "answerHere"
+  | "answers"
   | "appliedIndex"
   | "canReadLocally"
   | "group"
@@ -53,6 +54,7 @@ export type Replicas = Pick<
   | "readString"
   | "readIfHere"
   | "readSoon"
+  | "reportsLocalReads"
 >;
 
 export class ShardService {

@@ -22,6 +22,10 @@ export class RequestList {
     return this.#first instanceof PendingRequest ? this.#first : null;
   }
 
+  beginsWith(request: ListedRequest): boolean {
+    return this.#first === request;
+  }
+
   /** Adds `request` at the end. It must be in no list. */
   append(request: ListedRequest): void {
     this.#insert(request, this.#last, null);

@@ -6,7 +6,14 @@
 import type { ArgumentBytes, ArgumentEncoder } from "../base/argument-bytes.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { ANY_SHARD, type GroupId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
+import {
+  ANY_SHARD,
+  type GroupId,
+  type NodeId,
+  type ShardId,
+  SYSTEM_GROUP,
+  shardOfGroup,
+} from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
@@ -42,6 +49,7 @@ import {
   type RequestKind,
   type RoutedRequest,
 } from "./pending-request.ts";
+import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import type { Handover } from "./splits/handover.ts";
 import { mergeOf } from "./splits/replan.ts";
@@ -93,6 +101,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     writes: 0,
     reads: 0,
     localReads: 0,
+    replicaReads: 0,
     failures: 0,
     retries: 0,
     busy: 0,
@@ -366,6 +375,10 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** The sessions that are open, by shard. */
   sessions(): readonly (readonly [ShardId, number])[] {
     return [...this.#lanes.all()].flatMap(({ shard, session }) => (session === 0 ? [] : [[shard, session]]));
+  }
+
+  onReadConfirmation(from: NodeId, response: ConfirmationResponse): void {
+    this.#lanes.find(response.shard)?.replicaReads.onResponse(from, response);
   }
 
   /** Something changed that may let requests to `group` go on. */

@@ -17,12 +17,13 @@ import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
 import { replySizeError } from "../replica/request-limits.ts";
 import { ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
-import { ByteWriter } from "../wire/byte-writer.ts";
+import type { ByteWriter } from "../wire/byte-writer.ts";
 import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
 import type { BatchKind, RequestBatch } from "./batches/request-batch.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { LeaderSearch } from "./leader-search.ts";
+import { attemptLocally } from "./local-attempt.ts";
 import { LocalReads } from "./local-reads.ts";
 import {
   busyError,
@@ -35,16 +36,16 @@ import {
   type PendingRequest,
   resentError,
 } from "./pending-request.ts";
+import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { sessionRequest } from "./session-request.ts";
 
-const writer = new ByteWriter(4_096);
-
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
+  readonly replicaReads: ReplicaReads;
   /** The number of shards that the shard has confirmed to this lane; 0: those of the founding. @see splits/handover.ts */
   routedBy = 0;
   readonly #search: LeaderSearch;
@@ -71,6 +72,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#search = new LeaderSearch(shard, node);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);
+    this.replicaReads = new ReplicaReads(shard, node, this.#pending, (batch) =>
+      this.dispatchBatch(batch, false),
+    );
     this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
   }
 
@@ -91,6 +95,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   add(request: PendingRequest): void {
     this.#batches.seal();
+    if (request.kind === "read") this.replicaReads.forward();
     if (request.kind === "write" && this.#session.isFull && !request.isNumbered) {
       this.#node.counters.busy++;
       this.#node.finish(request, null, busyError(this.shard));
@@ -143,7 +148,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   /** As {@link #dispatch}, but unless the batch can follow the others at once, it is dissolved. */
-  dispatchBatch(batch: RequestBatch): void {
+  dispatchBatch(batch: RequestBatch, triesReplica = batch.kind === "read"): void {
     const isUsual = !this.#stalled && this.#opening === null && !this.#isSending && !this.#hasUnsent;
     const target = isUsual ? this.#search.route() : null;
     if (target === null || target !== (this.#target ?? target)) {
@@ -152,6 +157,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
       return;
     }
     this.#target = target;
+    if (triesReplica && this.replicaReads.take(batch, target)) return;
+    if (triesReplica) this.replicaReads.forward();
+    if (batch.isDissolved) return;
     batch.round = this.#round;
     this.#isSending = true;
     const isSent = batch.send(this.#node, target);
@@ -174,7 +182,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   onBatchedReply(kind: BatchKind, index: number): void {
     this.#search.onReply();
     if (kind === "write") this.localReads.floor.acknowledged(index);
-    if (this.#pending.size === 0) this.#rest();
+    this.replicaReads.noteReply(index);
+    this.#afterRemoval();
   }
 
   /**
@@ -198,6 +207,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       else this.#finish(request, null, this.#lateError(request));
     }
     this.#search.onSweep();
+    this.replicaReads.sweep(nowMs);
     for (const request of this.localReads.takeLate()) this.#dispatch(request);
     const leader = this.#target;
     if (this.#stalled) this.#tryAgain();
@@ -213,6 +223,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   onReply(request: PendingRequest, reply: Reply, index: number): void {
     if (request.finished) return;
     this.#search.onReply();
+    this.replicaReads.noteReply(index);
     if (request === this.#opening) {
       this.#opened(reply);
     } else if (reply instanceof ErrorReply && reply.code === "session-expired") {
@@ -403,18 +414,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** One attempt. False when the way is closed now. */
   #send(request: PendingRequest, target: NodeId, encoder: RequestEncoder = this): boolean {
     if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);
-    const { self, shards } = this.#node;
-    if (target === self && request.query !== null) {
+    if (target === this.#node.self) {
       this.#begin(request, target);
-      shards.read(this.shard, request.query, request);
-      return true;
-    }
-    if (target === self) {
-      this.#begin(request, target);
-      writer.reset();
-      this.encode(request, writer);
-      // A copy: whoever is told something before the shard has taken this one may ask again, and that writes here.
-      shards.propose(this.shard, writer.copy(), request);
+      attemptLocally(this.#node.shards, this.shard, request, this);
       return true;
     }
     const channel = this.#node.channel(target);
@@ -475,12 +477,14 @@ export class ShardLane implements BatchLane, RequestEncoder {
   #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
     this.#pending.remove(request);
     if (request.session !== 0) this.#session.answered(request.session, request.sequence);
-    if (this.#pending.size === 0) this.#rest();
+    this.#afterRemoval();
     this.#node.finish(request, reply, error);
   }
 
-  /** Nothing is unanswered, so what comes next begins a new round. */
-  #rest(): void {
+  /** If nothing is unanswered any more, what comes next begins a new round. */
+  #afterRemoval(): void {
+    this.replicaReads.advance();
+    if (this.#pending.size > 0) return;
     this.#round++;
     this.#stalled = false;
     this.#hasUnsent = false;

@@ -9,6 +9,7 @@ import { copyBytes } from "../base/argument-bytes.ts";
 import { assert } from "../base/assert.ts";
 import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
 import { writeLatin1 } from "../base/latin1.ts";
+import { ByteReader } from "./byte-reader.ts";
 import { ByteViews } from "./byte-views.ts";
 
 const INITIAL_BYTES_DEFAULT = 256;
@@ -224,6 +225,11 @@ export class ByteWriter {
     assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
     this.#views ??= new ByteViews(this.#buffer);
     return this.#views.of(start, this.#length);
+  }
+
+  /** Reads what was written from `start` on, without a view. Valid until the next call on this writer. */
+  reader(start: number): ByteReader {
+    return new ByteReader(this.#buffer, start, this.#length);
   }
 
   /**

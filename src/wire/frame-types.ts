@@ -21,6 +21,10 @@ export const FRAME_GOODBYE = 9;
 export const FRAME_MESSAGES = 10;
 /** Writes of eventual keyspaces, and the repair of what was missed. @see SINCE.eventual */
 export const FRAME_EVENTUAL = 11;
+/** Requests the confirmation of linearizable reads at the sender's replica. @see SINCE.replicaReads */
+export const FRAME_CONFIRM_READ = 12;
+/** Its response, on the same channel. */
+export const FRAME_READ_CONFIRMED = 13;
 
 /** The first frame of a connection, from the side that opened it. */
 export const FRAME_HELLO = 16;

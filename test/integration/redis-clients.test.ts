@@ -104,7 +104,7 @@ it("cluster clients ask the leader of each key directly where shards are ranges 
     );
     return counts.reduce((sum, count) => sum + Number(count?.[1]), 0);
   };
-  /** What was forwarded of requests that `ask` has made once every node has its sessions. */
+  /** What was forwarded of the writes that `ask` has made once every node has its sessions. Any voter answers a read itself. */
   const forwardedOf = async (ask: (key: string) => Promise<unknown>): Promise<number> => {
     for (const key of keys) await ask(key);
     const before = await forwarded();
@@ -120,13 +120,11 @@ it("cluster clients ask the leader of each key directly where shards are ranges 
   await waitUntil("node-redis asks leaders only", 60_000, async () => {
     const client = createCluster({ rootNodes: [{ url: `redis://127.0.0.1:${port}` }] });
     await client.connect();
-    const count = await forwardedOf(async (key) => expect(await client.get(key)).toBe(key)).finally(() =>
-      client.destroy(),
-    );
+    const count = await forwardedOf((key) => client.set(key, key)).finally(() => client.destroy());
     return count === 0 ? true : null;
   });
   const one = new Redis(port);
-  expect(await forwardedOf((key) => one.get(key)).finally(() => one.disconnect())).toBeGreaterThan(0);
+  expect(await forwardedOf((key) => one.set(key, key)).finally(() => one.disconnect())).toBeGreaterThan(0);
 });
 
 /** Three nodes, and a way to kill the third and start it anew behind the same Redis port. */

@@ -66,6 +66,38 @@ describe("ReadIndex", () => {
   });
 });
 
+describe("a read that one other voter confirms", () => {
+  test("gets the commit index from the leader, for a voter in its term", () => {
+    const cluster = Cluster.of(3);
+    const { raft } = cluster.elect(1);
+    cluster.propose("a");
+    expect(raft.readIndexWith(nodeOf(2), raft.term)).toBe(2);
+    expect(raft.readIndexWith(nodeOf(2), raft.term + 1), "a later term").toBeNull();
+    expect(raft.readIndexWith(nodeOf(2), raft.term - 1), "an earlier term").toBeNull();
+    expect(raft.readIndexWith(nodeOf(1), raft.term), "the leader twice").toBeNull();
+    expect(raft.readIndexWith(nodeOf(9), raft.term), "no voter").toBeNull();
+    expect(cluster.raft(2).readIndexWith(nodeOf(1), raft.term), "a follower").toBeNull();
+  });
+
+  test("is not confirmed by two of five", () => {
+    const { raft } = Cluster.of(5).elect(1);
+    expect(raft.readIndexWith(nodeOf(2), raft.term)).toBeNull();
+  });
+
+  test("needs a voter of both sets in a joint configuration", () => {
+    const cluster = Cluster.of(3);
+    cluster.add(4);
+    const { raft } = cluster.elect(1);
+    const steps = [
+      { type: "add-voter", node: nodeOf(4) },
+      { type: "remove", node: nodeOf(3) },
+    ];
+    raft.proposeMembership({ type: "joint", autoLeave: false, steps });
+    expect(raft.configuration.votersOutgoing).toHaveLength(3);
+    expect([2, 3, 4].map((number) => raft.readIndexWith(nodeOf(number), raft.term))).toEqual([1, null, null]);
+  });
+});
+
 describe("quiescence", () => {
   const quiet = { raft: { quiesceAfterHeartbeats: 3 } };
 

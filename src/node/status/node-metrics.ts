@@ -59,6 +59,7 @@ function counters(node: MeteredNode): Record<string, number> {
     writes_total: router.counters.writes,
     reads_total: router.counters.reads,
     local_reads_total: router.counters.localReads,
+    replica_reads_total: router.counters.replicaReads,
     request_failures_total: router.counters.failures,
     request_retries_total: router.counters.retries,
     requests_busy_total: router.counters.busy,

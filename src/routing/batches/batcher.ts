@@ -59,7 +59,7 @@ export class Batcher implements BatchContext {
       batch.rollBack();
       throw error;
     }
-    batches.commit(batch, timeoutMs, sink);
+    batches.commit(batch, timeoutMs, sink, query);
     return true;
   }
 

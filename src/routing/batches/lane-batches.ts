@@ -5,6 +5,7 @@
  * before its reads, which may see later writes but must see earlier ones.
  */
 import type { ShardId } from "../../base/ids.ts";
+import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { encodeSessionHeader } from "../../wire/log-op-codec.ts";
@@ -20,6 +21,7 @@ const SPARES_MAX = 256;
 
 export interface BatchLane extends RequestOwner {
   readonly shard: ShardId;
+  readonly replicaReads: { clear(): boolean };
   /** Sends a sealed batch, or dissolves it. */
   dispatchBatch(batch: RequestBatch): void;
   /** The lane holds single requests that were never sent. Later ones must wait for them. */
@@ -77,8 +79,8 @@ export class LaneBatches implements BatchOwner {
     return this.#writes;
   }
 
-  commit(batch: RequestBatch, timeoutMs: number, sink: ReplySink): void {
-    batch.commit(batch.kind === "write" ? this.#session.take() : 0, timeoutMs, sink);
+  commit(batch: RequestBatch, timeoutMs: number, sink: ReplySink, query: Query | null = null): void {
+    batch.commit(batch.kind === "write" ? this.#session.take() : 0, timeoutMs, sink, query);
   }
 
   /** Sends the open batches. */
@@ -93,6 +95,7 @@ export class LaneBatches implements BatchOwner {
     if (this.#open.length !== 0) this.#enlistOpen();
     if (this.#listed === 0) return;
     this.#listed = 0;
+    if (this.#lane.replicaReads.clear()) this.#context.sealSoon(this);
     for (const batch of this.#pending.batches()) {
       if (!batch.isSent) this.#lane.noteUnsent();
       this.#pending.replace(batch, batch.dissolve(this.#lane));

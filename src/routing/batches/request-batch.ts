@@ -10,6 +10,7 @@
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
+import type { Query } from "../../shard/query.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { Channel } from "../../transport/channel.ts";
@@ -67,6 +68,8 @@ export class RequestBatch implements BatchSink {
   #isSent = false;
   /** null once the request has an outcome. */
   readonly #sinks: (ReplySink | null)[] = [];
+  /** Of reads that were not written from a client's bytes, until they are answered. It spares decoding them on this node. */
+  readonly #queries: (Query | null)[] = [];
   readonly #sequences: number[] = [];
   readonly #timeoutsMs: number[] = [];
   #timeoutMsMin = Number.POSITIVE_INFINITY;
@@ -114,8 +117,9 @@ export class RequestBatch implements BatchSink {
   }
 
   /** Makes a request of what was written since the last one. */
-  commit(sequence: number, timeoutMs: number, sink: ReplySink): void {
+  commit(sequence: number, timeoutMs: number, sink: ReplySink, query: Query | null): void {
     const position = this.count++;
+    this.#queries[position] = query;
     this.unanswered++;
     this.ends[position] = this.writer.length;
     this.#sinks[position] = sink;
@@ -127,6 +131,30 @@ export class RequestBatch implements BatchSink {
   /** Discards what was written since the last request. */
   rollBack(): void {
     this.writer.reset(this.count === 0 ? 0 : this.ends[this.count - 1]);
+  }
+
+  /** The read at `position`. */
+  queryAt(position: number): Query {
+    return (
+      this.#queries[position] ??
+      readQuery(this.writer.reader(position === 0 ? 0 : (this.ends[position - 1] as number)))
+    );
+  }
+
+  /** Removes the reads that the local replica has answered, which are the first ones, so that the rest can be sent. */
+  removeAnswered(): void {
+    const answered = this.count - this.unanswered;
+    if (answered === 0) return;
+    const offset = this.ends[answered - 1] as number;
+    const rest = new Uint8Array(this.writer.view(offset));
+    this.writer.reset();
+    this.writer.raw(rest);
+    for (let at = answered; at < this.count; at++)
+      this.ends[at - answered] = (this.ends[at] as number) - offset;
+    this.#sinks.copyWithin(0, answered, this.count).fill(null, this.unanswered, this.count);
+    this.#queries.copyWithin(0, answered, this.count).fill(null, this.unanswered, this.count);
+    this.#timeoutsMs.copyWithin(0, answered, this.count);
+    this.count = this.unanswered;
   }
 
   /** Makes its one attempt. False, with no effect, if the link to `target` cannot take it now. */
@@ -166,6 +194,7 @@ export class RequestBatch implements BatchSink {
     }
     const sink = this.#sinks[position] as ReplySink;
     this.#sinks[position] = null;
+    this.#queries[position] = null;
     this.unanswered--;
     this.#owner.onBatchedReply(this, this.#sequences[position] as number, sink, reply, index);
   }

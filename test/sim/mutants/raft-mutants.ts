@@ -100,8 +100,8 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/raft/reading.ts",
-        find: "  if (decidesAlone(state)) {",
-        replace: '  if (decidesAlone(state) || state.role === "leader") {',
+        find: "  if (isQuorumWith(state, state.self)) {",
+        replace: '  if (isQuorumWith(state, state.self) || state.role === "leader") {',
       },
     ],
     world: "partitions",

@@ -1,6 +1,7 @@
 /**
  * A linearizable read misses nothing that was committed when it was asked, at whichever replica that was known, in the
- * leader's own past or on the other side of a partition. Told by the index at which the core grants it.
+ * leader's own past or on the other side of a partition. Told by the index at which the core grants it. Replica reads leave no
+ * trace in the core, so for them every deposed leader is asked what it would confirm once its successor has committed more.
  * @see Raft §8, Raft dissertation §6.4
  */
 import type { RaftGroup } from "../../host/raft-group.ts";
@@ -51,6 +52,7 @@ export class FreshReads implements Checker {
   }
 
   ready(life: Life, group: RaftGroup<unknown>, ready: Ready): void {
+    if (group.raft.role === "leader") this.#checkDeposedLeaders(life, group);
     if (ready.reads.length === 0 && ready.readsLost.length === 0) return;
     const asked = this.#reads.get(life, group.id)?.asked;
     if (asked === undefined) return;
@@ -77,6 +79,25 @@ export class FreshReads implements Checker {
   ended(life: Life): void {
     for (const reads of this.#reads.ofLife(life)) this.#gone(reads);
     this.#reads.dropLife(life);
+  }
+
+  #checkDeposedLeaders(life: Life, { id, raft: leader }: RaftGroup<unknown>): void {
+    const replicas = this.#reads.get(life, id)?.knowledge.replicas ?? [];
+    for (const deposed of replicas) {
+      if (deposed.role !== "leader" || deposed.term >= leader.term) continue;
+      for (const { self: voter, term } of replicas) {
+        const index = deposed.readIndexWith(voter, term);
+        if (index === null || index >= leader.commit) continue;
+        const found = {
+          group: id,
+          deposed: deposed.self,
+          voter,
+          confirmedAt: index,
+          committed: leader.commit,
+        };
+        this.#context.report("a deposed leader confirms no stale replica read", found, [life]);
+      }
+    }
   }
 
   #gone(reads: Reads | undefined): void {

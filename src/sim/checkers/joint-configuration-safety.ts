@@ -2,7 +2,8 @@
  * Who decides changes step by step, and never so far in one step that the old and the new deciders could each go their own
  * way. What is checked, in every log, for each configuration that follows another:
  *   - it has voters, and every majority of it meets every majority of the one before (joint: a majority of both sets);
- *   - the leader that appended it had committed the one before, and an entry of its own term.
+ *   - the leader that appended it had committed the one before, and an entry of its own term;
+ *   - that leader and any voter with which it would confirm a replica read meet every majority of the one before.
  * Two configurations at two replicas at one moment need not meet each other: both may follow the same committed one, and
  * then the second rule lets only one of their leaders commit. So replicas are not compared with each other. The
  * configuration that a replica obeys must be the latest in its log. @see Raft §6
@@ -115,6 +116,24 @@ export class JointConfigurationSafety implements Checker {
       this.#context.report("majorities of consecutive configurations overlap", found, [life]);
     }
     this.#mayAppend(life, group, history, entry, before.index);
+    this.#checkReadQuorums(life, group, before.configuration, entry);
+  }
+
+  /** Until the change is committed, a majority of the configuration `before` can elect another leader. */
+  #checkReadQuorums(
+    life: Life,
+    { id, raft }: RaftGroup<unknown>,
+    before: Configuration,
+    { index, configuration }: MembershipEntry,
+  ): void {
+    if (raft.commit >= index) return;
+    for (const voter of configuration.voters) {
+      if (raft.readIndexWith(voter, raft.term) === null) continue;
+      const pair = { ...before, voters: [...new Set([raft.self, voter])], votersOutgoing: [] };
+      if (everyMajorityMeets(before, pair)) continue;
+      const found = { group: id, index, before, confirmedBy: pair.voters };
+      this.#context.report("the voters that confirm a read meet every majority", found, [life]);
+    }
   }
 
   /** The rule of the leader, looked at when its entry is handed out: it may have committed more since, never less. */

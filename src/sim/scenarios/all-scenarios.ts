@@ -17,6 +17,7 @@ import { fieldExpiry } from "./field-expiry.ts";
 import { freshFleet } from "./fresh-fleet.ts";
 import { growingFleet } from "./growing-fleet.ts";
 import { lastMachines } from "./last-machines.ts";
+import { lateMap } from "./late-map.ts";
 import { leaderReturns } from "./leader-returns.ts";
 import { lopsidedPartitions } from "./lopsided-partitions.ts";
 import { minorityPartition } from "./minority-partition.ts";
@@ -75,6 +76,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   brokenLinks,
   healthVerdicts,
   leaderReturns,
+  lateMap,
   clonedDisk,
   removedReturns,
   addressChange,

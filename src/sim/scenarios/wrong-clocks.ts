@@ -19,6 +19,8 @@ const TTL_MS = { min: 2_000, max: 8_000 };
 /** For the change of a leader, and the sweep of the next one. */
 const LATE_MS = 6_000;
 const KEYS = 8;
+/** Much shorter than the time between two sweeps of a leader. */
+const SHORT_TTL_MS = 10;
 const WHOLE_LIMIT_MS = 60_000;
 
 export const wrongClocks: Scenario = {
@@ -45,6 +47,7 @@ export const wrongClocks: Scenario = {
       JSON.stringify([...elections]),
     );
     world.measure("elections while clocks jumped", elections.size);
+    await readsNeedNoSweep(world);
     await keysGoInTime(world);
     await world.whole("the cluster is healthy with wrong clocks", WHOLE_LIMIT_MS);
   },
@@ -63,6 +66,21 @@ function jumpClock(world: ScenarioWorld): void {
   const byMs = (world.random.nextFloat() * 2 - 1) * HOUR_MS;
   life.process.wallSkewMs += byMs;
   world.say(`the wall clock of ${life.name} jumps by ${(byMs / 1_000).toFixed(0)} s`);
+}
+
+/** Under a steady leader, no node returns a key after its TTL, although no entry has removed it yet. */
+async function readsNeedNoSweep(world: ScenarioWorld): Promise<void> {
+  for (let at = 0; at < KEYS; at++) {
+    const key = `short-lived-${at}`;
+    const put = world.reader().node.cache.put(key, "alive", { ttlMs: SHORT_TTL_MS });
+    await world.settled(put, "writes are answered", 6_000);
+    await put;
+    await world.pass(Math.ceil(SHORT_TTL_MS / (1 - CLOCK_DRIFT_MAX)) + 1);
+    const read = Promise.all(world.fleet.lives.map(({ node }) => node.cache.consistentGet(key)));
+    await world.settled(read, "reads are answered", 6_000);
+    const isGone = (await read).every((value) => value === null);
+    world.demand(isGone, "a linearizable read finds no expired key", () => key);
+  }
 }
 
 /** Keys with a time to live are written, clocks jump, a leader dies: the keys are there before it is over, and gone after. */

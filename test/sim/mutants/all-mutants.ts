@@ -25,6 +25,7 @@ import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
 import { RELAY_MUTANTS } from "./relay-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
+import { REPLICA_READ_MUTANTS } from "./replica-read-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
 import { SPLIT_STREAM_MUTANTS } from "./split-stream-mutants.ts";
@@ -51,6 +52,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...COMPUTED_MUTANTS,
   ...CHANGE_MUTANTS,
   ...REPLICA_MUTANTS,
+  ...REPLICA_READ_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,

@@ -209,6 +209,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** TTLs run while leaders, majorities and whole fleets are down. */
   downtime: { patience: 1, scenario: "downtime", options: {} },
+  /** Keys expire while wall clocks jump. */
+  "wrong-clocks": { patience: 1, scenario: "wrong-clocks", options: {} },
   /** Hash fields expire while clocks jump and leaders change. */
   "field-expiry": { patience: 8, scenario: "field-expiry", options: {} },
   /** Several nodes die at once under `--auto-recover`. */
@@ -223,6 +225,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "silent-leaver": { patience: 1, scenario: "silent-leaver", options: {} },
   /** Leadership moves away and back under a pipeline. */
   "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
+  /** Shards split on a node that has not received the new cluster map. */
+  "late-map": { patience: 1, scenario: "late-map", options: {} },
   /** Seed providers whose lists have nothing in common. */
   "disjoint-lists": { patience: 1, scenario: "disjoint-lists", options: {} },
   /** Seed providers whose lists share one node, which a partition may hide. */

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { ClusterStatus, NodeEvent } from "../../src/index.ts";
 import { ROOT } from "../architecture/imports.ts";
+import { LONG } from "../chaos/figures.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
 import { packageProgram } from "./package-program.ts";
@@ -74,7 +75,7 @@ export class NodeProcess {
     const [program = "", ...argv] = [
       ...via,
       process.execPath,
-      ...SHORT_LIFE,
+      ...(LONG ? [] : SHORT_LIFE),
       packageProgram(folder, "crema-node"),
       ...all.flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",

@@ -19,6 +19,9 @@ const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env
 /** The programs that `.ci/install` has installed. */
 const TOOLS = `${ROOT}node_modules/.cache/crema-tools/bin`;
 
+/** Otherwise `vitest bench` would run each benchmark once per project. */
+const NO_BENCHMARKS = { benchmark: { include: [] } };
+
 /** What a file stands for: itself, or what was made of it. */
 function loaded(path: string): string {
   if (!isBuilt || !SOURCES.some((folder) => path.startsWith(folder))) return path;
@@ -50,9 +53,14 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        test: { name: "unit", include: filesOf("unit"), setupFiles: ["test/support/unit-guard.ts"] },
+        test: {
+          name: "unit",
+          include: filesOf("unit"),
+          setupFiles: ["test/support/unit-guard.ts"],
+          ...NO_BENCHMARKS,
+        },
       },
-      { extends: true, test: { name: "main", include: filesOf("main") } },
+      { extends: true, test: { name: "main", include: filesOf("main"), ...NO_BENCHMARKS } },
       {
         extends: true,
         test: {

@@ -6,8 +6,6 @@
  * prints the table of docs/reference/benchmarks.md. When a
  * `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it holds the same data for comparison.
  */
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
@@ -16,6 +14,7 @@ import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { decodeBatch, encodeSessionOp } from "../../src/wire/log-op-codec.ts";
+import { heldBytes } from "./held-bytes.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const SHARDS = 16;
@@ -23,9 +22,6 @@ const KEY_BYTES = 16;
 const VALUE_BYTES = 64;
 const TTL_MS = 3_600_000;
 const PER_BATCH = 500;
-
-setFlagsFromString("--expose-gc");
-const collect = runInNewContext("gc") as () => void;
 
 interface Row {
   readonly what: string;
@@ -42,12 +38,6 @@ function keyOf(n: number): string {
 
 function valueText(n: number): string {
   return String(n).padStart(VALUE_BYTES, "v");
-}
-
-function heldBytes(): number {
-  for (let round = 0; round < 3; round++) collect();
-  const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external;
 }
 
 /** Fills shards by entries that were encoded, batched and decoded again, as those of a log. */

@@ -7,21 +7,17 @@
  * holds the same data for comparison.
  */
 
-import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { bench, describe } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { CacheMachine } from "../../src/shard/cache-machine.ts";
 import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
+import { heldBytes } from "./held-bytes.ts";
 import { redisMemory } from "./redis-memory.ts";
 
 const MEMBERS = 1_000_000;
 const PER_REQUEST = 10;
 const PIPELINE = 5_000;
-
-setFlagsFromString("--expose-gc");
-const collect = runInNewContext("gc") as () => void;
 
 interface Case {
   readonly what: string;
@@ -81,12 +77,6 @@ function requestOf({ command, member, small }: Case, at: number): readonly strin
   const members = Array.from({ length: PER_REQUEST }, (_, more) => member(at * PER_REQUEST + more));
   const key = small === undefined ? "key" : `key:${Math.floor((at * PER_REQUEST) / small)}`;
   return [command, key, ...members.flat()];
-}
-
-function heldBytes(): number {
-  for (let round = 0; round < 3; round++) collect();
-  const { heapUsed, external } = process.memoryUsage();
-  return heapUsed + external;
 }
 
 /** Bytes for each member, and as limits count them. */

@@ -38,6 +38,10 @@ export class Arenas {
     return this.#arenas.size * ARENA_SLOTS * SLOT_BYTES;
   }
 
+  get usedBytes(): number {
+    return this.#usedSlots * SLOT_BYTES;
+  }
+
   take(): Slot {
     let arena: Arena | undefined;
     for (const each of this.#arenas) {

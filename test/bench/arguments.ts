@@ -9,6 +9,7 @@ export interface BenchArguments {
   readonly list: boolean;
   readonly pairs: number;
   readonly seconds: number;
+  readonly warmUpSeconds: number;
   readonly only: RegExp;
   readonly profile: string | null;
   readonly against: string | null;
@@ -18,6 +19,7 @@ export const USAGE = `npm run bench -- [options]
   --only PATTERN  rows whose name matches this regular expression, whatever the case
   --pairs N       pairs of measurements for each row; default 5, fewer are for trying
   --seconds S     length of one measurement; default 5
+  --warm-up S     load on our nodes before the first row of each command or application; default 20
   --json          [{ "name", "ours", "peer", "ratio", "unit" }] instead of tables
   --list          names of the rows
   --against DIR   only SET and GET, against the build in another checkout
@@ -25,6 +27,7 @@ export const USAGE = `npm run bench -- [options]
 
 const PAIRS_DEFAULT = "5";
 const SECONDS_DEFAULT = "5";
+const WARM_UP_DEFAULT = "20";
 
 /** Throws `TypeError` or `RangeError` for what it does not understand. */
 export function readArguments(argv: readonly string[]): BenchArguments {
@@ -35,6 +38,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
       list: { type: "boolean", default: false },
       pairs: { type: "string", default: PAIRS_DEFAULT },
       seconds: { type: "string", default: SECONDS_DEFAULT },
+      "warm-up": { type: "string", default: WARM_UP_DEFAULT },
       only: { type: "string", default: "" },
       profile: { type: "string" },
       against: { type: "string" },
@@ -45,6 +49,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     list: values.list,
     pairs: wholeNumber("--pairs", values.pairs),
     seconds: secondsOf("--seconds", values.seconds),
+    warmUpSeconds: secondsOf("--warm-up", values["warm-up"]),
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
     against: values.against ?? null,

@@ -2,6 +2,7 @@
  * What a load process is told to do, and what it answers. Jobs travel over the IPC channel, so they are plain data.
  */
 import type { Consistency } from "../../src/index.ts";
+import type { ApplicationName } from "./load/applications.ts";
 
 /** Keys 0 .. KEY_COUNT - 1 are stored before anything is measured, unless the work says otherwise. */
 export const KEY_COUNT = 100_000;
@@ -47,7 +48,7 @@ export type DeedName =
 /** Raw Redis protocol: every connection sends `pipeline` commands at once and waits for all replies. */
 export interface RespWork {
   readonly type: "resp";
-  readonly command: DeedName;
+  readonly command: DeedName | ApplicationName;
   readonly connections: number;
   readonly pipeline: number;
   /**

@@ -6,16 +6,19 @@ import { mkdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { readArguments, USAGE } from "./arguments.ts";
 import { expectBuilt, understood } from "./command-line.ts";
+import { isApplication } from "./load/applications.ts";
 import { describeMachine } from "./machine.ts";
-import { type Measurement, measure } from "./measuring.ts";
+import { type Circumstances, type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
-import { metricsOf, type RowResult, tablesOf } from "./report.ts";
+import { applicationMeanOf, metricsOf, type RowResult, tablesOf } from "./report.ts";
 import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
 import { type Performer, Stage } from "./stage.ts";
 
 const WARM_UP_SECONDS = 0.5;
 const PAIRS_FOR_PUBLICATION = 5;
+/** The commands for which V8 has had time to compile the code of each cluster. */
+const warmCommands = new WeakMap<Performer, Set<string>>();
 
 const given = understood(() => readArguments(process.argv.slice(2)), USAGE);
 const rows = (given.against === null ? ROWS : ROWS_AGAINST_BUILD).filter(({ name }) => given.only.test(name));
@@ -58,7 +61,7 @@ async function run(): Promise<number> {
     await stage.close();
   }
   if (given.json) console.log(JSON.stringify(results.flatMap(metricsOf), null, 2));
-  else console.log([heading, tablesOf(results), ...failures].join("\n\n"));
+  else console.log([heading, tablesOf(results), ...applicationMeanOf(results), ...failures].join("\n\n"));
   return failures.length === 0 && results.length > 0 ? 0 : 1;
 }
 
@@ -72,6 +75,7 @@ async function runRow(row: Row, stage: Stage, programs: Programs): Promise<RowRe
   if (peerSide !== null && peer !== undefined) await store(peerSide, peer);
   const duration = { warmUpSeconds: WARM_UP_SECONDS, seconds: given.seconds };
   const circumstances = { duration, pids: stage.pids, programs, expectRunning: () => stage.expectRunning() };
+  await warmUp(row.ours, ours, circumstances);
   const paired = await runPairs<Measurement>({
     pairs: given.pairs,
     runAgainMax: given.pairs,
@@ -82,9 +86,20 @@ async function runRow(row: Row, stage: Stage, programs: Programs): Promise<RowRe
   return { row, run: paired };
 }
 
+async function warmUp(side: Side, performer: Performer, circumstances: Circumstances): Promise<void> {
+  const commands = warmCommands.get(performer) ?? new Set();
+  if (commands.has(side.work.command)) return;
+  warmCommands.set(performer, commands.add(side.work.command));
+  const duration = { warmUpSeconds: WARM_UP_SECONDS, seconds: given.warmUpSeconds };
+  await measure(side, performer, { ...circumstances, duration });
+}
+
 async function store({ stored, work }: Side, { worker, cluster }: Performer): Promise<void> {
-  if (stored === undefined || work.type !== "resp") return;
-  await worker.prefill({ ...work, command: stored, pipeline: 1 }, cluster.ports);
+  if (work.type !== "resp") return;
+  // One pass stores every key that an application reads.
+  if (isApplication(work.command)) await worker.prefill({ ...work, pipeline: 16 }, cluster.ports);
+  else if (stored !== undefined)
+    await worker.prefill({ ...work, command: stored, pipeline: 1 }, cluster.ports);
 }
 
 function pairText({ ours, peer }: Pair<Measurement>, disturbance: string | null): string {

@@ -33,7 +33,7 @@ export function findPrograms(): Programs {
 export function missingFor({ cluster, work }: Side, programs: Programs): readonly Program[] {
   const needed = [
     ...(cluster === "etcd" ? [programs.etcd] : []),
-    ...(cluster === "redis" || cluster === "redis-durable" ? [programs.redis] : []),
+    ...(cluster.startsWith("redis") ? [programs.redis] : []),
     ...(work.type === "redis-benchmark" ? [programs.redisBenchmark] : []),
   ];
   return needed.filter(({ path }) => path === null);

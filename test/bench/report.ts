@@ -3,7 +3,7 @@
  */
 import type { Measurement } from "./measuring.ts";
 import { median, type Pair, type PairedRun } from "./pairing.ts";
-import type { Row } from "./rows.ts";
+import { APPLICATION_ROWS, type Row } from "./rows.ts";
 import { table } from "./table.ts";
 
 export interface RowResult {
@@ -36,6 +36,17 @@ const loadCores: Read = (measurement) => measurement.loadCores;
 export function metricsOf({ row, run }: RowResult): readonly Figure[] {
   if (row.figure === "rate") return [figure(row.name, run, perSecond, "/s")];
   return [figure(`${row.name}, p50`, run, p50Ms, "ms"), figure(`${row.name}, p99`, run, p99Ms, "ms")];
+}
+
+/** A line with the geometric mean of the applications' ratios, if any were measured against a peer. */
+export function applicationMeanOf(results: readonly RowResult[]): readonly string[] {
+  const ratios = results
+    .filter(({ row }) => APPLICATION_ROWS.includes(row))
+    .flatMap(metricsOf)
+    .flatMap(({ ratio }) => ratio ?? []);
+  if (ratios.length === 0) return [];
+  const mean = Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
+  return [`geometric mean of ${ratios.length} application rows: ${ratioText(mean)}`];
 }
 
 /** Two tables in Markdown: what was measured, and what the machine did meanwhile. */

@@ -4,6 +4,7 @@
  */
 import type { ClusterKind } from "./clusters/cluster.ts";
 import { DEFAULT_DATA, type DeedName, type EtcdWork, type RespWork, type Work } from "./job.ts";
+import { APPLICATION_NAMES } from "./load/applications.ts";
 
 export interface Side {
   readonly cluster: ClusterKind;
@@ -36,7 +37,7 @@ const against = {
   redisWait: (
     name: string,
     ours: Side,
-    cluster: "redis" | "redis-durable",
+    cluster: "redis" | "redis-cache" | "redis-durable",
     work: RespWork,
     waits: Exclude<RespWork["waitForReplica"], "no">,
   ): Row => ({
@@ -47,7 +48,16 @@ const against = {
   }),
 };
 
+export const APPLICATION_ROWS: readonly Row[] = APPLICATION_NAMES.flatMap((name) =>
+  [1, 16].map((pipeline) => {
+    const work = { ...resp(name, 64, pipeline), data: { ...DEFAULT_DATA, keys: 1_600 } };
+    const title = `application: ${name}, ${shapeText(64, pipeline)}`;
+    return against.redisWait(title, side("crema-cache", work), "redis-cache", work, "with-batch");
+  }),
+);
+
 export const ROWS: readonly Row[] = [
+  ...APPLICATION_ROWS,
   ...writesAgainstEtcd("SET in memory", "crema"),
   ...readsAgainstEtcd(),
   ...writesAgainstRedis("SET in memory", "crema", "redis", [

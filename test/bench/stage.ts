@@ -20,6 +20,8 @@ import { WorkerProcess } from "./worker-process.ts";
 /** Larger values are stored one by one on each connection. */
 const PREFILL_PIPELINED_BYTES_MAX = 1024;
 const SHAPE = { nodes: 3, shards: 16 };
+/** Only the last of the application workloads exceeds it. */
+const CACHE_MEMORY = "96mb";
 
 /** A cluster on the stage, with the process that makes its load and the keys stored. */
 export interface Performer {
@@ -119,12 +121,21 @@ export class Stage {
           profileDirectory,
           flags: secretFlags(directory),
         });
+      case "crema-cache":
+        return startCrema({
+          ...SHAPE,
+          dataDirectory: null,
+          profileDirectory,
+          flags: { "max-memory": CACHE_MEMORY },
+        });
       case "crema-followed":
         return startCrema({ ...SHAPE, dataDirectory: null, profileDirectory }).then(withSubscriber);
       case "etcd":
         return startEtcd(pathOf(etcd), directory);
       case "redis":
         return startRedis(pathOf(redis), directory, { durable: false, replicas: 2 });
+      case "redis-cache":
+        return startRedis(pathOf(redis), directory, { durable: false, replicas: 2, maxMemory: CACHE_MEMORY });
       case "redis-durable":
         return startRedis(pathOf(redis), directory, { durable: true, replicas: 2 });
       case "bare":

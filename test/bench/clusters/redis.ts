@@ -15,12 +15,14 @@ export interface RedisOptions {
   /** Every node appends each write to a file and syncs it; else there is nothing on disk. */
   readonly durable: boolean;
   readonly replicas: number;
+  /** With a limit, the primary evicts the least recently used keys. */
+  readonly maxMemory?: string;
 }
 
 export async function startRedis(
   program: string,
   dataDirectory: string,
-  { durable, replicas }: RedisOptions,
+  { durable, replicas, maxMemory = "0" }: RedisOptions,
 ): Promise<Cluster> {
   const ports = await freePorts(1 + replicas);
   const [primary = 0] = ports;
@@ -34,6 +36,8 @@ export async function startRedis(
       ["save", ""],
       ["loglevel", "warning"],
       ["repl-diskless-sync-delay", "0"],
+      ["maxmemory", maxMemory],
+      ["maxmemory-policy", maxMemory === "0" ? "noeviction" : "allkeys-lru"],
       ["appendonly", durable ? "yes" : "no"],
       ["appendfsync", "always"],
       // The file may grow: to write it anew meanwhile would disturb.

@@ -1,7 +1,7 @@
 /**
  * What a load can do again and again, each time with the key of another number: one request, or several that belong together.
  */
-import { keyText, type RespWork, valueText } from "../job.ts";
+import { type DeedName, keyText, type RespWork, valueText } from "../job.ts";
 import type { ExpectedReply } from "./reply-counter.ts";
 
 export interface Deed {
@@ -11,11 +11,11 @@ export interface Deed {
 
 const ELEMENTS = Array.from({ length: 100 }, (_, at) => `element:${at}`);
 /** So many in a time, whoever asks: what limiters of requests do. */
-const LIMITER =
+export const LIMITER =
   "local n = redis.call('INCR', KEYS[1]) if n == 1 then redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return {n, redis.call('PTTL', KEYS[1])}";
 export const CHANNEL = "news";
 
-export function deedOf({ command, mayMiss, data }: RespWork): Deed {
+export function deedOf(command: DeedName, { mayMiss, data }: RespWork): Deed {
   const value = (number: number): string => valueText(number, data.valueBytes);
   switch (command) {
     case "SET":

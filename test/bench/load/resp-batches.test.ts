@@ -25,6 +25,16 @@ describe("batches of requests", () => {
     );
   });
 
+  it("of an application have a WAIT only after writes, and know their number of replies", () => {
+    const { buffers, replyCounts } = respBatches({ ...WORK, command: "sessions", pipeline: 1 });
+    const kinds = buffers.map((buffer) => {
+      const names = buffer.toString("latin1").match(/\b[A-Z]{4,}\b/g);
+      return `${names.join(" ")}: ${replyCounts.get(buffer)}`;
+    });
+    expect([...new Set(kinds)].sort()).toEqual(["HGETALL: 1", "MULTI HSET EXPIRE EXEC WAIT: 5"]);
+    expect(kinds.filter((kind) => kind.startsWith("HGETALL")).length / kinds.length).toBe(0.75);
+  });
+
   it("end in a WAIT where a replica must have them, which is no operation", () => {
     const { buffers, afterwards, expected, operations } = respBatches(WORK);
     expect(

@@ -4,6 +4,7 @@
  */
 import { Buffer } from "node:buffer";
 import { type RespWork, scattered } from "../job.ts";
+import { type ApplicationName, isApplication, operationsOf } from "./applications.ts";
 import { deedOf } from "./deeds.ts";
 import type { ExpectedReply } from "./reply-counter.ts";
 
@@ -14,14 +15,17 @@ export interface RespBatches {
   readonly afterwards: Buffer | null;
   /** What each is answered with. */
   readonly expected: readonly ExpectedReply[];
+  /** If the batches differ: the number of replies to each. `expected` then repeats. */
+  readonly replyCounts?: ReadonlyMap<Buffer, number>;
   /** Deeds in each, which count as operations. */
   readonly operations: number;
 }
 
 export function respBatches(work: RespWork): RespBatches {
-  const { pipeline, waitForReplica } = work;
+  const { command, pipeline, waitForReplica } = work;
+  if (isApplication(command)) return applicationBatches(command, work);
   const { firstKey, keys } = work.data;
-  const deed = deedOf(work);
+  const deed = deedOf(command, work);
   if (keys % pipeline !== 0) throw new RangeError(`${keys} keys make no whole batches of ${pipeline}`);
   const buffers: Buffer[] = [];
   for (let first = 0; first < keys; first += pipeline) {
@@ -38,6 +42,25 @@ export function respBatches(work: RespWork): RespBatches {
     buffers,
     afterwards: waitForReplica === "when-answered" ? Buffer.from(WAIT, "latin1") : null,
     expected: waitForReplica === "no" ? expected : [...expected, "replicas"],
+    operations: pipeline,
+  };
+}
+
+/** `WAIT` follows only the batches that write. */
+function applicationBatches(name: ApplicationName, { pipeline, waitForReplica }: RespWork): RespBatches {
+  const operations = operationsOf(name);
+  const replyCounts = new Map<Buffer, number>();
+  for (let first = 0; first + pipeline <= operations.length; first += pipeline) {
+    const batch = operations.slice(first, first + pipeline);
+    const requests = batch.flatMap(({ commands }) => commands.map((parts) => request(...parts)));
+    if (waitForReplica !== "no" && batch.some(({ writes }) => writes)) requests.push(WAIT);
+    replyCounts.set(Buffer.from(requests.join(""), "latin1"), requests.length);
+  }
+  return {
+    buffers: [...replyCounts.keys()],
+    afterwards: null,
+    expected: ["any"],
+    replyCounts,
     operations: pipeline,
   };
 }

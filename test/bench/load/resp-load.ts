@@ -24,15 +24,16 @@ export class RespLoad implements Load {
 
   /** `once`: every batch is sent once, then the load ends by itself. */
   constructor(work: RespWork, ports: readonly number[], tally: Tally, once: boolean) {
-    const batches = respBatches(work);
+    const sequence = sequenceOf(work);
+    const { batches } = sequence;
     const { buffers } = batches;
-    let next = 0;
+    if (once) sequence.next = 0;
     const nextBatch = () => {
-      if (next === buffers.length) {
+      if (sequence.next === buffers.length) {
         if (once) return null;
-        next = 0;
+        sequence.next = 0;
       }
-      return buffers[next++] as Buffer;
+      return buffers[sequence.next++] as Buffer;
     };
     const prelude = work.readOnly ? Buffer.from(request("READONLY")) : null;
     const beganAtMs = performance.now();
@@ -63,6 +64,15 @@ export class RespLoad implements Load {
     for (const connection of this.#connections) connection.destroy();
     this.#subscribers.close();
   }
+}
+
+let lastSequence: { readonly work: string; readonly batches: RespBatches; next: number } | null = null;
+
+/** The same work continues where its last measurement ended, so that it does not return to keys which it has just written. */
+function sequenceOf(work: RespWork) {
+  const text = JSON.stringify(work);
+  if (lastSequence?.work !== text) lastSequence = { work: text, batches: respBatches(work), next: 0 };
+  return lastSequence;
 }
 
 /** So that the connections take turns. */
@@ -164,9 +174,9 @@ class RespConnection {
     }
     if (replies === 0) return;
     this.#repliesLeft -= replies;
-    const { operations, expected, afterwards } = this.#parts.batches;
+    const { operations, expected, replyCounts, afterwards } = this.#parts.batches;
     // With WAIT the writes count once their batch is replicated; without, each reply as it comes.
-    if (expected.length === operations) this.#count(replies);
+    if (replyCounts === undefined && expected.length === operations) this.#count(replies);
     else if (this.#repliesLeft === 0) this.#count(operations);
     if (this.#repliesLeft === 0) this.#proceed(false);
     else if (this.#repliesLeft === 1 && afterwards !== null) this.#socket.write(afterwards);
@@ -194,7 +204,8 @@ class RespConnection {
       this.destroy();
       return;
     }
-    this.#repliesLeft = this.#parts.batches.expected.length;
+    const { replyCounts, expected } = this.#parts.batches;
+    this.#repliesLeft = replyCounts?.get(batch) ?? expected.length;
     this.#sentAtMs = sinceMs;
     this.#socket.write(batch);
   }

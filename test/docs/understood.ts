@@ -122,7 +122,7 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
       `no row matches ${only}`,
     );
   } else if (name.startsWith("bench:") && /--[a-z]/.test(options.join(" "))) {
-    const program = readSource(/test\/bench\/[\w-]+(?=\.js$)/.exec(script)?.[0].concat(".ts") ?? "");
+    const program = readSource(/test\/bench\/[\w/-]+(?=\.js$)/.exec(script)?.[0].concat(".ts") ?? "");
     for (const [, option] of options.join(" ").matchAll(/--([a-z]+)/g))
       expectThat(program.includes(`${option}: { type: `), `${name} has no --${option}`);
   }

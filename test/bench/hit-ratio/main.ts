@@ -11,8 +11,9 @@ const USAGE = `npm run bench:hit-ratio -- [options]
   --memory MIB      a node with this --max-memory against redis-server with the same resident memory; needs Linux`;
 
 const { traces, svg, mebibytes } = understood(() => {
-  const text = { type: "string" } as const;
-  const { traces, svg, memory } = parseArgs({ options: { traces: text, svg: text, memory: text } }).values;
+  const { traces, svg, memory } = parseArgs({
+    options: { traces: { type: "string" }, svg: { type: "string" }, memory: { type: "string" } },
+  }).values;
   if (traces === undefined && memory === undefined) throw new RangeError("give --traces or --memory");
   if (traces === undefined && svg !== undefined) throw new RangeError("--svg needs --traces");
   return {

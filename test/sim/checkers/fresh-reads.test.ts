@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { logIndex } from "../../../src/base/ids.ts";
 import { FreshReads } from "../../../src/sim/checkers/fresh-reads.ts";
-import { Findings, fakeGroup, fakeLife, ready } from "./support.ts";
+import { Findings, fakeGroup, fakeLife, node, ready } from "./support.ts";
 
 class World {
   readonly findings = new Findings();
@@ -53,6 +53,18 @@ test("a read that misses what another replica knew to be committed is found, als
       details: { grantedAt: 7, committedWhenAsked: 9 },
     });
   }
+});
+
+test("a deposed leader that would confirm a replica read is found once its successor has committed more", () => {
+  const world = new World();
+  const [deposed, successor] = world.replicas;
+  Object.assign(deposed, { role: "leader", term: 1, commit: 7, confirmsWith: [node(1)] });
+  Object.assign(successor, { role: "leader", term: 2, commit: 7 });
+  world.checker.ready(world.lives[1], successor.group, ready({}));
+  expect(world.findings.all).toEqual([]);
+  successor.commit = 8;
+  world.checker.ready(world.lives[1], successor.group, ready({}));
+  expect(world.findings.messages).toContain("a deposed leader confirms no stale replica read");
 });
 
 test("a read that was lost owes nothing", () => {

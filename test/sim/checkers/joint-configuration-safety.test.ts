@@ -55,6 +55,16 @@ test("configurations whose majorities can miss each other are found", () => {
   expect(world.findings.messages).toEqual(["majorities of consecutive configurations overlap"]);
 });
 
+test.each([
+  [2, []],
+  [4, ["the voters that confirm a read meet every majority"]],
+])("a read that voter %i confirms while voter 4 replaces voter 3", (voter, messages) => {
+  const world = new World({ confirmsWith: [node(voter)] });
+  const joint = { ...configurationOf([node(1), node(2), node(4)]), votersOutgoing: ABC.voters };
+  world.persists([membership(2, 2, joint)], joint);
+  expect(world.findings.messages).toEqual(messages);
+});
+
 test("what was truncated does not count as the one before", () => {
   const world = new World();
   world.persists([noop(2, 2), membership(3, 2, JOINT)]);

@@ -74,6 +74,8 @@ export interface FakeReplica {
   configuration: Configuration;
   configurationIndex: number;
   machine: unknown;
+  /** The voters with which it confirms a replica read. */
+  confirmsWith: readonly NodeId[];
 }
 
 /** A replica that says of itself what `state` says at the moment. */
@@ -93,6 +95,7 @@ export function fakeGroup(
     configuration: configurationOf([node(1), node(2), node(3)]),
     configurationIndex: 1,
     machine: null,
+    confirmsWith: [],
     ...state,
   };
   const raft = {
@@ -117,6 +120,8 @@ export function fakeGroup(
     get configuration() {
       return replica.configuration;
     },
+    self: node(1),
+    readIndexWith: (voter: NodeId) => (replica.confirmsWith.includes(voter) ? replica.commit : null),
     status: () => replica,
   };
   const group = {

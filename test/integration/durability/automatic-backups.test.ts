@@ -58,6 +58,12 @@ it.for(["a directory", "S3"])(
     await runFor(2_000);
     const { system } = await old.status();
     await nodes.find(({ ready }) => ready.nodeId === system.leader)?.kill();
+    const writerKilledAtMs = Date.now();
+    await waitUntil("another node continues the backup", 60_000, async () => {
+      const askedAtMs = Date.now();
+      const ageMs = (await old.running[0].status()).backup?.ageMs ?? Number.POSITIVE_INFINITY;
+      return askedAtMs - ageMs > writerKilledAtMs || null;
+    });
     await runFor(10_000);
     const killedAtMs = Date.now();
     isOver = true;

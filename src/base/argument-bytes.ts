@@ -3,6 +3,7 @@
  * creating a string for any of them. One instance is reused for all requests, and is valid only while the request is being handled.
  * @see docs/decisions/0048-byte-path.md
  */
+import { nameIn } from "./databases.ts";
 import type { FieldWriter } from "./field-codec.ts";
 import { readLatin1, readName } from "./latin1.ts";
 import { listFor } from "./short-list.ts";
@@ -17,6 +18,8 @@ const ZERO = 48;
 const LOWER_CASE_BIT = 0x20;
 /** Above this length a native copy beats a loop, although it needs two views. */
 const LOOP_BYTES_MAX = 256;
+/** Short requests share one string of this length. */
+const TEXT_BYTES_MIN = 4 * 1024;
 
 export interface SpanWriter extends FieldWriter {
   /** As `latin1`, for `length` bytes at `start` of `view`. */
@@ -32,29 +35,40 @@ export type ArgumentEncoder = (args: ArgumentBytes, to: SpanWriter) => boolean;
 export class ArgumentBytes {
   /** Number of arguments, including the command's name. */
   count = 0;
-  /** Offset of the first byte of the request. */
+  /** Offsets of the first byte of the request, and behind its last. */
   offset = 0;
+  end = 0;
+  /** The database of the key in argument 1. */
+  database = 0;
+  /** A binary string that contains the request, and the offset of its first byte. Unlike the bytes it stays valid. Set by {@link readText}. */
+  text = "";
+  textStart = 0;
   readonly starts = new Int32Array(BYTE_ARGUMENTS_MAX);
   readonly lengths = new Int32Array(BYTE_ARGUMENTS_MAX);
   bytes: Uint8Array = new Uint8Array(0);
   /** The same bytes. It extends to the end of their buffer, because hashing reads past the end of a key. */
   view: DataView = new DataView(this.bytes.buffer);
   #viewBytes = 0;
-  #text: string | null = null;
 
   /** New bytes have been received. */
   attach(bytes: Uint8Array): void {
-    this.#text = null;
+    this.text = "";
+    this.textStart = 0;
     if (bytes === this.bytes) return;
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer, bytes.byteOffset);
     this.#viewBytes = this.view.byteLength;
   }
 
-  /** All received bytes as one binary string, with the same offsets. Unlike the bytes it stays valid. */
-  get text(): string {
-    this.#text ??= readLatin1(this.bytes, 0, this.bytes.length);
-    return this.#text;
+  readText(): void {
+    const { bytes, offset, end } = this;
+    if (end <= this.textStart + this.text.length) return;
+    this.textStart = offset;
+    this.text = readLatin1(
+      bytes,
+      offset,
+      Math.min(bytes.length - offset, Math.max(TEXT_BYTES_MIN, end - offset)),
+    );
   }
 
   startOf(index: number): number {
@@ -111,7 +125,8 @@ export class ArgumentBytes {
 
   /** Writes the argument as a key or value field. */
   write(index: number, to: SpanWriter): void {
-    to.span(this.view, this.startOf(index), this.lengthOf(index));
+    if (index === 1 && this.database !== 0) to.latin1(nameIn(this.database, this.stringAt(1)));
+    else to.span(this.view, this.startOf(index), this.lengthOf(index));
   }
 }
 

@@ -77,7 +77,8 @@ function byteCommandOf(spec: ShardCommand): ByteCommand | undefined {
   const { form = "plain", resolve, subcommands, waits, asQuery, findPatterns, findKeys } = spec;
   const isRewritten =
     (resolve ?? subcommands ?? waits ?? asQuery ?? findPatterns ?? findKeys) !== undefined ||
-    spec.isTimed === true;
+    spec.isTimed === true ||
+    spec.keysInReply !== undefined;
   if (isRewritten || spec.lastKey !== 1 || spec.group === "stream") return undefined;
   const tag = spec.flags.includes("write") ? CALL : callQuery.tag;
   const encode: ArgumentEncoder = (args, to) => {

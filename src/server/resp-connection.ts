@@ -32,6 +32,10 @@ const LINGER_MS = 1_000;
 /** Bytes that one connection gives to its socket in one turn of the event loop, and one piece more. */
 const SENT_PER_TURN_MAX = 4 * 1024 * 1024;
 
+/** Reading stops while this many bytes wait behind a deferred request. */
+const DEFERRED_BYTES_MAX = 64 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
 /** More than that a client need not wait for while its transaction is carried out. */
 const WITHHELD_BYTES_MAX = 4 * 1024;
 
@@ -90,7 +94,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#parser = new RespRequestParser(
       (args) => this.#take(args),
       owner.limits,
-      (args) => !this.#finishing && this.#bytePath.take(args),
+      (args) => (this.#finishing ? "declined" : this.#bytePath.take(args)),
     );
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.client = new Client(id, owner.services, this);
@@ -152,6 +156,10 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   /** Takes no more requests, answers those it has, then closes. Idempotent. */
   finish(): void {
+    while (this.#hasDeferred) {
+      this.#bytePath.handOver();
+      this.#parse(NO_BYTES);
+    }
     if (this.#finishing) return;
     this.#finishing = true;
     this.#bytePath.handOver();
@@ -313,6 +321,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     }
     if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
+    if (this.#hasDeferred) this.#parse(NO_BYTES);
     if (this.#awaitingRoom.length > 0 && !this.#socketFull)
       for (const goOn of this.#awaitingRoom.splice(0)) goOn();
     this.#applyBackpressure();
@@ -364,11 +373,19 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     if (this.#finishing) return;
     this.#arrivedMs = services.clock.nowMs();
     this.client.lastRequestAtMs = services.shardApi.wallMs();
+    this.#parse(chunk);
+    this.#applyBackpressure();
+  }
+
+  get #hasDeferred(): boolean {
+    return this.#parser.deferredBytes > 0 && !this.#finishing && !this.#dead;
+  }
+
+  #parse(chunk: Uint8Array): void {
     this.#bytePath.beginInput(this.#arrivedMs);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
     this.#bytePath.endInput();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);
-    this.#applyBackpressure();
   }
 
   /** Nobody knows who sends, nor has any answer to wait for that could change this. */
@@ -444,6 +461,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     const wanted =
       this.#queue.size < limits.pendingRequestsMax &&
       this.#pendingBytes < limits.pendingBytesMax &&
+      this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
       !this.outputFull &&
       // A stranger has every answer before more is read.
       (this.#queue.size === 0 || !this.#isUnauthenticated);

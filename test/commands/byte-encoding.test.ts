@@ -2,13 +2,14 @@
 import { expect, test } from "vitest";
 import { ArgumentBytes } from "../../src/base/argument-bytes.ts";
 import { Random } from "../../src/base/random.ts";
+import { argumentsIn } from "../../src/commands/database-arguments.ts";
 import { missingPermission } from "../../src/commands/permission-check.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { arityAllows } from "../../src/shard/execution/command-metadata.ts";
 import { logOpSpec } from "../../src/shard/log-op-table.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
 import { encodeQuery } from "../../src/wire/query-codec.ts";
-import { NOT_SCANNED, scanRequest } from "../../src/wire/resp/request-scan.ts";
+import { scanRequest } from "../../src/wire/resp/request-scan.ts";
 import { RespWriter } from "../../src/wire/resp/resp-writer.ts";
 import { generate, mutate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { encodeRequest } from "../server/resp-client.ts";
@@ -46,13 +47,13 @@ function valuesFrom(random: Random) {
 }
 
 /** What `run` sends for `args`; null if it replies by itself or does anything else. */
-function sentByRun(spec, args: readonly string[]) {
+function sentByRun(spec, args: readonly string[], database: number) {
   const writer = new ByteWriter();
   let sent = null;
   spec.run({
     args,
     spec,
-    database: 0,
+    database,
     shardApi: { wallMs: () => 1_800_000_000_000, allows: () => true, shardOf: () => 0 },
     arg: (index) => args[index],
     valueFits: () => true,
@@ -103,9 +104,10 @@ test.each(SPECS.map((spec) => [spec.name, spec]))("%s encodes what it would send
     const scanned = new ArgumentBytes();
     scanned.attach(Buffer.from(encodeRequest(...args), "latin1"));
     const writer = new ByteWriter();
-    if (scanRequest(scanned, 0) === NOT_SCANNED || !spec.bytes.encode(scanned, writer)) continue;
+    scanned.database = round % 3;
+    if (scanRequest(scanned, 0) !== "complete" || !spec.bytes.encode(scanned, writer)) continue;
     accepted++;
-    const sent = sentByRun(spec, args);
+    const sent = sentByRun(spec, argumentsIn(scanned.database, spec, args), scanned.database);
     expect([args, sent?.bytes]).toEqual([args, Buffer.from(writer.copy()).toString("latin1")]);
     expect(sent.isWrite).toBe(spec.flags.includes("write"));
     // The path checks only the command and this access to the first key.

@@ -49,6 +49,7 @@ const UNUSUAL = [
   "MGET K N",
   "NOSUCH K",
   "MULTI;SET K V;GET K;EXEC",
+  "MULTI;HSET H f V;EXPIRE H 1000;EXEC",
   "SELECT 1;SET K V;GET K;SELECT 0",
   "CLIENT REPLY SKIP;SET K V",
   "READONLY",
@@ -103,6 +104,7 @@ test("both paths give the same replies, and count and log their commands alike",
   const setCalls = () => infoNumber(bytes, "commandstats", /cmdstat_set:calls=(\d+)/);
   for (let round = 0; round < 150; round++) {
     if (round === 75) for (const client of [bytes, general]) await client.ask("HELLO", "3");
+    if (round % 5 === 0) for (const client of [bytes, general]) await client.ask("SELECT", `${round % 3}`);
     const pipeline = drawPipeline(random);
     const [before, callsBefore] = [await onBytePath(bytes), await setCalls()];
     const expected = await play(general, "<general>", pipeline);
@@ -113,6 +115,7 @@ test("both paths give the same replies, and count and log their commands alike",
   }
 
   await bytes.ask("READWRITE");
+  await bytes.ask("SELECT", "0");
   const before = await onBytePath(bytes);
   expect(await bytes.ask("INCR", "counted")).toBe(1);
   expect(await bytes.ask("GET", "counted")).toBe("1");
@@ -130,6 +133,27 @@ test("both paths give the same replies, and count and log their commands alike",
     ["set", "slow", "value", "Ex", "100"],
   ]);
 });
+
+test.each([0, 5])(
+  "in database %i, hot keys and requests that span reads stay on the byte path",
+  async (database) => {
+    const [node] = await new TestCluster().start(1, { "slow-request": "0" });
+    const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
+    for (const each of [client, observer]) await each.ask("SELECT", `${database}`);
+    await client.ask("SET", "hot", "");
+    const values = Array.from({ length: 60 }, (_, at) => `${at}`.padEnd(9_000, "v"));
+    const before = await onBytePath(observer);
+    client.write(
+      values.map((value) => encodeRequest("GET", "hot") + encodeRequest("SET", "hot", value)).join(""),
+    );
+    for (const value of ["", ...values.slice(0, -1)]) {
+      expect(await client.reply()).toBe(value);
+      expect(await client.rawReply()).toBe("+OK\r\n");
+    }
+    expect(await onBytePath(observer)).toBe(before + 2 * values.length);
+    expect(await observer.ask("GETDEL", "hot")).toBe(values.at(-1));
+  },
+);
 
 test("a restricted user takes the byte path for what its current rules allow", async () => {
   const [node] = await new TestCluster().start(1, { "slow-request": "0" });
@@ -166,6 +190,12 @@ test("a client that stops sending gets all its replies, and one that does not re
   for (let count = 0; count < 400; count++) await client.ask("INCR", "warm");
   client.socket.end(encodeRequest("INCR", "n").repeat(20));
   expect(await client.untilClosed()).toBe(Array.from({ length: 20 }, (_, at) => `:${at + 1}\r\n`).join(""));
+
+  const deferred = await connect(node.respPort);
+  deferred.socket.end((encodeRequest("INCR", "m") + encodeRequest("EXISTS", "m")).repeat(200));
+  expect(await deferred.untilClosed()).toBe(
+    Array.from({ length: 200 }, (_, at) => `:${at + 1}\r\n:1\r\n`).join(""),
+  );
 
   const value = "v".repeat(16_000);
   await observer.ask("SET", "k", value);

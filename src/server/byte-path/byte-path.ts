@@ -2,8 +2,8 @@
  * The byte path of one connection. A frequent command on one key is encoded from the received bytes into its shard's batch, and waits in a
  * ring; a local GET is copied from the store to the output. No string and no object is created for either.
  *
- * The path only ever declines: a request that is invalid, may lack a permission, has to wait, or comes from a connection in any special
- * state takes the general path, which alone produces errors.
+ * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
+ * produces errors. One that has to wait for requests in the ring is left unparsed until some of these are answered.
  * @see docs/decisions/0048-byte-path.md
  */
 import type { ArgumentBytes } from "../../base/argument-bytes.ts";
@@ -13,6 +13,7 @@ import type { ByteCommand } from "../../commands/command-spec.ts";
 import type { ByteRequests } from "../../contracts/request-api.ts";
 import { arityAllows } from "../../shard/execution/command-metadata.ts";
 import { argumentsAt } from "../../wire/resp/request-scan.ts";
+import type { ByteVerdict } from "../../wire/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../wire/resp/resp-writer.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -21,7 +22,7 @@ import type { RequestQueue } from "../request-queue.ts";
 import { LocalReplies } from "./local-replies.ts";
 import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
 
-/** A write searches the ring for reads of its key. Behind more requests than this, the queue's table is faster. */
+/** A write searches the ring for reads of its key. Behind more requests than this it waits instead. */
 const SEARCHED_MAX = 128;
 /** Local reads are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
@@ -77,28 +78,39 @@ export class BytePath implements RingOwner {
     this.#owner.advanceLater();
   }
 
-  /** Starts the request in `args`. Returns false, with no effect, if it has to take the general path. */
-  take(args: ArgumentBytes): boolean {
+  /** Starts the request in `args`; any other verdict has no effect. A request is deferred only while the ring has others. */
+  take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
-    if (this.#queue.size !== 0 || args.count < 2 || !isPlain(client)) return false;
+    const ring = this.#ring;
+    if (this.#queue.size !== 0 || args.count < 2 || !isPlain(client)) return "declined";
     const { commands, shardApi, turns } = client.services;
     const entry = commands.find(args.name);
     const requests = shardApi.byBytes;
-    if (entry?.bytes == null || requests === undefined || !arityAllows(entry.arity, args.count)) return false;
-    const keyStart = args.startOf(1);
-    const keyEnd = keyStart + args.lengthOf(1);
-    if (keyStart === keyEnd || args.bytes[keyStart] === DATABASE_MARK_START) return false;
-    if (!client.user.isUnrestricted && !isPermitted(client, entry, args.stringAt(1))) return false;
-    if (!requests.isReady || this.#writer.length > this.#writerBytesMax) return false;
-    if (!this.#queue.admitsBeside(this.#ring.size, args.count)) return false;
+    if (entry?.bytes == null || requests === undefined || !arityAllows(entry.arity, args.count))
+      return "declined";
+    const keyBytes = args.lengthOf(1);
+    if (keyBytes === 0 || args.bytes[args.startOf(1)] === DATABASE_MARK_START) return "declined";
+    if (!client.user.isUnrestricted && !isPermitted(client, entry, args.stringAt(1))) return "declined";
+    if (!requests.isReady || this.#writer.length > this.#writerBytesMax) return "declined";
+    const isLocal = !entry.writes && client.consistency === "local";
+    if (isLocal && (entry.bytes.readsString !== true || client.database !== 0)) return "declined";
+    const followsReads = entry.writes && ring.reads !== 0;
+    const keyHash = followsReads || !(entry.writes || isLocal) ? keyHashOf(args) : 0;
+    // A read must see the earlier writes of its own connection, and no later one.
+    if (isLocal && ring.size !== 0) return "deferred";
+    if (followsReads && (ring.size > SEARCHED_MAX || ring.isReading(keyHash))) return "deferred";
+    if (!this.#queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
     turns.begins("command", entry.name);
-    const shard = shardApi.shardMap.shardOfKeyIn(args.text, keyStart, keyEnd);
-    const isTaken =
-      entry.writes || client.consistency === "linearizable"
-        ? this.#send(requests, shard, entry, entry.bytes, args)
-        : entry.bytes.readsString === true && this.#readLocally(requests, shard, entry, args);
-    if (isTaken) client.lastCommand = entry.name;
-    return isTaken;
+    args.readText();
+    args.database = client.database;
+    const keyStart = args.startOf(1) - args.textStart;
+    const shard = shardApi.shardMap.shardOfKeyIn(args.text, keyStart, keyStart + keyBytes);
+    const isTaken = isLocal
+      ? this.#readLocally(requests, shard, entry, args)
+      : this.#send(requests, shard, entry, entry.bytes, args, keyHash);
+    if (!isTaken) return "declined";
+    client.lastCommand = entry.name;
+    return "taken";
   }
 
   /** Must be called before the queue takes a request, and before the connection ends. */
@@ -139,6 +151,7 @@ export class BytePath implements RingOwner {
 
   adopt({ entry, source, offset, startedMs, form }: RingSlot): Request {
     const request = new Request(this.#client, entry, argumentsAt(source, offset), startedMs, this.#queue);
+    request.enter(this.#client.database);
     request.form = form;
     this.#owner.adopt(request);
     return request;
@@ -156,22 +169,19 @@ export class BytePath implements RingOwner {
     entry: CommandEntry,
     command: ByteCommand,
     args: ArgumentBytes,
+    keyHash: number,
   ): boolean {
     const ring = this.#ring;
     const { services } = this.#client;
     if (command.needsPlainLists === true && services.settings.encodings.compressDepth !== 0) return false;
     if (!services.shardApi.allows(entry.since)) return false;
-    const followsReads = entry.writes && ring.reads !== 0;
-    const keyHash = !entry.writes || followsReads ? keyHashOf(args) : 0;
-    // A read must not see a later write of its own connection.
-    if (followsReads && (ring.size > SEARCHED_MAX || ring.isReading(keyHash))) return false;
     const slot = ring.free;
     if (!requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
       return false;
     slot.entry = entry;
     slot.form = command.formFor?.(args.strings()) ?? command.form;
     slot.source = args.text;
-    slot.offset = args.offset;
+    slot.offset = args.offset - args.textStart;
     slot.startedMs = this.#arrivedMs;
     slot.keyHash = keyHash;
     ring.push();
@@ -179,7 +189,7 @@ export class BytePath implements RingOwner {
   }
 
   #readLocally(requests: ByteRequests, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
-    if (this.#ring.size !== 0 || this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
+    if (this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
     if (!requests.readString(shard, args, this.#localReplies)) return false;
     this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);
     return true;
@@ -213,7 +223,6 @@ function isPlain(client: Client): boolean {
     client.tracking === null &&
     client.replica === null &&
     client.replyMode === "on" &&
-    client.database === 0 &&
     !client.wantsDatabase &&
     client.order === "shard" &&
     client.services.monitors.size === 0
@@ -229,7 +238,7 @@ function isPermitted(client: Client, entry: CommandEntry, key: string): boolean 
   );
 }
 
-/** FNV-1a of the key, as a small integer. A collision only sends a write to the general path. */
+/** FNV-1a of the key, as a small integer. A collision only makes a write wait. */
 function keyHashOf(args: ArgumentBytes): number {
   const { bytes } = args;
   const end = args.startOf(1) + args.lengthOf(1);

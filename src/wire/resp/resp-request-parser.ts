@@ -14,7 +14,7 @@ import { readLatin1, readName } from "../../base/latin1.ts";
 import { listFor } from "../../base/short-list.ts";
 import { SpareBuffer } from "../spare-buffer.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
-import { allowsScan, NOT_SCANNED, scanRequest } from "./request-scan.ts";
+import { allowsScan, scanRequest } from "./request-scan.ts";
 import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "./resp-limits.ts";
 
 const CR = 13;
@@ -28,6 +28,7 @@ const NINE = 57;
 /** Returned by a step that needs more bytes, instead of the next position. */
 const INCOMPLETE = -1;
 const FAILED = -2;
+const DEFERRED = -3;
 
 /** First allocation for an argument that spans chunks. */
 const BODY_BYTES_MIN = 4_096;
@@ -36,6 +37,9 @@ const SPARE_BYTES_MIN = 256 * 1024;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
 
+/** `declined`: the request is wanted as strings. `deferred`: it is offered again by the next `push`, and nothing behind it is parsed until then. */
+export type ByteVerdict = "taken" | "declined" | "deferred";
+
 /** One for all parsers. */
 const scanned = new ArgumentBytes();
 
@@ -43,9 +47,10 @@ const scanned = new ArgumentBytes();
 export class RespRequestParser {
   readonly #limits: RespParserLimits;
   readonly #onRequest: (args: string[]) => void;
-  readonly #onBytes: ((args: ArgumentBytes) => boolean) | null;
-  /** The start of a line without its end yet. This is a copy, shorter than the line limit plus one chunk. */
+  readonly #onBytes: ((args: ArgumentBytes) => ByteVerdict) | null;
+  /** A copy of the bytes that are not parsed yet: the start of a line or of a small request, or all from a deferred request on. */
   #carry: Buffer | null = null;
+  #isDeferred = false;
   #args: string[] = [];
   #argsRead = 0;
   /** Arguments that are still expected; 0 between requests. */
@@ -60,13 +65,12 @@ export class RespRequestParser {
   #error: string | null = null;
 
   /**
-   * `onRequest` gets each request in order, as a non-empty array that belongs to it. `onBytes` is offered a small request first, if that lies
-   * within one chunk, and returns whether it has taken it.
+   * `onRequest` gets each request in order, as a non-empty array that belongs to it. `onBytes` is offered a small request first.
    */
   constructor(
     onRequest: (args: string[]) => void,
     limits: RespParserLimits = DEFAULT_RESP_PARSER_LIMITS,
-    onBytes: ((args: ArgumentBytes) => boolean) | null = null,
+    onBytes: ((args: ArgumentBytes) => ByteVerdict) | null = null,
   ) {
     this.#onBytes = allowsScan(limits) ? onBytes : null;
     this.#onRequest = onRequest;
@@ -79,25 +83,30 @@ export class RespRequestParser {
    */
   push(chunk: Uint8Array): string | null {
     if (this.#error !== null) return this.#error;
-    let input = Buffer.isBuffer(chunk)
-      ? chunk
-      : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
-    let at = 0;
-    if (this.#carry !== null) {
-      input = Buffer.concat([this.#carry, input]);
-      this.#carry = null;
-    }
+    const carry = this.#carry;
+    let input: Buffer;
+    if (carry !== null) input = chunk.length === 0 ? carry : Buffer.concat([carry, chunk]);
+    else input = Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+    this.#carry = null;
+    this.#isDeferred = false;
     if (this.#onBytes !== null) scanned.attach(input);
-    while (at < input.length) {
+    for (let at = 0; at < input.length; ) {
       const next = this.#step(input, at);
       if (next === FAILED) return this.#error;
-      if (next === INCOMPLETE) {
-        this.#carry = Buffer.from(input.subarray(at));
+      if (next < 0) {
+        this.#isDeferred = next === DEFERRED;
+        const isOwn = carry !== null && (this.#isDeferred || at === 0);
+        this.#carry = isOwn ? input.subarray(at) : Buffer.from(input.subarray(at));
         return null;
       }
       at = next;
     }
     return null;
+  }
+
+  /** The bytes from a deferred request on; 0 if there is none. */
+  get deferredBytes(): number {
+    return this.#isDeferred ? (this.#carry as Buffer).length : 0;
   }
 
   /** Whether the request that has begun lacks more than `count` arguments, or one of more than `bytes`. */
@@ -111,10 +120,14 @@ export class RespRequestParser {
       return this.#bulkBytes < 0 ? this.#bulkHeader(input, at) : this.#bulkBody(input, at);
     }
     if (input[at] !== STAR) return this.#inline(input, at);
-    const end = this.#onBytes === null || scanned.bytes !== input ? NOT_SCANNED : scanRequest(scanned, at);
-    if (end === NOT_SCANNED) return this.#arrayHeader(input, at);
-    if (this.#onBytes?.(scanned) !== true) this.#onRequest(scanned.strings());
-    return end;
+    const onBytes = this.#onBytes;
+    if (onBytes === null || scanned.bytes !== input) return this.#arrayHeader(input, at);
+    const result = scanRequest(scanned, at);
+    if (result !== "complete") return result === "cut-off" ? INCOMPLETE : this.#arrayHeader(input, at);
+    const { end } = scanned;
+    const verdict = onBytes(scanned);
+    if (verdict === "declined") this.#onRequest(scanned.strings());
+    return verdict === "deferred" ? DEFERRED : end;
   }
 
   #arrayHeader(input: Buffer, at: number): number {

@@ -93,7 +93,7 @@ function drawPipeline(dice: Dice): string {
     N: () => dice.pick(NUMBERS),
     T: () => "555555555",
   };
-  // An unusual command, or a write behind a read of its key, moves the running requests to the general path.
+  // An unusual command moves the running requests to the general path, and a write behind a read of its key is deferred.
   const few = [dice.pick(COMMANDS), dice.pick(["SET K V", "GET K"])];
   const commands = dice.pick([COMMANDS, few, few.slice(0, 1), few.slice(1)]);
   return dice
@@ -123,8 +123,7 @@ export const target: Target = {
       const expected = await exchange(general, [bytesOf(input)]);
       // The end of the input moves running requests to the general path, so it mostly comes after their replies.
       const awaitedBytes = expected === RESET || dice.oneIn(4) ? 0 : expected.length;
-      // So does a request that is cut in two.
-      const chunks = dice.oneIn(4) ? dice.chunks(input) : [bytesOf(input)];
+      const chunks = dice.oneIn(2) ? dice.chunks(input) : [bytesOf(input)];
       const replies = await exchange(bytes, chunks, awaitedBytes);
       if (input !== valid && [expected, replies].includes(RESET)) return;
       deepStrictEqual(replies, expected, `the replies differ for ${shown(input)}`);

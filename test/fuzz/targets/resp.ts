@@ -25,12 +25,18 @@ const WORDS = [
   " ",
 ];
 
-/** `byBytes`: every other small request is taken as offsets, and read from these. */
+/** `byBytes`: small requests are deferred, declined, or taken as offsets and read from these. */
 function parsed(input: string, chunks: readonly Buffer[], byBytes = false) {
   return survives("RESP", input, null, () => {
     const requests: string[][] = [];
-    const takeBytes = (args: ArgumentBytes) =>
-      requests.length % 2 === 0 && requests.push(argumentsAt(args.text, args.offset)) > 0;
+    let offers = 0;
+    const takeBytes = (args: ArgumentBytes) => {
+      if (++offers % 3 === 0) return "deferred";
+      if (requests.length % 2 === 1) return "declined";
+      args.readText();
+      requests.push(argumentsAt(args.text, args.offset - args.textStart));
+      return "taken";
+    };
     const parser = new RespRequestParser(
       (args) => requests.push([...args]),
       undefined,
@@ -38,6 +44,7 @@ function parsed(input: string, chunks: readonly Buffer[], byBytes = false) {
     );
     let error: string | null = null;
     for (const chunk of chunks) error = parser.push(chunk);
+    while (parser.deferredBytes > 0) error = parser.push(new Uint8Array(0));
     return { requests, error };
   });
 }

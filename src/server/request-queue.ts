@@ -16,6 +16,7 @@ import { LateReads } from "./late-reads.ts";
 import type { Request, RequestOwner } from "./request.ts";
 import { ScriptChain } from "./scripts/script-chain.ts";
 import type { StartRule } from "./start-rule.ts";
+import { queuedForm } from "./transactions/transaction.ts";
 import { requestSteps, TurnAllowance } from "./turn-allowance.ts";
 
 /** What the connection does for its queue. */
@@ -106,9 +107,9 @@ export class RequestQueue implements RequestOwner {
     return this.#size;
   }
 
-  /** The request that nothing runs beside; null: there is none. */
-  get alone(): Request | null {
-    return this.#alone;
+  /** The oldest request whose answer is not written, if it has started. */
+  get oldestRunning(): Request | null {
+    return this.#running === 0 ? null : this.#head;
   }
 
   /** Takes the next request; it starts now or when nothing in front of it forbids. */
@@ -315,7 +316,7 @@ export class RequestQueue implements RequestOwner {
     };
     if (hasOneKey(spec)) return isHeld(request.sent[1] as string);
     let found = false;
-    forEachKey(spec, request.sent, (key) => {
+    request.forEachKey((key) => {
       found ||= isHeld(key);
     });
     return found;
@@ -352,8 +353,8 @@ function firstFamilyOf({ entry: { spec }, sent }: Request): string {
 }
 
 /** Whether others that name its keys may have to wait for a started request. A read may be repeated until its reply is written. */
-function holdsKeys({ order, writes }: Request): boolean {
-  return order === "wide" || (order === "keys" && !writes);
+function holdsKeys({ order, writes, form }: Request): boolean {
+  return order === "wide" || (order === "keys" && !writes && form !== queuedForm);
 }
 
 function hold(request: Request, readers: Map<string, Request>): void {

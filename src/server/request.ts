@@ -7,11 +7,11 @@ import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
-import { type CommandOrder, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
+import { type CommandOrder, forEachKey, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
 import { argumentsIn } from "../commands/database-arguments.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
-import { shardOfCall } from "../commands/shared/scatter-gather.ts";
+import { knownShard, shardOfCall } from "../commands/shared/scatter-gather.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { LogOp } from "../shard/log-op.ts";
@@ -62,6 +62,8 @@ export class Request implements CommandContext {
   #scriptRoute: ScriptRoute | null = null;
   /** Whether the cluster had cross-shard execution when that first mattered. */
   #isUpgraded: boolean | null = null;
+  /** Of an EXEC that runs beside other requests: the keys of its transaction. */
+  #transactionKeys: readonly string[] | null = null;
   /** False also for a write command whose arguments make it a read, such as GEORADIUS without STORE. */
   readonly writes: boolean;
   #holdsKeys = false;
@@ -100,7 +102,7 @@ export class Request implements CommandContext {
   ) {
     this.client = client;
     this.entry = entry;
-    this.writes = entry.writes && !isQuery(entry, args);
+    this.writes = entry.name === "exec" || (entry.writes && !isQuery(entry, args));
     this.sent = args;
     this.args = args;
     this.startedMs = startedMs;
@@ -146,7 +148,7 @@ export class Request implements CommandContext {
   get order(): RequestOrder {
     const { order, mayWait, group } = this.entry.spec;
     if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
-    if (order === "free" || order === "alone") return order;
+    if (order === "free" || order === "alone") return this.#transactionKeys === null ? order : "keys";
     if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
     if (order === "keys") return this.#holdsKeys ? "wide" : order;
     if (group === "scripting") return SCRIPT_ORDERS[this.scriptRoute];
@@ -157,6 +159,7 @@ export class Request implements CommandContext {
 
   /** Makes {@link order} look at the shards again if they may have changed while the request waited. Only before it starts. */
   refreshOrder(): void {
+    if (this.entry.name === "exec") this.#transactionKeys = pipelinedKeysOf(this.client);
     if (this.#keysApart === null && this.#scriptRoute === null) return;
     const shardMap = knownShardMap(this.shardApi);
     if (shardMap === this.#shardMap) return;
@@ -164,6 +167,12 @@ export class Request implements CommandContext {
     this.#keysApart = null;
     this.#scriptRoute = null;
     this.#isUpgraded = null;
+  }
+
+  /** Visits the keys that it names, or those of its transaction. */
+  forEachKey(visit: (key: string) => void): void {
+    if (this.#transactionKeys === null) forEachKey(this.spec, this.sent, visit);
+    else this.#transactionKeys.forEach(visit);
   }
 
   /** Of EVAL, FCALL and their variants. It is chosen once, so that it runs as it was scheduled. */
@@ -353,6 +362,17 @@ export class Request implements CommandContext {
     this.settled = true;
     this.#owner.settled(this);
   }
+}
+
+/** The keys of the client's transaction, if it is one write to one shard and so keeps its place like any other. */
+function pipelinedKeysOf(client: Client): readonly string[] | null {
+  const keys = client.transaction?.keys ?? null;
+  const isPlain =
+    client.watched.size === 0 &&
+    client.tracking === null &&
+    client.subscriber === null &&
+    client.order === "shard";
+  return isPlain && keys !== null && knownShard(client.shardApi, keys) !== null ? keys : null;
 }
 
 function isQuery({ spec, arity }: CommandEntry, args: readonly string[]): boolean {

@@ -330,7 +330,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   /** A transaction is being carried out: that its commands were queued can be told with their answers, which saves half of the writes. */
   get #answersSoon(): boolean {
-    return this.#queue.alone?.entry.spec.name === "exec" && this.#writer.length < WITHHELD_BYTES_MAX;
+    return this.#queue.oldestRunning?.entry.name === "exec" && this.#writer.length < WITHHELD_BYTES_MAX;
   }
 
   /** Some of what is answered is not given to the socket yet. */

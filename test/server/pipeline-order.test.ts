@@ -23,6 +23,33 @@ describe.each(["READWRITE", "READONLY"])("after %s", (mode) => {
   });
 });
 
+describe("transactions in a pipeline", () => {
+  const entriesOf = async (...commands) => {
+    const applied = () => node.shards.machine(0).cache.appliedIndex;
+    await send("READWRITE", "SET warm 1");
+    const before = applied();
+    await send(...commands);
+    return applied() - before;
+  };
+  const onKeys = (commandsOf) => Array.from({ length: 20 }, (_, at) => commandsOf(`key${at}`)).flat();
+
+  test("share log entries if they use only the keys that they name", async () => {
+    expect(await entriesOf(...onKeys((key) => ["MULTI", `INCR ${key}`, `TTL ${key}`, "EXEC"]))).toBeLessThan(
+      5,
+    );
+    expect(await entriesOf(...onKeys((key) => ["MULTI", `INCR ${key}`, "DBSIZE", "EXEC"]))).toBeGreaterThan(
+      19,
+    );
+  });
+
+  test.each(["READWRITE", "READONLY"])("keep their place among reads after %s", async (mode) => {
+    await send(mode, "DEL n");
+    const round = ["GET n", "MULTI", "INCR n", "GET n", "EXEC", "GET n"];
+    const replies = await send(...round, ...round);
+    expect([0, 4, 5, 6, 10, 11].map((at) => replies[at])).toEqual([null, [1, "1"], "1", "1", [2, "2"], "2"]);
+  });
+});
+
 test("nothing overtakes a RESTORE whose dump takes several turns to read", async () => {
   const members = Array.from({ length: 30_000 }, (_, at) => `member-${at}`);
   const [, dump] = await send(["SADD", "large", ...members], "DUMP large");

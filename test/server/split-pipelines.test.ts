@@ -25,6 +25,14 @@ const MIXES = {
     (a, b, value) => [`MSETNX ${a} ${value} ${b} ${value}`],
     (a, b, value) => [`RPUSH list-${a} ${value}`, `RPOPLPUSH list-${a} list-${b}`],
   ],
+  "small transactions": [
+    ...SINGLE,
+    (a, _, value) => ["MULTI", `APPEND ${a} ${value}`, `GET ${a}`, "EXEC"],
+    (a, b, value) => ["MULTI", `GET ${b}`, `SET ${a} ${value}`, "EXEC"],
+    (a) => ["MULTI", `GET ${a}`, "EXEC"],
+    (a, b) => [`MGET ${a} ${b}`],
+    (a, b, value) => [`MSET ${a} ${value} ${b} ${value}`],
+  ],
   scripts: [
     ...SINGLE,
     (a, b, value) => [a, a, b, a].map((key) => ["EVAL", `${APPEND} -- ${value}`, 1, a, key, value]),

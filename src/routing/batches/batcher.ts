@@ -96,7 +96,9 @@ function isSmall(command: LogOp): boolean {
     case "get-delete":
       return command.key.length <= REQUEST_BYTES_MAX;
     case "delete":
-      return command.keys.length === 1 && commandBytes(command) <= REQUEST_BYTES_MAX;
+    case "call":
+    case "transaction":
+      return commandBytes(command) <= REQUEST_BYTES_MAX;
     default:
       return false;
   }

@@ -47,6 +47,16 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant(
+    "pipelined-transaction-spans-shards",
+    "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
+    "redis",
+    {
+      file: "src/server/request.ts",
+      find: " && knownShard(client.shardApi, keys) !== null",
+      replace: "",
+    },
+  ),
+  mutant(
     "read-is-older-than-retried-read",
     "A retried MGET returns newer values than the GET behind it.",
     "redis",

@@ -18,12 +18,19 @@ const OFFSET_MASK = (1 << OFFSET_BITS) - 1;
 /** With full-sized segments, 32 GiB per keyspace. */
 const IDS_MAX = 2 ** (32 - OFFSET_BITS);
 
+/**
+ * Buffers of released small segments, by size. Overwriting a few large values releases one every few writes, and V8 starts a full
+ * collection for every 64 MiB of new buffers.
+ */
+const SPARE_BUFFERS = new Map<number, ArrayBufferLike[]>();
+const SPARES_PER_SIZE_MAX = 4;
+
 export class Segment {
   readonly id: number;
   /** Both may begin anywhere in their buffer. */
   readonly bytes: Uint8Array;
   readonly view: DataView;
-  /** null: a small segment, with a buffer of its own. */
+  /** null: a small segment, with a buffer of its own. The contents of either are arbitrary at first. */
   readonly slot: Slot | null;
   /** Records lie below this offset. */
   usedBytes = 0;
@@ -37,7 +44,7 @@ export class Segment {
   databaseKeys: Uint16Array | null = null;
 
   constructor(id: number, bytes: number, slot: Slot | null) {
-    const buffer = slot?.arena.buffer ?? new ArrayBuffer(bytes);
+    const buffer = slot?.arena.buffer ?? SPARE_BUFFERS.get(bytes)?.pop() ?? new ArrayBuffer(bytes);
     this.id = id;
     this.bytes = new Uint8Array(buffer, slot?.offset ?? 0, bytes);
     this.view = new DataView(buffer, slot?.offset ?? 0, bytes);
@@ -114,7 +121,8 @@ export class SegmentPool {
     this.#byId[segment.id] = null;
     this.#freeIds.push(segment.id);
     this.#allocatedBytes -= segment.bytes.length;
-    if (segment.slot !== null && this.#slots?.delete(segment.slot) === true) ARENAS.giveBack(segment.slot);
+    if (segment.slot === null) keepSpare(segment.bytes.buffer);
+    else if (this.#slots?.delete(segment.slot) === true) ARENAS.giveBack(segment.slot);
   }
 
   #takeSlot(): Slot {
@@ -126,4 +134,10 @@ export class SegmentPool {
     this.#slots.add(slot);
     return slot;
   }
+}
+
+function keepSpare(buffer: ArrayBufferLike): void {
+  const spares = SPARE_BUFFERS.get(buffer.byteLength) ?? [];
+  if (spares.length < SPARES_PER_SIZE_MAX) spares.push(buffer);
+  SPARE_BUFFERS.set(buffer.byteLength, spares);
 }

@@ -5,6 +5,7 @@
  * Dense: six bits for each register, from the lowest bit of the first byte on. Sparse: runs of equal registers, `00llllll` for zeros,
  * `01llllll llllllll` for many zeros, `1rrrrrll` for up to four of a rank up to 32. Lengths and ranks are one less than meant.
  */
+import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
 import { textOfBytes } from "../byte-text.ts";
 import { flatConcat } from "../flat-string.ts";
 
@@ -28,6 +29,13 @@ const headerOf = (encoding: number): string =>
   `${MAGIC}${String.fromCharCode(encoding)}${"\0".repeat(10)}\x80`;
 const DENSE_HEADER = headerOf(DENSE);
 const SPARSE_HEADER = headerOf(SPARSE);
+
+/** The lowest bit, and the five lowest bits, of each of four registers. */
+const FIRST_BITS = 0b000001_000001_000001_000001;
+const LOW_BITS = 31 * FIRST_BITS;
+/** Shared by all calls. The last register is written as two bytes too. */
+const denseBytes = new Uint8Array(DENSE_BYTES + 1);
+const denseView = new DataView(denseBytes.buffer);
 
 /** Whether `text` can be a HyperLogLog at all. The other functions here require it. */
 export function isHyperLogLog(text: string): boolean {
@@ -105,10 +113,11 @@ function withSparseRank(text: string, index: number, rank: number): string {
 function withDenseRank(text: string, index: number, rank: number): string {
   const bit = index * REGISTER_BITS;
   const at = HEADER_BYTES + (bit >>> 3);
-  const both = (pairAt(text, at) & ~(63 << (bit & 7))) | (rank << (bit & 7));
-  const bytes = String.fromCharCode(both & 0xff, both >>> 8).slice(0, DENSE_BYTES - at);
-  const dense = flatConcat(DENSE_HEADER + text.slice(HEADER_BYTES, at) + bytes, text.slice(at + 2));
-  if (isSurelyDense(dense)) return dense;
+  writeLatin1(denseBytes, 0, text);
+  writeLatin1(denseBytes, 0, DENSE_HEADER);
+  denseView.setUint16(at, (pairAt(text, at) & ~(63 << (bit & 7))) | (rank << (bit & 7)), true);
+  const dense = readLatin1(denseBytes, 0, DENSE_BYTES);
+  if (isSurelyDense(denseView)) return dense;
   sparse.begin();
   for (let register = 0; register < REGISTERS && sparse.fits; register++)
     sparse.add(denseRank(dense, register), 1);
@@ -116,13 +125,14 @@ function withDenseRank(text: string, index: number, rank: number): string {
 }
 
 /** A quick test that the sparse form is too long: it has a byte for each register that differs from the one before. */
-function isSurelyDense(text: string): boolean {
+function isSurelyDense(dense: DataView): boolean {
   let runs = 0;
-  for (let at = HEADER_BYTES; at < DENSE_BYTES && runs <= SPARSE_BYTES_MAX; at += 3) {
-    const four = text.charCodeAt(at) | (text.charCodeAt(at + 1) << 8) | (text.charCodeAt(at + 2) << 16);
-    const changes = four ^ (four >>> REGISTER_BITS);
-    runs +=
-      Number((changes & 0x3f) !== 0) + Number((changes & 0xfc0) !== 0) + Number((changes & 0x3f000) !== 0);
+  for (let at = HEADER_BYTES; at + 4 <= DENSE_BYTES && runs <= SPARSE_BYTES_MAX; at += 3) {
+    const five = dense.getInt32(at, true);
+    const changes = five ^ (five >> REGISTER_BITS);
+    // The addition carries any of the low five bits of a register into the sixth.
+    const flags = ((((changes & LOW_BITS) + LOW_BITS) | changes) >> 5) & FIRST_BITS;
+    runs += (Math.imul(flags, FIRST_BITS) >> (3 * REGISTER_BITS)) & 7;
   }
   return runs > SPARSE_BYTES_MAX;
 }

@@ -63,6 +63,21 @@ test("waiting reads are answered by the next leader", async () => {
   ]);
 });
 
+test("a read that waits for its confirmation ends when it is aborted, or its node stops", async () => {
+  const { cluster, leader, follower } = await openCluster(8);
+  cluster.network.partition(leader.address, follower.address);
+  const abort = new AbortController();
+  const codes = [abort.signal, undefined].map((signal) =>
+    follower.node.cache.getVersioned("warm", { signal, timeoutMs: 30_000 }).catch(({ code }) => code),
+  );
+  await cluster.run(5);
+  abort.abort();
+  expect(await cluster.settle(codes[0], 5)).toBe("CREMA_ABORTED");
+  follower.node.router.close();
+  expect(await cluster.settle(codes[1], 5)).toBe("CREMA_CLOSED");
+  expect(follower.node.router.outstanding).toBe(0);
+});
+
 test("an expired key sends the rest of its batch to the leader", async () => {
   const { cluster, follower } = await openCluster(5);
   await cluster.settle(follower.node.cache.put("last", "2"));

@@ -3,6 +3,11 @@ import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { bootNonce } from "../../../src/base/ids.ts";
 import { decodeMap, encodeMap } from "../../../src/cluster/cluster-codec.ts";
+import {
+  readConfirmationResponse,
+  requestConfirmation,
+  serveConfirmation,
+} from "../../../src/routing/replica-reads/confirmation-frames.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
 import { ByteReader } from "../../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
@@ -129,6 +134,35 @@ const CODECS = [
   ),
 ];
 
+/** The body of the frame that `send` writes to a channel. */
+function frameBy(send): string {
+  const writer = new ByteWriter();
+  send({ remote: { node: FROM }, beginFrame: () => writer, endFrame() {} });
+  return textOf(writer.copy());
+}
+
+function checkConfirmations(dice: Dice): void {
+  const noReplicas = { group() {}, machine() {} };
+  const respond = (body: string) =>
+    frameBy((channel) => serveConfirmation(noReplicas, channel, bytesOf(body)));
+  const [shard, ticket] = [dice.nextBelow(4_096), dice.nextU32()];
+  const batch = { shard, count: 1, bytes: written(encodeQuery)(dice.sample(query)) };
+  const request = frameBy((channel) => requestConfirmation(channel, batch, ticket, 3, dice.oneIn(2)));
+  const response = respond(request);
+  deepStrictEqual(readConfirmationResponse(bytesOf(response)), {
+    shard,
+    ticket,
+    term: 0,
+    index: 0,
+    nowMs: 0,
+  });
+  for (let left = 30; left > 0; left--) {
+    const [asked, told] = [dice.mutate(request), dice.mutate(response)];
+    survives("confirmation request", asked, WireError, () => respond(asked));
+    survives("confirmation response", told, WireError, () => readConfirmationResponse(bytesOf(told)));
+  }
+}
+
 function framesOf(input: string, chunks: readonly Buffer[]): [number, string][] {
   const frames: [number, string][] = [];
   const reader = new FrameReader((type, body) => frames.push([type, textOf(body)]), 1_000_000);
@@ -145,6 +179,7 @@ export const target: Target = {
   run(seed) {
     const dice = new Dice(seed);
     for (const check of CODECS) check(dice);
+    checkConfirmations(dice);
     const frames = dice.list(8, (): [number, string] => [dice.nextBelow(256), dice.bytes(500)]);
     const writer = new ByteWriter();
     for (const [type, body] of frames) {

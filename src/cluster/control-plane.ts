@@ -118,6 +118,7 @@ export class ControlPlane {
       clock,
       calls,
       situation: (group) => this.#situation(group),
+      bootOf: (node) => parts.gossip.member(node)?.meta.nonce,
       onStep: (group, text) => parts.log(`group ${group}: ${text}`),
     });
     this.board = new ReportBoard({

@@ -3,13 +3,14 @@
  * learner -> caught up -> one joint change -> leave. What the next step is, `shard-steps.ts` decides; here it is asked
  * whenever something changed, and again every beat until there is nothing to do.
  */
-import type { GroupId, NodeId } from "../../base/ids.ts";
+import type { BootNonce, GroupId, NodeId } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ExitNotices } from "./exit-notices.ts";
 import type { GroupGoal } from "./group-goal.ts";
+import { LeadershipRamp } from "./leadership-ramp.ts";
 import { nextShardStep } from "./shard-steps.ts";
 
 /** How often a group that is not where it should be is looked at. */
@@ -37,6 +38,8 @@ export interface ReplicaDriverParts {
   readonly calls: Rpc;
   /** What the map wants of `group` and how its members are; null when the map of today is not known. */
   readonly situation: (group: GroupId) => GroupGoal | null;
+  /** Of the process that gossip knows under this id. */
+  readonly bootOf: (node: NodeId) => BootNonce | undefined;
   /** A step was taken or refused, for the log. */
   readonly onStep: (group: GroupId, text: string) => void;
 }
@@ -46,6 +49,7 @@ export class ReplicaDriver {
   readonly #unsettled = new Set<GroupId>();
   /** How leadership of a group was last offered away. */
   readonly #offers = new Map<GroupId, Offer>();
+  readonly #ramp: LeadershipRamp;
   #timer: Timer | null = null;
   #lastRoundMs = 0;
   readonly exits: ExitNotices;
@@ -53,6 +57,7 @@ export class ReplicaDriver {
 
   constructor(parts: ReplicaDriverParts) {
     this.#parts = parts;
+    this.#ramp = new LeadershipRamp(parts.bootOf);
     this.exits = new ExitNotices(parts.self, parts, () => this.lookAtAll());
   }
 
@@ -93,8 +98,10 @@ export class ReplicaDriver {
     const wish = this.#parts.situation(group.id);
     if (wish === null || this.#parts.groups.splits.awaitsChild(group.id)) return false;
     const status = group.raft.status();
+    const { self, clock } = this.#parts;
+    this.#ramp.observe(group.id, status.lastIndex, clock.nowMs());
     const step = nextShardStep({
-      self: this.#parts.self,
+      self,
       configuration: status.configuration,
       progress: status.progress,
       lastIndex: status.lastIndex,
@@ -119,6 +126,8 @@ export class ReplicaDriver {
         return false;
       }
       case "transfer": {
+        const isForBalance = wish.wanted.includes(self) && wish.memberStates.get(self) === "alive";
+        if (isForBalance && this.#ramp.delays(group.id, step.to, clock.nowMs())) return false;
         const offer = this.#nextOffer(group.id, step.to, status.term);
         if (offer === null) return false;
         this.#offers.set(group.id, offer);

@@ -1,0 +1,33 @@
+/** How leaderships move to a node that has just joined, on whole nodes. */
+import { expect, test } from "vitest";
+import { RAMP_MS } from "../../../src/cluster/rebalancing/leadership-ramp.ts";
+import { VirtualCluster } from "../../support/virtual-cluster.ts";
+
+const OPTIONS = { shards: 12, replicationFactor: 3 };
+
+/** Returns the time from the first leadership of a third node to its fourth, which completes its share. */
+async function spreadMs(isBusy: boolean): Promise<number> {
+  const cluster = new VirtualCluster(1);
+  const { node } = cluster.start(1, [], OPTIONS);
+  cluster.start(2, [1], OPTIONS);
+  expect(await cluster.until(() => cluster.ready, 60_000)).toBe(true);
+  await cluster.run(5_000);
+  const keys = Array.from({ length: 100 }, (_, at) => `key${at}`);
+  const oneForEachShard = [...new Map(keys.map((key) => [node.router.shardOf(key), key])).values()];
+  const joined = cluster.start(3, [1], OPTIONS).node;
+  const led = () => cluster.leaders().filter((leader) => leader === joined.nodeId).length;
+  let elapsedMs = 0;
+  for (let steps = 0; led() < 4; steps++) {
+    expect(steps).toBeLessThan(2_000);
+    const writes = isBusy ? oneForEachShard.map((key) => node.cache.put(key, "1")) : [];
+    await cluster.run(20);
+    await cluster.settle(Promise.all(writes));
+    if (led() > 0) elapsedMs += 20;
+  }
+  return elapsedMs;
+}
+
+test("idle shards move to a new node at once, and busy ones over its first seconds", async () => {
+  expect(await spreadMs(false)).toBeLessThan(1_000);
+  expect(await spreadMs(true)).toSatisfy((ms) => ms > RAMP_MS / 4 && ms < RAMP_MS);
+});

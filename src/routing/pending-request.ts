@@ -268,3 +268,14 @@ export function misplacedError(shard: ShardId): CremaError {
   const message = `shard ${shard} does not own a key of this request, because the placement rules or the shards are changing: nothing was changed, retry`;
   return new CremaError("CREMA_MISPLACED", message, { retryable: true });
 }
+
+/**
+ * Whether `request` is refused when its shard has lost its quorum. A write that may have been appended somewhere keeps waiting: it may yet be
+ * answered, and is ambiguous if it is not. A local read needs only one replica and keeps looking, unless this node has one, which then lacks
+ * writes that it has acknowledged.
+ */
+export function failsWithoutQuorum(request: PendingRequest, hasReplica: boolean): boolean {
+  // A put-back has no deadline and must stay ahead of later commands.
+  if (request.isPersistent && request.deadlineMs === Number.POSITIVE_INFINITY) return false;
+  return request.kind === "write" ? request.uncertain === 0 : request.kind === "read" || hasReplica;
+}

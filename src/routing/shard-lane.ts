@@ -32,6 +32,7 @@ import {
   deadlineError,
   deniedError,
   diskFullError,
+  failsWithoutQuorum,
   noQuorumError,
   type PendingRequest,
   resentError,
@@ -310,23 +311,13 @@ export class ShardLane implements BatchLane, RequestEncoder {
     else this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
   }
 
-  /**
-   * Refuses all that certainly changed nothing. A write that may have been appended somewhere keeps waiting: it may yet be
-   * answered, and is ambiguous if it is not. A local read needs one replica only, and goes on looking for it; unless there is one here, which
-   * then lacks what callers of this node were told.
-   */
   #refuseWithoutQuorum(error: CremaError): void {
     if (this.#opening !== null) this.#opening.finished = true;
     this.#opening = null;
     // Each is judged when its turn comes: what those before it are told may make somebody send it.
-    for (const request of this.unanswered()) {
-      const isBehind = request.kind === "local-read" && this.#node.shards.canReadLocally(this.shard);
-      const changedNothing =
-        request.kind === "read" || isBehind || (request.kind === "write" && request.uncertain === 0);
-      // A put-back has no deadline and must stay ahead of later commands.
-      const staysInLine = request.isPersistent && request.deadlineMs === Number.POSITIVE_INFINITY;
-      if (changedNothing && !staysInLine) this.#finish(request, null, error);
-    }
+    for (const request of this.unanswered())
+      if (failsWithoutQuorum(request, this.#node.shards.canReadLocally(this.shard)))
+        this.#finish(request, null, error);
     if (this.#pending.size > 0) this.#resume();
   }
 

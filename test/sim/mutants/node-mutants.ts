@@ -47,9 +47,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "applied, or will be when the majority is back.",
     edits: [
       {
-        file: "src/routing/shard-lane.ts",
-        find: '(request.kind === "write" && request.uncertain === 0);\n',
-        replace: 'request.kind === "write";\n',
+        file: "src/routing/pending-request.ts",
+        find: '"write" ? request.uncertain === 0 :',
+        replace: '"write" ? true :',
       },
     ],
     world: "partitions",

@@ -13,6 +13,7 @@ export interface BenchArguments {
   readonly only: RegExp;
   readonly profile: string | null;
   readonly against: string | null;
+  readonly svg: string | null;
 }
 
 export const USAGE = `npm run bench -- [options]
@@ -21,6 +22,7 @@ export const USAGE = `npm run bench -- [options]
   --seconds S     length of one measurement; default 5
   --warm-up S     load on our nodes before the first row of each command or application; default 20
   --json          [{ "name", "ours", "peer", "ratio", "unit" }] instead of tables
+  --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
   --against DIR   only SET and GET, against the build in another checkout
   --profile DIR   the first of our nodes leaves a .cpuprofile and its log with garbage collections there`;
@@ -42,6 +44,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
       only: { type: "string", default: "" },
       profile: { type: "string" },
       against: { type: "string" },
+      svg: { type: "string" },
     },
   });
   return {
@@ -53,5 +56,6 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
     against: values.against ?? null,
+    svg: values.svg ?? null,
   };
 }

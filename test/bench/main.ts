@@ -2,8 +2,9 @@
  * `npm run bench`: the same work for our cluster, for etcd and for Redis, in turn, on this machine. Rows are in `rows.ts`, how
  * they are paired in `pairing.ts`. Progress goes to standard error, results to standard output.
  */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { readArguments, USAGE } from "./arguments.ts";
 import { expectBuilt, understood } from "./command-line.ts";
 import { isApplication } from "./load/applications.ts";
@@ -11,7 +12,7 @@ import { describeMachine } from "./machine.ts";
 import { type Circumstances, type Measurement, measure } from "./measuring.ts";
 import { type Pair, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
-import { applicationMeanOf, metricsOf, type RowResult, tablesOf } from "./report.ts";
+import { applicationMeanOf, applicationPlotOf, metricsOf, type RowResult, tablesOf } from "./report.ts";
 import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
 import { type Performer, Stage } from "./stage.ts";
 
@@ -31,7 +32,8 @@ else process.exitCode = await run();
 /** Runs all rows and prints what came out, also when some failed. Answers the exit code. */
 async function run(): Promise<number> {
   expectBuilt();
-  if (given.profile !== null) mkdirSync(given.profile, { recursive: true });
+  for (const folder of [given.profile, given.svg])
+    if (folder !== null) mkdirSync(folder, { recursive: true });
   const programs = findPrograms();
   const heading = headingOf(programs);
   console.error(heading);
@@ -62,6 +64,8 @@ async function run(): Promise<number> {
   }
   if (given.json) console.log(JSON.stringify(results.flatMap(metricsOf), null, 2));
   else console.log([heading, tablesOf(results), ...applicationMeanOf(results), ...failures].join("\n\n"));
+  const plot = applicationPlotOf(results);
+  if (given.svg !== null && plot !== null) writeFileSync(join(given.svg, "applications.svg"), plot);
   return failures.length === 0 && results.length > 0 ? 0 : 1;
 }
 

@@ -3,6 +3,7 @@
  */
 import type { Measurement } from "./measuring.ts";
 import { median, type Pair, type PairedRun } from "./pairing.ts";
+import { barsSvg } from "./plots/bars.ts";
 import { APPLICATION_ROWS, type Row } from "./rows.ts";
 import { table } from "./table.ts";
 
@@ -47,6 +48,19 @@ export function applicationMeanOf(results: readonly RowResult[]): readonly strin
   if (ratios.length === 0) return [];
   const mean = Math.exp(ratios.reduce((sum, ratio) => sum + Math.log(ratio), 0) / ratios.length);
   return [`geometric mean of ${ratios.length} application rows: ${ratioText(mean)}`];
+}
+
+/** The ratios of the applications; null if none was measured against a peer. */
+export function applicationPlotOf(results: readonly RowResult[]): string | null {
+  const bars = results.flatMap((result) => {
+    const { work } = result.row.ours;
+    const ratio = metricsOf(result)[0]?.ratio ?? null;
+    if (!APPLICATION_ROWS.includes(result.row) || work.type !== "resp" || ratio === null) return [];
+    return [{ group: work.command, series: `P=${work.pipeline}`, value: ratio }];
+  });
+  return bars.length === 0
+    ? null
+    : barsSvg("Throughput relative to Redis with two replicas and WAIT 1", bars);
 }
 
 /** Two tables in Markdown: what was measured, and what the machine did meanwhile. */

@@ -58,14 +58,21 @@ export function plotSvg({ title, label, sizeText, panels }: Plot): string {
   const marks = sizes.ticks.map((size) =>
     text("size", xOf(sizes, size), frameBottom + 18, "middle", sizeText(size)),
   );
+  return pageSvg(title, height, [
+    ...panels.flatMap((panel, at) => panelSvg(panel, sizes, top + at * (panelHeight + gap))),
+    ...marks,
+    text("label", (left + width - right) / 2, height - 12, "middle", label),
+  ]);
+}
+
+export function pageSvg(title: string, height: number, elements: readonly string[]): string {
+  const { width, left } = GEOMETRY;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" aria-label="${escaped(title)}">`,
     `<style>${style()}</style>`,
     `<rect class="page" width="${width}" height="${height}"/>`,
     text("title", left, 22, "start", title),
-    ...panels.flatMap((panel, at) => panelSvg(panel, sizes, top + at * (panelHeight + gap))),
-    ...marks,
-    text("label", (left + width - right) / 2, height - 12, "middle", label),
+    ...elements,
     "</svg>",
     "",
   ].join("\n");
@@ -106,7 +113,7 @@ function xOf(sizes: Axis, size: number): number {
   return pixel(left + inset + (width - left - right - 2 * inset) * sizes.place(size));
 }
 
-function text(className: string, x: number, y: number, anchor: string, content: string): string {
+export function text(className: string, x: number, y: number, anchor: string, content: string): string {
   return `<text class="${className}" x="${x}" y="${y}" text-anchor="${anchor}">${escaped(content)}</text>`;
 }
 

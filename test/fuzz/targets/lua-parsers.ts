@@ -59,7 +59,8 @@ function trip(name: string, code: typeof JSON_TRIP, input: string, isMetered: bo
 function meteredEntry(): EntryMeter {
   const entry = new CurrentEntry();
   entry.begin(NEWEST_RULES);
-  const meter = new EntryMeter({ keyspace: { size: 0 }, accountedBytes: 0, copiedBytes: 0 }, entry);
+  const shard = { keyspace: { size: 0 }, accountedBytes: 0, copiedBytes: 0, options: { onProgress() {} } };
+  const meter = new EntryMeter(shard, entry);
   meter.reset();
   meter.beginCommand();
   return meter;

@@ -3,7 +3,7 @@
  *
  *     npx vitest bench --run test/bench/eventual-repair.bench.ts
  *
- * prints the table of docs/reference/benchmarks.md. In virtual time, so equal in every run.
+ * prints the table of decision 0037. In virtual time, so equal in every run.
  */
 import { bench, describe } from "vitest";
 import { Replica } from "../../src/eventual/replica.ts";

@@ -1,6 +1,6 @@
 /**
  * A fleet with `--shards auto` grows from 3 to 250 machines in virtual time: `npx vitest bench --run test/bench/fleet-growth.bench.ts`.
- * CREMA_FLEET_MEMBERS ends it at a smaller size. It prints the table of docs/reference/benchmarks.md. The figures are seeded.
+ * CREMA_FLEET_MEMBERS ends it at a smaller size. It prints the table of decision 0062. The figures are seeded.
  */
 import { setImmediate as turn } from "node:timers/promises";
 import { bench } from "vitest";

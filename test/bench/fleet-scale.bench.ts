@@ -1,7 +1,7 @@
 /**
  * Whole fleets in virtual time, from one node to a thousand: `npx vitest bench --run test/bench/fleet-scale.bench.ts`, some
  * minutes up to 250 members, an hour and 8 GB of memory for the last row (CREMA_FLEET_MEMBERS=1000, and a heap that is allowed to
- * grow: NODE_OPTIONS=--max-old-space-size=12000). It prints the table of docs/reference/benchmarks.md. Figures are of virtual time and seeded; only the controller's time is the machine's.
+ * grow: NODE_OPTIONS=--max-old-space-size=12000). It prints the table of decision 0016. Figures are of virtual time and seeded; only the controller's time is the machine's.
  */
 import { performance } from "node:perf_hooks";
 import { setImmediate as turn } from "node:timers/promises";

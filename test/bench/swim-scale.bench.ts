@@ -1,6 +1,6 @@
 /**
  * Gossip at scale, in virtual time: `npx vitest bench --run test/bench/swim-scale.bench.ts`, some twenty minutes.
- * It prints the tables of docs/reference/benchmarks.md. The figures are of virtual time and seeded: the machine decides only how
+ * It prints the tables of decision 0003. The figures are of virtual time and seeded: the machine decides only how
  * long it takes. Each table is made once, whatever vitest repeats; what it prints of rates at the end means nothing.
  */
 import { bench, describe } from "vitest";

@@ -42,7 +42,7 @@ itOnHosts(
     const growTo = (mib) => fleet.withClient(fleet.machines[0].node, (client) => dataset.growTo(client, mib));
 
     tell(`soak: seed ${SEED}`);
-    await fleet.start(undefined, oldRelease(context, "0.3.0"));
+    await fleet.start(undefined, oldRelease(context, "0.4.0"));
     await fleet.createUsers();
     await fleet.crema(["placement", "add", "bull:*:"]);
     await fleet.untilSettled();
@@ -69,7 +69,7 @@ itOnHosts(
       return usage;
     };
 
-    await step("upgrade from 0.3.0", upgrade);
+    await step("upgrade from 0.4.0", upgrade);
     const usages = [await step("double the data", () => growTo(DATA_MIB))];
     const transitions = random.shuffle(
       Object.entries(TRANSITIONS).filter(([name]) => LONG || SHORT_RUN.includes(name)),

@@ -37,19 +37,22 @@ it("the backup command of 0.2.0 gets every key of a cluster that splits meanwhil
   await backUp("after");
 });
 
-it("a backup location passes from 0.3.0 to this release and back", async (context) => {
-  const old = oldRelease(context, "0.3.0");
-  const folder = await testFolder();
-  const flags = { shards: "2", "backup-to": folder, "restore-from": folder };
-  for (const [lives, release] of [old, ROOT, old].entries()) {
-    const node = new TestCluster().launch(flags, [], [], release);
-    await node.untilReady();
-    expect(await redisAt(node).incr("lives")).toBe(lives + 1);
-    await node.terminate();
-    if (lives === 2)
-      expect((await cremaOf(ROOT, node, "backup", "verify", folder)).output).toContain("valid: 3 backups");
-  }
-});
+it.for(["0.3.0", "0.4.0"])(
+  "a backup location passes from %s to this release and back",
+  async (name, context) => {
+    const old = oldRelease(context, name);
+    const folder = await testFolder();
+    const flags = { shards: "2", "backup-to": folder, "restore-from": folder };
+    for (const [lives, release] of [old, ROOT, old].entries()) {
+      const node = new TestCluster().launch(flags, [], [], release);
+      await node.untilReady();
+      expect(await redisAt(node).incr("lives")).toBe(lives + 1);
+      await node.terminate();
+      if (lives === 2)
+        expect((await cremaOf(ROOT, node, "backup", "verify", folder)).output).toContain("valid: 3 backups");
+    }
+  },
+);
 
 it.for(OLD_RELEASES)(
   "a backup of %s fills a cluster of this release and back, by the commands of either",

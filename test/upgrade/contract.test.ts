@@ -14,11 +14,13 @@ import { runProgram } from "./program-of-0.1.0.ts";
 import * as first from "./release-0.1.0.ts";
 import * as second from "./release-0.2.0.ts";
 import * as third from "./release-0.3.0.ts";
+import * as fourth from "./release-0.4.0.ts";
 
 const RELEASES = [
   { release: "0.1.0", ...first },
   { release: "0.2.0", ...second },
   { release: "0.3.0", ...third },
+  { release: "0.4.0", ...fourth },
 ];
 
 it.for(RELEASES)(
@@ -55,10 +57,10 @@ it.for(RELEASES.slice(1))("$release: the methods of nodes and clients are there"
   expect(old.CLIENT_METHODS.filter((name) => !(name in client.CremaClient.prototype))).toEqual([]);
 });
 
-it("0.3.0: the methods of read replicas and embedded stores are there", () => {
-  expect(Object.keys(local)).toEqual(expect.arrayContaining([...third.LOCAL_EXPORTS]));
-  expect(third.LOCAL_METHODS.filter((name) => !(name in local.LocalStore.prototype))).toEqual([]);
-  expect(third.REPLICA_METHODS.filter((name) => !(name in crema.CremaReplica.prototype))).toEqual([]);
+it.for(RELEASES.slice(2))("$release: the methods of read replicas and embedded stores are there", (old) => {
+  expect(Object.keys(local)).toEqual(expect.arrayContaining([...old.LOCAL_EXPORTS]));
+  expect(old.LOCAL_METHODS.filter((name) => !(name in local.LocalStore.prototype))).toEqual([]);
+  expect(old.REPLICA_METHODS.filter((name) => !(name in crema.CremaReplica.prototype))).toEqual([]);
 });
 
 it("0.1.0: every call accepts the options of the others, but no misspelt one", async () => {

@@ -105,7 +105,7 @@ it.for(OLD_RELEASES)(
         const node = await tenant.live(undefined);
         expect(formatOf(folder)).toBe(VERSION_OF[release]);
         expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
-        await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 4 || null);
+        await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 5 || null);
         await node.terminate();
         // The first of these writes checkpoints with key blocks, and the second starts from them.
         await (await tenant.live(undefined)).kill();
@@ -114,7 +114,7 @@ it.for(OLD_RELEASES)(
         const refused = tenant.launch(old);
         expect(await refused.exited).toMatchObject({ code: 1 });
         expect(refused.lines.join("\n")).toMatch(
-          /CREMA_STORE_FORMAT.*(has format|at version) 4.*use the release that wrote it/,
+          /CREMA_STORE_FORMAT.*(has format|at version) 5.*use the release that wrote it/,
         );
       }),
     );

@@ -1,4 +1,4 @@
-/** The directory of an embedded store passes between release 0.3.0 and this one. */
+/** The directory of an embedded store passes between earlier releases and this one. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
@@ -9,10 +9,12 @@ import { fillWithAllTypes } from "../local/all-types.ts";
 import { contentsOfStore } from "../local/model.ts";
 import { oldRelease } from "./old-release.ts";
 
-test.for([{}, { part: { index: 0, count: 1 } }])(
-  "a directory of 0.3.0 with %j opens whole, and again in 0.3.0",
-  async (options, context) => {
-    const old = createRequire(import.meta.url)(join(oldRelease(context, "0.3.0"), "lib/cjs/local.js"));
+const OPTIONS = [{}, { part: { index: 0, count: 1 } }];
+
+test.for(["0.3.0", "0.4.0"].flatMap((release) => OPTIONS.map((options) => [release, options])))(
+  "a directory of %s with %j opens whole, and again in that release",
+  async ([release, options], context) => {
+    const old = createRequire(import.meta.url)(join(oldRelease(context, release), "lib/cjs/local.js"));
     const directory = mkdtempSync(join(tmpdir(), "crema-embedded-"));
     vi.useFakeTimers({ toFake: ["Date"] });
     context.onTestFinished(() => {

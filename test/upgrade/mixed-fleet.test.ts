@@ -11,7 +11,7 @@ import { RespClient, RespError } from "../integration/resp-client.ts";
 import { oldRelease, oldReleaseWithPlainLinks, VERSION_OF } from "./old-release.ts";
 
 const KEYS = 100;
-const RECENT = ["0.2.0", "0.3.0"] as const;
+const RECENT = ["0.2.0", "0.3.0", "0.4.0"] as const;
 const FLAGS = { shards: "4" };
 
 it("a new member among old ones does what they know, and refuses the rest", async (context) => {
@@ -64,7 +64,7 @@ it.for(RECENT)(
     await cluster.add({ seed, ...FLAGS });
     await cluster.untilSettled();
     expect((await member.status()).clusterVersion).toBe(VERSION_OF[name]);
-    expect((await crema(member, "upgrade")).errors).toContain("must run release 0.4.0 or newer first");
+    expect((await crema(member, "upgrade")).errors).toContain("must run release 0.5.0 or newer first");
     const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
     for (const client of clients)
       for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);
@@ -120,7 +120,7 @@ it.for(RECENT)(
     const [newer, older] = [await connect(current, seed), await connect(released, seed)];
     await old.terminate();
     await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
-    expect((await member.status()).clusterVersion).toBe(4);
+    expect((await member.status()).clusterVersion).toBe(5);
     const late = await connect(released, member.ready.cluster);
     for (const [at, client] of [newer, older, late].entries()) {
       expect(await client.increment("count")).toBe(at + 2);

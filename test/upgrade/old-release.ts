@@ -8,7 +8,12 @@ import { RELEASES, type Release, releasedBuild } from "./releases.ts";
 export const OLD_RELEASES = Object.keys(RELEASES) as Release[];
 
 /** The newest cluster version that each release speaks. */
-export const VERSION_OF: Readonly<Record<Release, number>> = { "0.1.0": 1, "0.2.0": 2, "0.3.0": 3 };
+export const VERSION_OF: Readonly<Record<Release, number>> = {
+  "0.1.0": 1,
+  "0.2.0": 2,
+  "0.3.0": 3,
+  "0.4.0": 4,
+};
 
 /** The folder of the package of `release`. Where it cannot be built, the test is skipped, or fails in CI. */
 export function oldRelease(context: TestContext, release: Release = "0.1.0"): string {

@@ -15,6 +15,7 @@ export const RELEASES = Object.freeze({
   "0.1.0": "e26bf37f24d30fa25f8bbf37a31c072f4be2d7a4",
   "0.2.0": "2a035d8443c0bf81b7ff736f8b147669ef9db311",
   "0.3.0": "804616b37e175efb1ac2a2f3241d4473d0e9164b",
+  "0.4.0": "50813f417bf1812db6a651326bc67e32e3acb21d",
 });
 
 export type Release = keyof typeof RELEASES;

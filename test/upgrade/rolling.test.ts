@@ -14,7 +14,7 @@ import { amount } from "../support/amount.ts";
 import { OLD_RELEASES, oldReleaseWithPlainLinks } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
-const NEW = "0.4.0";
+const NEW = "0.5.0";
 /** Small and quiet: there are many starts, and two cores for all. */
 const FLAGS = { shards: "4", "log-level": "info" };
 const LARGE_BYTES = 300_000;
@@ -120,7 +120,7 @@ it.for(OLD_RELEASES)(
     fleet.folder = undefined;
     await fleet.launch(2).untilReady();
     await fleet.cluster.untilSettled();
-    expect((await fleet.node(2).status()).clusterVersion).toBe(4);
+    expect((await fleet.node(2).status()).clusterVersion).toBe(5);
     await clients.end(members.map((member) => fleet.node(member)));
   },
 );

@@ -49,7 +49,7 @@ async function compare(context, release, requests: Iterable<readonly string[]>):
   }
 }
 
-it.for(["0.2.0", "0.3.0"])(
+it.for(["0.2.0", "0.3.0", "0.4.0"])(
   "generated commands have the results of %s in entries of its version",
   async (release, context) => {
     for (let seed = 1; seed <= amount(4, 100); seed++) {
@@ -88,27 +88,30 @@ it("a HyperLogLog has the bytes of 0.2.0 on its way from sparse to dense", async
   await compare(context, "0.2.0", requests);
 });
 
-it("scripts and transactions end at the limits of 0.3.0 in entries of its version", async (context) => {
-  const scripts = [
-    "while true do redis.call('incr', 'count') for i = 1, 5000 do end end",
-    "local function f() return 1 + f() end f()",
-    "return redis.pcall('setbit', 'bits', 2^30, 1)",
-    "return redis.pcall('bitfield', 'bits', 'set', 'u8', 2^30, 1)",
-    "return redis.pcall('get', string.rep('k', 2^16))",
-    "local s = string.rep('x', 2^24) return {s, s}",
-    "return redis.pcall('zunionstore', 'to', 1, 'count', 'aggregate', 'count')",
-  ];
-  await compare(
-    context,
-    "0.3.0",
-    scripts.flatMap((source) => [
-      ["MULTI"],
-      ["INCR", "outer"],
-      ["EVAL", `redis.call('incr', 'count') ${source}`, "0"],
-      ["EXEC"],
-    ]),
-  );
-});
+it.for(["0.3.0", "0.4.0"])(
+  "scripts and transactions end at the limits of %s in entries of its version",
+  async (release, context) => {
+    const scripts = [
+      "while true do redis.call('incr', 'count') for i = 1, 5000 do end end",
+      "local function f() return 1 + f() end f()",
+      "return redis.pcall('setbit', 'bits', 2^30, 1)",
+      "return redis.pcall('bitfield', 'bits', 'set', 'u8', 2^30, 1)",
+      "return redis.pcall('get', string.rep('k', 2^16))",
+      "local s = string.rep('x', 2^24) return {s, s}",
+      "return redis.pcall('zunionstore', 'to', 1, 'count', 'aggregate', 'count')",
+    ];
+    await compare(
+      context,
+      release,
+      scripts.flatMap((source) => [
+        ["MULTI"],
+        ["INCR", "outer"],
+        ["EVAL", `redis.call('incr', 'count') ${source}`, "0"],
+        ["EXEC"],
+      ]),
+    );
+  },
+);
 
 it("scripts learn as little of their server as on 0.3.0 in entries of its version", async (context) => {
   const commands = ["publish c m", "info", "pubsub numpat", "memory usage k", "incr "];

@@ -46,7 +46,7 @@ it("version 4 is refused until the upgrade, also in scripts, and all replicas ag
   await expectOrderedScripts(client);
   const addUser = () => crema(member, "user", "set", "app", "on", "nopass", "~città:*");
   expect((await addUser()).errors).toContain("needs cluster version 4");
-  expect((await crema(member, "upgrade")).errors).toContain("must run release 0.4.0 or newer first");
+  expect((await crema(member, "upgrade")).errors).toContain("must run release 0.5.0 or newer first");
 
   for (const old of [other, founder]) expect(await old.terminate()).toMatchObject({ code: 0 });
   await expectRefusals();

@@ -16,7 +16,7 @@ import { checkTarget, type ImportOptions, importInput, inspect } from "../../src
 import { Source } from "../../src/import/source.ts";
 import { openTarget, selectionFor } from "../../src/import/target.ts";
 import { Verification } from "../../src/import/verify/verification.ts";
-import { UnreadableRdb } from "../../src/shard/rdb/rdb-records.ts";
+import { UnreadableRdb } from "../../src/rdb/rdb-records.ts";
 import { paceText } from "../backup/transfer-view.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { CommandArguments, CommandContext } from "../operator/command.ts";

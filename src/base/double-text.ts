@@ -1,6 +1,6 @@
 /**
- * Doubles as Redis 7.2 tells them: the fewest digits that read back as the same number, without an exponent as long as
- * that takes no more than a few zeros.
+ * Parses and formats doubles as Redis 7.2 does. It writes the fewest digits that read back as the same number, without an exponent as
+ * long as that takes no more than a few zeros.
  */
 
 /** Whole numbers up to this are told in full. */
@@ -25,4 +25,12 @@ export function scoreDigits(score: number): string {
     return `${sign}${digits.slice(0, power + 1)}.${digits.slice(power + 1)}`;
   }
   return `${sign}${first}${rest === "" ? "" : `.${rest}`}e${exponent}`;
+}
+
+/** A double as C reads it, infinities included and NaN not; null when `text` is none. */
+export function parseDouble(text: string): number | null {
+  if (/^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/.test(text)) return Number(text);
+  const infinite = /^\s*([+-]?)inf(?:inity)?$/i.exec(text);
+  if (infinite === null) return text === "" ? 0 : null;
+  return infinite[1] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }

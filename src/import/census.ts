@@ -1,5 +1,5 @@
 /** Counts what a snapshot holds, and what of it Crema cannot store. */
-import type { KeyRecord, RdbRecord } from "../shard/rdb/rdb-records.ts";
+import type { KeyRecord, RdbRecord } from "../rdb/rdb-records.ts";
 import { keyLabel } from "./failures.ts";
 
 /** What Crema accounts for a key, an expiry and a member besides their bytes, roughly. */

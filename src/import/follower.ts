@@ -1,7 +1,7 @@
 /** Keeps Crema equal to one primary: a full sync if needed, then the stream, across broken connections. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { isCheckpointKey } from "../base/import-keys.ts";
-import { readRdb } from "../shard/rdb/rdb-records.ts";
+import { readRdb } from "../rdb/rdb-records.ts";
 import type { Write } from "./batch.ts";
 import { Census } from "./census.ts";
 import type { CheckpointWriter } from "./checkpoint.ts";

@@ -1,8 +1,8 @@
 /** The commands that write a key of an RDB file to Crema, part by part. */
-import type { CollectionType, Member } from "../shard/rdb/collection-layouts.ts";
-import { dumpOf } from "../shard/rdb/dump-payload.ts";
-import type { KeyRecord } from "../shard/rdb/rdb-records.ts";
-import { streamCommands } from "../shard/rdb/stream-commands.ts";
+import type { CollectionType, Member } from "../rdb/collection-layouts.ts";
+import { dumpOf } from "../rdb/dump-payload.ts";
+import type { KeyRecord } from "../rdb/rdb-records.ts";
+import { streamCommands } from "../rdb/stream-commands.ts";
 import type { Command } from "./resp/connection.ts";
 
 /** A larger stream is rebuilt entry by entry. */

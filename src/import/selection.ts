@@ -1,7 +1,7 @@
 /** Which keys of the source an import wants, and which of their names Crema can store. */
 import { DATABASES, databaseOf, fitsKeyLimit, nameIn } from "../base/databases.ts";
 import { isCheckpointKey } from "../base/import-keys.ts";
-import type { KeyRecord } from "../shard/rdb/rdb-records.ts";
+import type { KeyRecord } from "../rdb/rdb-records.ts";
 
 /** A key, in the form that checkpoints store. */
 export type Key = readonly [database: number, name: string];

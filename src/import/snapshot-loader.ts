@@ -1,6 +1,6 @@
 /** Writes the keys and libraries of an input to Crema. It parses the next batch while one is committed. */
-import type { KeyRecord, RdbKey } from "../shard/rdb/rdb-records.ts";
-import { TOO_LARGE } from "../shard/rdb/value-parts.ts";
+import type { KeyRecord, RdbKey } from "../rdb/rdb-records.ts";
+import { TOO_LARGE } from "../rdb/value-parts.ts";
 import { Batch, type Write, withSelects } from "./batch.ts";
 import type { Census } from "./census.ts";
 import { type CheckpointWriter, isAboutWrite, PartlyApplied, type Transaction } from "./checkpoint.ts";

@@ -3,7 +3,7 @@
  * that the source has already checked are dropped, and long commands are split. The number of results depends only on the
  * command, because a checkpoint may count them. Commands that are not listed here pass unchanged.
  */
-import { dumpRecords, EXPIRY_MS_MAX } from "../shard/rdb/rdb-records.ts";
+import { dumpRecords, EXPIRY_MS_MAX } from "../rdb/rdb-records.ts";
 import { quoted, UnreadableInput } from "./failures.ts";
 import { held } from "./held-expiry.ts";
 import { keyCommands } from "./key-commands.ts";

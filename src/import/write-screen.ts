@@ -5,7 +5,7 @@
  */
 import { DATABASES } from "../base/databases.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
-import { TOO_LARGE } from "../shard/rdb/value-parts.ts";
+import { TOO_LARGE } from "../rdb/value-parts.ts";
 import type { Write } from "./batch.ts";
 import { ImportFailed } from "./failures.ts";
 import { isKnownWrite, keyUsesOf } from "./key-uses.ts";

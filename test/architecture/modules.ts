@@ -43,7 +43,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
     `node/health/status-problems.ts node/logging/event-subject.ts node/status/machine-status.ts node/status/node-labels.ts
-     contracts/restore-api.ts index sim import shard/rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
+     contracts/restore-api.ts index sim import rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
@@ -70,7 +70,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   sim: deterministic(
     `backup crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
      run/cluster-settings.ts run/order-log.ts run/runtime-config.ts import/resp/reply-parser.ts server access/users.ts pubsub/listeners.ts
-     shard store raft swim placement crdt base`,
+     shard rdb store raft swim placement crdt base`,
     "node:buffer",
   ),
   run: system(
@@ -79,7 +79,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
-    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts shard/rdb/collection-layouts.ts shard/rdb/dump-payload.ts shard/rdb/rdb-records.ts shard/rdb/stream-commands.ts shard/rdb/value-parts.ts store/collections/register-text.ts base",
+    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts rdb store/collections/register-text.ts base",
     "node:* xxhash-wasm",
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
@@ -113,7 +113,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   backup: deterministic(
     `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
+     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard rdb store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
     "node:buffer",
   ),
   api: deterministic(
@@ -121,7 +121,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(
-    "routing replica contracts config pubsub transport scheduler ports wire shard store placement/shard-map.ts placement/shard-tree.ts base",
+    "routing replica contracts config pubsub transport scheduler ports wire shard rdb store placement/shard-map.ts placement/shard-tree.ts base",
     "node:buffer",
   ),
   routing: deterministic(
@@ -147,14 +147,15 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts shard store lua placement/shard-map.ts base",
   ),
   // A data command knows neither its connection nor the node.
-  commands: pure("shard store placement/shard-map.ts base"),
+  commands: pure("shard rdb store placement/shard-map.ts base"),
   access: system("wire/credential-lines.ts base", "node:crypto"),
   // `node:zlib` provides CRC-32.
   wire: deterministic(
     "shard store raft swim placement/shard-tree.ts base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
-  shard: pure("store placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base"),
+  shard: pure("rdb store placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base"),
+  rdb: pure("store base"),
   store: pure("base"),
   raft: pure("base"),
   swim: pure("base"),

@@ -4,14 +4,14 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { lengthText, stringText } from "../../src/shard/rdb/rdb-encoding.ts";
+import { lengthText, stringText } from "../../src/rdb/rdb-encoding.ts";
 import { requestText } from "../../src/wire/resp/request-text.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { failure, Importer, runImport, success } from "./importer.ts";
 import { clientAt } from "./redis-process.ts";
 import { sharedNode, startNode } from "./target-node.ts";
 
-const FILE = fileURLToPath(new URL("../shard/rdb/files/redis-8.8.rdb", import.meta.url));
+const FILE = fileURLToPath(new URL("../rdb/files/redis-8.8.rdb", import.meta.url));
 const node = sharedNode();
 
 async function fileWith(content: string): Promise<string> {

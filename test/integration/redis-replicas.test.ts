@@ -4,7 +4,7 @@ import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
 import { Random } from "../../src/base/random.ts";
 import { FEEDS_MAX } from "../../src/contracts/feed.ts";
-import { crc64 } from "../../src/shard/rdb/crc64.ts";
+import { crc64 } from "../../src/rdb/crc64.ts";
 import { requestText } from "../../src/wire/resp/request-text.ts";
 import { amount } from "../support/amount.ts";
 import { lacksPrograms } from "../support/requirements.ts";

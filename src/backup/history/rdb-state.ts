@@ -1,10 +1,10 @@
 /** The state at a restore point as an RDB file, in pieces. */
 import type { ShardId } from "../../base/ids.ts";
 import type { HashModulo } from "../../placement/shard-map.ts";
+import { Crc64 } from "../../rdb/crc64.ts";
+import { libraryText } from "../../rdb/libraries-dump.ts";
+import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../rdb/rdb-file.ts";
 import { restoring } from "../../shard/ops/restore.ts";
-import { Crc64 } from "../../shard/rdb/crc64.ts";
-import { libraryText } from "../../shard/rdb/libraries-dump.ts";
-import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../shard/rdb/rdb-file.ts";
 import { type Collection, collectionKindOf } from "../../store/value-table.ts";
 import { finish } from "../../store/work.ts";
 import type { BackupEntry } from "../../wire/backup/backup-codec.ts";

@@ -9,9 +9,9 @@ import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import type { Feed, FeedOptions } from "../../contracts/feed.ts";
 import type { Timer } from "../../ports/clock.ts";
+import { Crc64 } from "../../rdb/crc64.ts";
+import { RDB_EOF, RDB_HEADER } from "../../rdb/rdb-file.ts";
 import { BARRIER_TIMEOUT_MS, isAboutLeader, LEADER_POLL_MS, noLeader } from "../../replica/read-barrier.ts";
-import { Crc64 } from "../../shard/rdb/crc64.ts";
-import { RDB_EOF, RDB_HEADER } from "../../shard/rdb/rdb-file.ts";
 import { binaryFromBytes } from "../../wire/binary-text.ts";
 import { type FeedingNode, type FeedQuestion, KEEP_EVERY_MS } from "./feed-server.ts";
 

@@ -11,9 +11,9 @@ import type { FeedContent } from "../../contracts/feed.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { Effect, EffectListener, EffectSetting } from "../../shard/effects/effect.ts";
-import { shardPieces } from "../../shard/rdb/rdb-file.ts";
 import type { ShardSnapshotSource } from "../../shard/snapshot/snapshot-source.ts";
 import { BACKLOG_BYTES_MAX, FeedBacklog } from "../redis-feed/feed-backlog.ts";
+import { shardPieces } from "./shard-pieces.ts";
 
 /** Of one answer. */
 const READ_BYTES_MAX = 512 * 1024;

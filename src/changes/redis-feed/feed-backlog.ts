@@ -3,9 +3,9 @@
  * front of the name. Those that belong together stand between {@link TOGETHER} and {@link TOGETHER_END}.
  */
 
+import { dumping } from "../../rdb/dump-payload.ts";
+import { lacksPortableDump, streamCommands } from "../../rdb/stream-commands.ts";
 import { DUMP_AT, type Effect } from "../../shard/effects/effect.ts";
-import { dumping } from "../../shard/rdb/dump-payload.ts";
-import { lacksPortableDump, streamCommands } from "../../shard/rdb/stream-commands.ts";
 import { Stream } from "../../store/collections/stream.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { requestText } from "../../wire/resp/request-text.ts";

@@ -2,9 +2,9 @@
 
 import { databaseOf } from "../../base/databases.ts";
 import { CremaError } from "../../base/errors.ts";
+import { dumpOfLibraries } from "../../rdb/libraries-dump.ts";
 import type { ChangeRecord, ClearRecord } from "../../shard/changes/change-record.ts";
 import { type Effect, onKey } from "../../shard/effects/effect.ts";
-import { dumpOfLibraries } from "../../shard/rdb/libraries-dump.ts";
 import { CLEARED_KEYS_MAX } from "../stream/change-recorder.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 

@@ -1,9 +1,9 @@
 /** DUMP: a value of any kind as another Redis, or Crema, can restore it. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { dumping } from "../../rdb/dump-payload.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import { TOO_LARGE_TO_DUMP } from "../../shard/metering/limit-replies.ts";
-import { dumping } from "../../shard/rdb/dump-payload.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 

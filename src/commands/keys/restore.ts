@@ -2,9 +2,9 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
+import { type Restored, restoringFrom } from "../../rdb/dump-payload.ts";
 import { type LogOp, NO_TTL } from "../../shard/log-op.ts";
 import { uncounted } from "../../shard/query.ts";
-import { type Restored, restoringFrom } from "../../shard/rdb/dump-payload.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import { isExpiringHash } from "../../store/collections/hash.ts";
 import type { StoredValue } from "../../store/value-table.ts";

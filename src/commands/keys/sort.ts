@@ -4,14 +4,10 @@
  */
 
 import { SINCE } from "../../base/cluster-version.ts";
+import { parseDouble } from "../../base/double-text.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { BY_VALUE } from "../../shard/effects/replication.ts";
-import {
-  MEMBERS_AT_ONCE_MAX,
-  parseDouble,
-  SYNTAX_ERROR,
-  TOO_MANY_MEMBERS,
-} from "../../shard/execution/arguments.ts";
+import { MEMBERS_AT_ONCE_MAX, SYNTAX_ERROR, TOO_MANY_MEMBERS } from "../../shard/execution/arguments.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";

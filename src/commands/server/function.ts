@@ -5,8 +5,8 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { shardId } from "../../base/ids.ts";
+import { dumpOfLibraries, librariesFrom } from "../../rdb/libraries-dump.ts";
 import type { ChangeLibrariesOp } from "../../shard/ops/functions.ts";
-import { dumpOfLibraries, librariesFrom } from "../../shard/rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";

@@ -1,13 +1,8 @@
 /** Scores, and ranges of scores and of names, as Redis reads them. */
 
+import { parseDouble } from "../../base/double-text.ts";
 import { parseInt64 } from "../../base/integer-text.ts";
-import {
-  type GivenRange,
-  integerArgument,
-  parseDouble,
-  rangeArguments,
-  within,
-} from "../../shard/execution/arguments.ts";
+import { type GivenRange, integerArgument, rangeArguments, within } from "../../shard/execution/arguments.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import type { SortedSet } from "../../store/collections/sorted-set.ts";
 

@@ -6,7 +6,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { addAbortSignal, type Readable } from "node:stream";
-import { UnreadableRdb } from "../../shard/rdb/rdb-records.ts";
+import { UnreadableRdb } from "../../rdb/rdb-records.ts";
 import type { Census } from "../census.ts";
 import { ImportFailed, UnreadableInput } from "../failures.ts";
 import { fileRecords, TruncatedLog } from "./file-records.ts";

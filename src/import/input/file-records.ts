@@ -1,7 +1,7 @@
 /** Reads one file, whose content decides its format: RDB, append-only, or RDB followed by commands; each may be compressed with gzip. */
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { readLeadingRdb } from "../../shard/rdb/rdb-records.ts";
+import { readLeadingRdb } from "../../rdb/rdb-records.ts";
 import { UnreadableInput } from "../failures.ts";
 import { CommandLog } from "./command-log.ts";
 import type { InputRecord } from "./input.ts";

@@ -1,5 +1,5 @@
 /** What an import reads, whether from files or from a server. */
-import type { RdbRecord } from "../../shard/rdb/rdb-records.ts";
+import type { RdbRecord } from "../../rdb/rdb-records.ts";
 import type { Census } from "../census.ts";
 import type { StreamedCommand } from "../replication-link.ts";
 

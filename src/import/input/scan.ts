@@ -2,7 +2,7 @@
  * Copies one server with SCAN and DUMP. A key that stays unchanged from the start to the end is copied exactly. Any other key is
  * missing or has a value that it had meanwhile. SCAN may return a key twice, and the second copy replaces the first.
  */
-import { dumpRecords, EXPIRY_MS_MAX, type RdbRecord } from "../../shard/rdb/rdb-records.ts";
+import { dumpRecords, EXPIRY_MS_MAX, type RdbRecord } from "../../rdb/rdb-records.ts";
 import type { Census } from "../census.ts";
 import { ImportFailed, Refused } from "../failures.ts";
 import { Client, infoField, type Session, unlessRefused } from "../resp/client.ts";

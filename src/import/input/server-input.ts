@@ -1,5 +1,5 @@
 /** One copy of a running source: a snapshot of each primary, or a scan where PSYNC is refused. */
-import { readRdb } from "../../shard/rdb/rdb-records.ts";
+import { readRdb } from "../../rdb/rdb-records.ts";
 import { ReplicationLink, ReplicationRefused } from "../replication-link.ts";
 import type { Session } from "../resp/client.ts";
 import type { Endpoint } from "../resp/endpoint.ts";

@@ -1,5 +1,6 @@
 /** Arguments of calls, read as strictly as Redis reads them, and its refusals of those that are none. */
 
+import { parseDouble } from "../../base/double-text.ts";
 import { parseInt64 } from "../../base/integer-text.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
 import { ErrorReply, FAULTS, refusal, replyBytes } from "../reply.ts";
@@ -79,14 +80,6 @@ export function countedKeys(args: readonly string[], at: number): readonly numbe
   const count = keyCountArgument(args, at);
   if (count instanceof ErrorReply) return [];
   return Array.from({ length: Math.max(0, Math.min(count, args.length - at - 1)) }, (_, key) => at + 1 + key);
-}
-
-/** A double as C reads it, infinities included and NaN not; null when `text` is none. */
-export function parseDouble(text: string): number | null {
-  if (/^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:[eE][+-]?[0-9]+)?$/.test(text)) return Number(text);
-  const infinite = /^\s*([+-]?)inf(?:inity)?$/i.exec(text);
-  if (infinite === null) return text === "" ? 0 : null;
-  return infinite[1] === "-" ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
 }
 
 /** `[COUNT count]`, 1 if left out. */

@@ -6,6 +6,7 @@
  */
 
 import { databaseOf } from "../../base/databases.ts";
+import { dumpOfLibraries } from "../../rdb/libraries-dump.ts";
 import { type Change, FIELDS_EXPIRED } from "../change.ts";
 import {
   Aftermath,
@@ -18,7 +19,6 @@ import {
 import { replicationOf } from "../effects/replication-of.ts";
 import type { LogOp } from "../log-op.ts";
 import type { ShardObserver } from "../observers/shard-observer.ts";
-import { dumpOfLibraries } from "../rdb/libraries-dump.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { LibraryStore } from "../scripts/library-store.ts";
 import type { ShardState } from "../shard-state.ts";

@@ -5,8 +5,8 @@
 
 import { CremaError } from "../../base/errors.ts";
 import type { Feed } from "../../contracts/feed.ts";
-import { stringText } from "../../shard/rdb/rdb-encoding.ts";
-import { RdbReader } from "../../shard/rdb/rdb-reader.ts";
+import { stringText } from "../../rdb/rdb-encoding.ts";
+import { RdbReader } from "../../rdb/rdb-reader.ts";
 import { RespRequestParser } from "../../wire/resp/resp-request-parser.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";

@@ -1,6 +1,6 @@
 /** A client sets the counters of a stream to their maximum, then increments them. Snapshots and DUMP must still hold them. */
 import { expect, it } from "vitest";
-import { dumpOf, restoredFrom } from "../../../src/shard/rdb/dump-payload.ts";
+import { dumpOf, restoredFrom } from "../../../src/rdb/dump-payload.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";

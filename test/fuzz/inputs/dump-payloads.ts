@@ -1,8 +1,8 @@
 /** Parts of DUMP payloads in the forms that Redis writes and Crema only reads. */
 
-import { bytesOfNumber } from "../../../src/shard/rdb/little-endian.ts";
-import { listpackOf } from "../../../src/shard/rdb/packed-lists.ts";
-import { lengthText, stringText } from "../../../src/shard/rdb/rdb-encoding.ts";
+import { bytesOfNumber } from "../../../src/rdb/little-endian.ts";
+import { listpackOf } from "../../../src/rdb/packed-lists.ts";
+import { lengthText, stringText } from "../../../src/rdb/rdb-encoding.ts";
 import { packLzf } from "../../../src/store/collections/lzf.ts";
 
 export function compressed(text: string): string {

@@ -8,7 +8,7 @@ import { fileRecords } from "../../../src/import/input/file-records.ts";
 import { filesInManifest } from "../../../src/import/input/manifest.ts";
 import { Selection } from "../../../src/import/selection.ts";
 import { inspect } from "../../../src/import/snapshot-import.ts";
-import { UnreadableRdb } from "../../../src/shard/rdb/rdb-records.ts";
+import { UnreadableRdb } from "../../../src/rdb/rdb-records.ts";
 import { requestText } from "../../../src/wire/resp/request-text.ts";
 import { shown, survives } from "../inputs/checks.ts";
 import { bytesOf, Dice, textOf } from "../inputs/dice.ts";

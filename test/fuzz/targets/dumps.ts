@@ -1,11 +1,11 @@
 /** Payloads of RESTORE and FUNCTION RESTORE with valid checksums. What is accepted must survive DUMP, a snapshot and reads. */
 import { deepStrictEqual, equal, ok } from "node:assert";
-import { sealed, unsealed } from "../../../src/shard/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom } from "../../../src/shard/rdb/dump-payload.ts";
-import { dumpOfLibraries, librariesFrom } from "../../../src/shard/rdb/libraries-dump.ts";
-import { bytesOfNumber } from "../../../src/shard/rdb/little-endian.ts";
-import { listpackOf } from "../../../src/shard/rdb/packed-lists.ts";
-import { lengthText, stringText } from "../../../src/shard/rdb/rdb-encoding.ts";
+import { sealed, unsealed } from "../../../src/rdb/dump-footer.ts";
+import { dumpOf, restoredFrom } from "../../../src/rdb/dump-payload.ts";
+import { dumpOfLibraries, librariesFrom } from "../../../src/rdb/libraries-dump.ts";
+import { bytesOfNumber } from "../../../src/rdb/little-endian.ts";
+import { listpackOf } from "../../../src/rdb/packed-lists.ts";
+import { lengthText, stringText } from "../../../src/rdb/rdb-encoding.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
 import { createRunner, ScriptReplica } from "../../support/script-replica.ts";

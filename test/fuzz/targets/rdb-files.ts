@@ -2,13 +2,13 @@
 import { equal } from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { keyCommands } from "../../../src/import/key-commands.ts";
-import { readRdb, UnreadableRdb } from "../../../src/shard/rdb/rdb-records.ts";
+import { readRdb, UnreadableRdb } from "../../../src/rdb/rdb-records.ts";
 import { shown } from "../inputs/checks.ts";
 import { Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";
 
 /** The fuzzer runs in the root of the project. */
-const FOLDER = "test/shard/rdb/files";
+const FOLDER = "test/rdb/files";
 const FILES = readdirSync(FOLDER)
   .sort()
   .map((name) => readFileSync(`${FOLDER}/${name}`, "latin1"))

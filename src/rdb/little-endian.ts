@@ -1,5 +1,5 @@
 /** Numbers as binary strings, the lowest byte first. */
-import { narrowInt64 } from "../../base/integer-text.ts";
+import { narrowInt64 } from "../base/integer-text.ts";
 
 /** Beyond it a number may not be exact. */
 const SAFE_BYTES = 6;

@@ -1,10 +1,10 @@
 /** Reads one whole value in the RDB format, for RESTORE. */
-import { SortedSet } from "../../store/collections/sorted-set.ts";
-import { TextList } from "../../store/collections/text-list.ts";
-import type { StoredValue } from "../../store/value-table.ts";
-import { hashKind } from "../../store/values/hash.ts";
-import { setKind } from "../../store/values/set.ts";
-import { PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { SortedSet } from "../store/collections/sorted-set.ts";
+import { TextList } from "../store/collections/text-list.ts";
+import type { StoredValue } from "../store/value-table.ts";
+import { hashKind } from "../store/values/hash.ts";
+import { setKind } from "../store/values/set.ts";
+import { PIECE_MEMBERS, type Work } from "../store/work.ts";
 import { COMMON_TYPE_MAX, type CollectionType, collectionLayout, type Member } from "./collection-layouts.ts";
 import { DamagedDump, type RdbDialect, type RdbReader } from "./rdb-reader.ts";
 import { readStream, STREAM_FORMS } from "./stream-dump.ts";

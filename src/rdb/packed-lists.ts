@@ -3,7 +3,7 @@
  * Each is a row of texts here; a listpack is also written, because entries of streams have no other form.
  */
 
-import { detached } from "../../store/flat-string.ts";
+import { detached } from "../store/flat-string.ts";
 import type { DumpBudget } from "./dump-budget.ts";
 import { bytesOfNumber, integerOf, wholeOf } from "./little-endian.ts";
 import { DamagedDump, type RdbReader } from "./rdb-reader.ts";

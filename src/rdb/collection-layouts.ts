@@ -2,8 +2,9 @@
  * How each RDB type stores a list, set, hash or sorted set: as a number of blocks, each with one member or a packed list of
  * them. RESTORE reads all blocks of a payload, and the reader of files one block at a time.
  */
-import { FIELD_MOMENT_MS_MAX } from "../../store/collections/hash.ts";
-import { parseDouble } from "../execution/arguments.ts";
+
+import { parseDouble } from "../base/double-text.ts";
+import { FIELD_MOMENT_MS_MAX } from "../store/collections/hash.ts";
 import { integerOf, wholeOf } from "./little-endian.ts";
 import { integerTexts, listpackTexts, ziplistTexts, zipmapTexts } from "./packed-lists.ts";
 import { DamagedDump, type RdbDialect, type RdbReader } from "./rdb-reader.ts";

@@ -1,5 +1,5 @@
 /** Writes lengths and strings in the RDB format, without compression. */
-import type { Whole } from "../../store/collections/number-text.ts";
+import type { Whole } from "../store/collections/number-text.ts";
 
 export function lengthText(length: Whole): string {
   if (length < 2 ** 6) return String.fromCharCode(Number(length));

@@ -1,5 +1,5 @@
 /** Bounds what one dump expands to. Compressed strings, packed lists and the shared names of a stream make a value far larger than its dump. */
-import { DUMP_EXPANDED_BYTES_MAX } from "../../base/limits.ts";
+import { DUMP_EXPANDED_BYTES_MAX } from "../base/limits.ts";
 
 /** What a member of a packed list counts as, and the steps for reading and storing it. */
 const MEMBER_BYTES = 16;

@@ -1,16 +1,16 @@
 /** RDB files that real servers have saved after the same commands, read as a stream. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
-import { sealed } from "../../../src/shard/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom, restoringFrom } from "../../../src/shard/rdb/dump-payload.ts";
-import { lengthText, stringText } from "../../../src/shard/rdb/rdb-encoding.ts";
-import { type RdbRecord, readRdb, UnreadableRdb } from "../../../src/shard/rdb/rdb-records.ts";
-import { streamCommands } from "../../../src/shard/rdb/stream-commands.ts";
-import type { Hash } from "../../../src/store/collections/hash.ts";
-import type { Stream } from "../../../src/store/collections/stream.ts";
-import { finish } from "../../../src/store/work.ts";
-import { amount } from "../../support/amount.ts";
+import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { sealed } from "../../src/rdb/dump-footer.ts";
+import { dumpOf, restoredFrom, restoringFrom } from "../../src/rdb/dump-payload.ts";
+import { lengthText, stringText } from "../../src/rdb/rdb-encoding.ts";
+import { type RdbRecord, readRdb, UnreadableRdb } from "../../src/rdb/rdb-records.ts";
+import { streamCommands } from "../../src/rdb/stream-commands.ts";
+import type { Hash } from "../../src/store/collections/hash.ts";
+import type { Stream } from "../../src/store/collections/stream.ts";
+import { finish } from "../../src/store/work.ts";
+import { amount } from "../support/amount.ts";
 
 const LONG = "x".repeat(70);
 const YEAR_2100 = 4_102_444_800_000;

@@ -3,14 +3,14 @@
  * encodings of Redis 7.0, and reads every encoding since Redis 2.6.
  */
 
-import { isExpiringHash } from "../../store/collections/hash.ts";
-import { SortedSet } from "../../store/collections/sorted-set.ts";
-import { Stream } from "../../store/collections/stream.ts";
-import { TextList } from "../../store/collections/text-list.ts";
-import type { TextTable } from "../../store/collections/text-table.ts";
-import type { StoredValue } from "../../store/value-table.ts";
-import { hashKind } from "../../store/values/hash.ts";
-import { finish, PIECE_MEMBERS, type Work } from "../../store/work.ts";
+import { isExpiringHash } from "../store/collections/hash.ts";
+import { SortedSet } from "../store/collections/sorted-set.ts";
+import { Stream } from "../store/collections/stream.ts";
+import { TextList } from "../store/collections/text-list.ts";
+import type { TextTable } from "../store/collections/text-table.ts";
+import type { StoredValue } from "../store/value-table.ts";
+import { hashKind } from "../store/values/hash.ts";
+import { finish, PIECE_MEMBERS, type Work } from "../store/work.ts";
 import { DumpBudget, OversizedDump } from "./dump-budget.ts";
 import { dialectOfDump, sealing, unsealing } from "./dump-footer.ts";
 import { EXPIRING_HASH, EXPIRING_HASH_VERSION, expiringHashPieces } from "./expiring-hash-dump.ts";

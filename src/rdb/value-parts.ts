@@ -1,6 +1,6 @@
 /** Reads one value of an RDB file in parts of bounded size. Values that Crema cannot store are skipped and named. */
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { Stream } from "../../store/collections/stream.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { Stream } from "../store/collections/stream.ts";
 import {
   type CollectionLayout,
   type CollectionType,

@@ -1,12 +1,12 @@
 /** A small payload cannot expand without bound. */
 import { expect, it } from "vitest";
-import { sealed } from "../../../src/shard/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom, restoringFrom } from "../../../src/shard/rdb/dump-payload.ts";
-import { librariesFrom } from "../../../src/shard/rdb/libraries-dump.ts";
-import { Stream } from "../../../src/store/collections/stream.ts";
-import { streamId } from "../../../src/store/collections/stream-id.ts";
-import { finish } from "../../../src/store/work.ts";
-import { compressed, repeatedList, streamWithName } from "../../fuzz/inputs/dump-payloads.ts";
+import { sealed } from "../../src/rdb/dump-footer.ts";
+import { dumpOf, restoredFrom, restoringFrom } from "../../src/rdb/dump-payload.ts";
+import { librariesFrom } from "../../src/rdb/libraries-dump.ts";
+import { Stream } from "../../src/store/collections/stream.ts";
+import { streamId } from "../../src/store/collections/stream-id.ts";
+import { finish } from "../../src/store/work.ts";
+import { compressed, repeatedList, streamWithName } from "../fuzz/inputs/dump-payloads.ts";
 
 const MEGABYTE = "a".repeat(1_000_000);
 

@@ -1,6 +1,6 @@
 /** The checksum of Redis' dumps: CRC-64 with the polynomial of Jones, lowest bits first. */
 
-import { finish, type Work } from "../../store/work.ts";
+import { finish, type Work } from "../store/work.ts";
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n;
 

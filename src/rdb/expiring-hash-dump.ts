@@ -1,5 +1,5 @@
 /** Writes a hash whose fields expire, in the encoding that Redis has read since 7.4. */
-import type { Hash } from "../../store/collections/hash.ts";
+import type { Hash } from "../store/collections/hash.ts";
 import { bytesOfNumber } from "./little-endian.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 

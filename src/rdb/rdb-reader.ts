@@ -3,11 +3,11 @@
  * checked against the remaining bytes before anything is allocated.
  */
 
-import { narrowInt64 } from "../../base/integer-text.ts";
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { unpackLzf } from "../../store/collections/lzf.ts";
-import type { Whole } from "../../store/collections/number-text.ts";
-import { detached } from "../../store/flat-string.ts";
+import { narrowInt64 } from "../base/integer-text.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { unpackLzf } from "../store/collections/lzf.ts";
+import type { Whole } from "../store/collections/number-text.ts";
+import { detached } from "../store/flat-string.ts";
 import { DumpBudget } from "./dump-budget.ts";
 import { integerOf, wholeOf } from "./little-endian.ts";
 

@@ -1,8 +1,8 @@
 /** Commands that rebuild a stream with its groups, where RESTORE cannot. The times at which consumers were seen are lost. */
-import { type Fields, membersOf } from "../../store/collections/ordered-page.ts";
-import type { Stream } from "../../store/collections/stream.ts";
-import { FIRST_ID, idText, type StreamId } from "../../store/collections/stream-id.ts";
-import type { Work } from "../../store/work.ts";
+import { type Fields, membersOf } from "../store/collections/ordered-page.ts";
+import type { Stream } from "../store/collections/stream.ts";
+import { FIRST_ID, idText, type StreamId } from "../store/collections/stream-id.ts";
+import type { Work } from "../store/work.ts";
 import { isAmbiguousInListpack } from "./packed-lists.ts";
 
 const PLACEHOLDER: Fields = ["", ""];

@@ -1,9 +1,9 @@
 /** Streams in dumps: entries, what is known of those that are gone, and consumer groups with what is pending. */
-import { membersOf } from "../../store/collections/ordered-page.ts";
-import { Stream } from "../../store/collections/stream.ts";
-import { FIRST_ID, partsOf, type StreamId, streamId } from "../../store/collections/stream-id.ts";
-import { entriesUpTo } from "../../store/collections/stream-progress.ts";
-import type { Work } from "../../store/work.ts";
+import { membersOf } from "../store/collections/ordered-page.ts";
+import { Stream } from "../store/collections/stream.ts";
+import { FIRST_ID, partsOf, type StreamId, streamId } from "../store/collections/stream-id.ts";
+import { entriesUpTo } from "../store/collections/stream-progress.ts";
+import type { Work } from "../store/work.ts";
 import { bytesOfNumber } from "./little-endian.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 import { DamagedDump, type RdbReader } from "./rdb-reader.ts";

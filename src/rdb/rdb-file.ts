@@ -2,11 +2,9 @@
  * Writes the RDB file that Redis loads and sends to its replicas, in the format of Redis 7.0: a header, function
  * libraries and keys in any order, and an end marker with a checksum. Values are encoded as in a DUMP payload.
  */
-import { databaseOf, keyOf } from "../../base/databases.ts";
-import type { StoredValue } from "../../store/value-table.ts";
-import type { ShardSnapshotSource } from "../snapshot/snapshot-source.ts";
+import { databaseOf, keyOf } from "../base/databases.ts";
+import type { StoredValue } from "../store/value-table.ts";
 import { kindText, valuePieces } from "./dump-payload.ts";
-import { libraryText } from "./libraries-dump.ts";
 import { bytesOfNumber } from "./little-endian.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 
@@ -18,27 +16,7 @@ const EXPIRES_AT = "\xfc";
 const IN_DATABASE = "\xfe";
 
 /** Of keys that are handed out together: a fraction of a millisecond. */
-const PIECE_BYTES = 32 * 1024;
-
-export interface DumpSetting {
-  readonly tellsLibraries: boolean;
-  /** A machine time in milliseconds since 1970. */
-  readonly wallMsOf: (machineMs: number) => number;
-}
-
-/** What the file has of one shard, in pieces that take little time each and may be empty. `snapshot` tells collections whole. */
-export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
-  const keys = new RdbKeys(false);
-  for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {
-    for (const record of chunk.records) {
-      if (record.type === "library" && setting.tellsLibraries) yield keys.take() + libraryText(record.source);
-      if (record.type !== "entry") continue;
-      const { key, value, expiresAtMs, momentMs } = record;
-      yield* keys.add(key, value, expiresAtMs === null ? null : (momentMs ?? setting.wallMsOf(expiresAtMs)));
-    }
-    yield keys.take();
-  }
-}
+export const PIECE_BYTES = 32 * 1024;
 
 /** Encodes consecutive keys of a file. */
 export class RdbKeys {

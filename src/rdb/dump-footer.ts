@@ -1,5 +1,5 @@
 /** What every dump ends with: the version of the format, and a checksum. */
-import { finish, type Work } from "../../store/work.ts";
+import { finish, type Work } from "../store/work.ts";
 import { crc64InPieces } from "./crc64.ts";
 import type { RdbDialect } from "./rdb-reader.ts";
 

@@ -3,8 +3,8 @@
  * told by its distance from the one that names the list.
  */
 
-import type { Fields } from "../../store/collections/ordered-page.ts";
-import { partsOf, type StreamId, streamId } from "../../store/collections/stream-id.ts";
+import type { Fields } from "../store/collections/ordered-page.ts";
+import { partsOf, type StreamId, streamId } from "../store/collections/stream-id.ts";
 import { wholeOf } from "./little-endian.ts";
 import { listpackOf, listpackTexts } from "./packed-lists.ts";
 import { highestFirst } from "./rdb-encoding.ts";

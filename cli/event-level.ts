@@ -2,7 +2,7 @@
  * How loudly the daemon says what a node reports.
  */
 import type { NodeEvent } from "../src/index.ts";
-import { isWorkerDetail } from "../src/node/logging/event-subject.ts";
+import { isWorkerDetail } from "../src/status/events/event-subject.ts";
 
 export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
   if (isWorkerDetail(event)) return "debug";

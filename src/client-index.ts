@@ -51,12 +51,12 @@ export type { CremaCache } from "./crema-cache.ts";
 export { CremaClient } from "./crema-client.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
 export type { KeyspaceSettings } from "./eventual/settings.ts";
-export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
+export type { EventualCounter } from "./eventual-api/eventual-counter.ts";
 export type {
   EventualChange,
   EventualKeyspace,
   EventualPutOptions,
-} from "./node/keyspaces/eventual-keyspace.ts";
-export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
-export type { EventualOptions, KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
-export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
+} from "./eventual-api/eventual-keyspace.ts";
+export type { EventualSet } from "./eventual-api/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./eventual-api/keyspace-api.ts";
+export type { Keyspaces } from "./eventual-api/keyspaces.ts";

@@ -8,8 +8,8 @@ import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { GivenClientOptions } from "./client/client-options.ts";
 import type { RejoinedEvent, RejoiningClient } from "./client/rejoining-client.ts";
 import { CremaCache } from "./crema-cache.ts";
-import type { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
-import type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
+import type { EventualKeyspace } from "./eventual-api/eventual-keyspace.ts";
+import type { Keyspaces } from "./eventual-api/keyspaces.ts";
 
 /** A client of one cluster. It holds no data and opens no port, and must be able to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {

@@ -19,13 +19,13 @@ import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./contracts/status.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualStorage } from "./eventual/storage.ts";
-import { EventualKeyspace } from "./node/keyspaces/eventual-keyspace.ts";
-import { Keyspaces } from "./node/keyspaces/keyspaces.ts";
-import { placementApi } from "./node/placement/rule-changes.ts";
-import { Service } from "./node/services/service.ts";
-import type { ServiceHandlers, UnknownHandlers } from "./node/services/service-types.ts";
+import { EventualKeyspace } from "./eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "./eventual-api/keyspaces.ts";
 import { shardsOf } from "./placement/shard-map.ts";
+import { placementApi } from "./placement-rules/rule-changes.ts";
 import type { RunningNode } from "./run/running-node.ts";
+import { Service } from "./services/service.ts";
+import type { ServiceHandlers, UnknownHandlers } from "./services/service-types.ts";
 
 /** Callbacks and resources for {@link CremaNode.open}. */
 export interface OpenHooks {

@@ -106,17 +106,16 @@ export { CremaReplica, type ReplicaHooks } from "./crema-replica.ts";
 export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
 export type { KeyspaceSettings } from "./eventual/settings.ts";
 export type { EventualStorage, StoredChange } from "./eventual/storage.ts";
-export type { EventualCounter } from "./node/keyspaces/eventual-counter.ts";
+export type { EventualCounter } from "./eventual-api/eventual-counter.ts";
 export type {
   EventualChange,
   EventualKeyspace,
   EventualPutOptions,
-} from "./node/keyspaces/eventual-keyspace.ts";
-export type { EventualSet } from "./node/keyspaces/eventual-set.ts";
-export type { EventualOptions, KeyspaceStatus } from "./node/keyspaces/keyspace-api.ts";
-export type { Keyspaces } from "./node/keyspaces/keyspaces.ts";
-export { describeEvent } from "./node/logging/event-text.ts";
-export type { Service } from "./node/services/service.ts";
+} from "./eventual-api/eventual-keyspace.ts";
+export type { EventualSet } from "./eventual-api/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./eventual-api/keyspace-api.ts";
+export type { Keyspaces } from "./eventual-api/keyspaces.ts";
+export type { Service } from "./services/service.ts";
 export {
   type MemberAnswer,
   type ServiceCall,
@@ -124,4 +123,5 @@ export {
   type ServiceHandlers,
   type ServiceOptions,
   type ServiceTarget,
-} from "./node/services/service-types.ts";
+} from "./services/service-types.ts";
+export { describeEvent } from "./status/events/event-text.ts";

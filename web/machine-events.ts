@@ -1,7 +1,7 @@
 /** The text of a recorded event, with the names of machines in place of ids. */
 import type { RecordedEvent } from "../src/contracts/recorded-event.ts";
 import type { ClusterStatus } from "../src/index.ts";
-import { describeEvent } from "../src/node/logging/event-text.ts";
+import { describeEvent } from "../src/status/events/event-text.ts";
 import { namesIn } from "./remembered.ts";
 
 /** These say the same whichever node has emitted them. */

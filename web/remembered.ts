@@ -3,9 +3,9 @@
  */
 
 import type { ClusterStatus } from "../src/index.ts";
-import { troublesOf } from "../src/node/health/status-problems.ts";
-import { type MachineStatus, machinesIn } from "../src/node/status/machine-status.ts";
-import { labelsOf } from "../src/node/status/node-labels.ts";
+import { troublesOf } from "../src/status/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../src/status/machine-status.ts";
+import { labelsOf } from "../src/status/node-labels.ts";
 
 export function remembered<Found>(
   findOut: (status: ClusterStatus) => Found,

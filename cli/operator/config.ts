@@ -1,7 +1,7 @@
 /** `crema config ...`: the configuration values that belong to the cluster. */
 import { Glob } from "../../src/base/glob.ts";
 import type { ConfigValue, SettingsChange } from "../../src/index.ts";
-import { labelsOf } from "../../src/node/status/node-labels.ts";
+import { labelsOf } from "../../src/status/node-labels.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { UsageError } from "../usage-error.ts";

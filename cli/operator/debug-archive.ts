@@ -3,8 +3,8 @@
  * large fleet does not have to fit into memory.
  */
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
-import { machineIdOf, machinesIn, workersWith } from "../../src/node/status/machine-status.ts";
-import { labelsOf } from "../../src/node/status/node-labels.ts";
+import { machineIdOf, machinesIn, workersWith } from "../../src/status/machine-status.ts";
+import { labelsOf } from "../../src/status/node-labels.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

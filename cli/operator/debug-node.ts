@@ -8,7 +8,7 @@ import {
   type NodeEvent,
   parseAddress,
 } from "../../src/index.ts";
-import { workersWith } from "../../src/node/status/machine-status.ts";
+import { workersWith } from "../../src/status/machine-status.ts";
 import { archivedProcess, archivedStatus } from "../debug-fields.ts";
 import { eventLevel } from "../event-level.ts";
 import type { Credentials } from "./credentials.ts";

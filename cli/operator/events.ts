@@ -2,7 +2,7 @@
  * `crema events`: what one node sees happen, as it happens.
  */
 import { describeEvent } from "../../src/index.ts";
-import { isWorkerDetail } from "../../src/node/logging/event-subject.ts";
+import { isWorkerDetail } from "../../src/status/events/event-subject.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 
 export const eventsCommand: OperatorCommand = {

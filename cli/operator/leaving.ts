@@ -4,7 +4,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { type ClusterStatus, formatAddress, parseAddress } from "../../src/index.ts";
-import { workersWith } from "../../src/node/status/machine-status.ts";
+import { workersWith } from "../../src/status/machine-status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

@@ -8,7 +8,7 @@ import {
   type MemberStatus,
   parseAddress,
 } from "../../src/index.ts";
-import { machineIdOf, machinesIn } from "../../src/node/status/machine-status.ts";
+import { machineIdOf, machinesIn } from "../../src/status/machine-status.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused } from "./answer-refused.ts";

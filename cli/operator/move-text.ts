@@ -2,7 +2,7 @@
  * How far a shard is on its way, in words.
  */
 import type { GroupMove } from "../../src/index.ts";
-import type { NodeLabels } from "../../src/node/status/node-labels.ts";
+import type { NodeLabels } from "../../src/status/node-labels.ts";
 
 export function stateText({ state, phase, to, learning }: GroupMove, labels: Pick<NodeLabels, "of">): string {
   switch (state) {

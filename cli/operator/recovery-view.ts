@@ -2,7 +2,7 @@
  * A plan of recovery in words and a table: who is lost, what becomes of each group, and what it costs.
  */
 import type { MemberStatus, RecoveryPlan } from "../../src/index.ts";
-import { NodeLabels } from "../../src/node/status/node-labels.ts";
+import { NodeLabels } from "../../src/status/node-labels.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 

@@ -2,7 +2,7 @@
  * `crema status`, `crema members` and `crema shards`: the same answer of `/status`, more or less of it.
  */
 import type { ClusterStatus } from "../../src/index.ts";
-import { troublesIn } from "../../src/node/health/status-problems.ts";
+import { troublesIn } from "../../src/status/health/status-problems.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand, WATCH_FLAG } from "./command.ts";
 import { type Shown, show } from "./shown.ts";

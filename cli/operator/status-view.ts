@@ -8,9 +8,9 @@ import {
   memberState,
   memberTroubles,
   troublesIn,
-} from "../../src/node/health/status-problems.ts";
-import { type MachineStatus, machinesIn } from "../../src/node/status/machine-status.ts";
-import { labelsOf, type NodeLabels } from "../../src/node/status/node-labels.ts";
+} from "../../src/status/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../../src/status/machine-status.ts";
+import { labelsOf, type NodeLabels } from "../../src/status/node-labels.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";

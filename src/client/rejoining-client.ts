@@ -6,9 +6,9 @@
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
-import { EventualKeyspace } from "../node/keyspaces/eventual-keyspace.ts";
-import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
-import { Keyspaces } from "../node/keyspaces/keyspaces.ts";
+import { EventualKeyspace } from "../eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../eventual-api/keyspaces.ts";
 import { type ClientPorts, type ClientSettings, ClusterClient } from "./cluster-client.ts";
 
 /** The client's cluster was replaced by a new one, which has none of the old data unless a backup was restored. */

@@ -24,6 +24,20 @@ export interface LifecycleView {
   readonly leavesForGood: boolean;
 }
 
+/** What the parts of a node may know of its conditions beside the lifecycle. @see node/lifecycle/standing.ts */
+export interface StandingView {
+  /** Why the disk has too little space, for people; null when it has enough. */
+  readonly diskFull: string | null;
+  /** A disk with too little space can still be written, so commands that free space are accepted. */
+  readonly takesRemovals: boolean;
+  /** Writes wait for the disk for longer than followers wait for a leader. */
+  readonly diskStalled: boolean;
+  /** The log store failed, and writes are refused until a restart. */
+  readonly storeFailure: Error | null;
+  /** The cluster map no longer lists the node, although it did not leave. */
+  readonly isRemoved: boolean;
+}
+
 export type PresumedState = "alive" | "suspect" | "dead";
 
 export interface Member {

@@ -13,7 +13,7 @@ import {
 import { createServer as createTlsServer } from "node:https";
 import type { Duplex } from "node:stream";
 import { CremaError } from "../base/errors.ts";
-import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { RequestNotes } from "../logging/request-log.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { Logger } from "../server/logger.ts";
 import type { HttpAccess } from "./http-access.ts";

@@ -5,7 +5,7 @@
 import type { ServerResponse } from "node:http";
 import type { AdminApi } from "../contracts/admin-api.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
-import type { KeyspaceApi } from "../node/keyspaces/keyspace-api.ts";
+import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
 import type { Logger } from "../server/logger.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { FleetHistory } from "./fleet-history.ts";

@@ -10,6 +10,8 @@ import type { ClusterId } from "../base/ids.ts";
 import { randomBootNonce, randomNodeId } from "../base/ids.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { NodeMetrics } from "../contracts/status.ts";
+import { notReadyReason } from "../status/health/readiness.ts";
+import { collectMetrics } from "../status/node-metrics.ts";
 import type { BaseLayer } from "./assembly/base-layer.ts";
 import { createBaseLayer } from "./assembly/base-layer.ts";
 import type { ListenerSlots, NodeLayers } from "./assembly/connect-layers.ts";
@@ -19,12 +21,10 @@ import { createDataLayer } from "./assembly/data-layer.ts";
 import { ListenerSlot } from "./assembly/listener-slot.ts";
 import { createMembershipLayer } from "./assembly/membership-layer.ts";
 import { createRequestLayer } from "./assembly/request-layer.ts";
-import { notReadyReason } from "./health/readiness.ts";
 import { Lifecycle } from "./lifecycle/lifecycle.ts";
 import type { CloseServers, DrainOptions } from "./lifecycle/shutdown.ts";
 import { startNode } from "./lifecycle/startup.ts";
 import type { NodePorts } from "./node-ports.ts";
-import { collectMetrics } from "./status/node-metrics.ts";
 
 export interface ClusterNode extends NodeLayers {
   readonly address: Address;

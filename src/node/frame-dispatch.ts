@@ -10,6 +10,7 @@ import type { Forwarding } from "../routing/forwarding.ts";
 import { readConfirmationResponse, serveConfirmation } from "../routing/replica-reads/confirmation-frames.ts";
 import type { Router } from "../routing/router.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { MemberReleases } from "../status/member-releases.ts";
 import {
   FRAME_CONFIRM_READ,
   FRAME_EVENTUAL,
@@ -23,7 +24,6 @@ import {
 import type { ClusterProbe } from "./membership/cluster-probe.ts";
 import type { ListeningMember } from "./membership/gossip-listener.ts";
 import { OutdatedPeers } from "./membership/outdated-peers.ts";
-import type { MemberReleases } from "./status/member-releases.ts";
 
 /** A member whose links lead somewhere. */
 export interface LinkedMember extends ListeningMember {

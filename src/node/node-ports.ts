@@ -19,7 +19,7 @@ import type { BackupStores } from "../ports/object-store.ts";
 import type { WorkerPlace } from "../ports/worker.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
-import type { ServiceRegistry } from "./services/service-registry.ts";
+import type { ServiceRegistry } from "../services/service-registry.ts";
 
 /** The state that a shard is founded with. */
 export interface InitialShard {

@@ -1,3 +1,4 @@
+import { RuleSweep } from "../placement-rules/rule-sweep.ts";
 import type { Timer } from "../ports/clock.ts";
 import { BlockedClientSweep } from "../replica/blocked-client-sweep.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
@@ -6,22 +7,22 @@ import { ExpirySweep } from "../replica/expiry-sweep.ts";
 import { LockSweep } from "../replica/lock-sweep.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import { TagSweep } from "../replica/tag-sweep.ts";
+import type { AutoSplit } from "../reshard/auto-split.ts";
+import type { SplitDriver } from "../reshard/split-driver.ts";
 import type { KnownLeaders } from "../routing/known-leaders.ts";
 import type { Router } from "../routing/router.ts";
 import { OrphanedTransactions } from "../routing/transactions/orphaned-transactions.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { HealthReports } from "../status/health/health-reports.ts";
+import type { ServingMember } from "../status/health/member-health.ts";
+import { notReadyReason, ReadinessWatch } from "../status/health/readiness.ts";
+import type { OutageWatch } from "../status/outage-watch.ts";
+import type { ShardMoves } from "../status/shard-moves.ts";
 import { isLiving } from "../swim/member.ts";
 import type { NodeHooks } from "./assembly/base-layer.ts";
-import type { HealthReports } from "./health/health-reports.ts";
-import type { ServingMember } from "./health/member-health.ts";
-import { notReadyReason, ReadinessWatch } from "./health/readiness.ts";
 import type { MemberEvents } from "./membership/member-events.ts";
-import { RuleSweep } from "./placement/rule-sweep.ts";
-import type { AutoSplit } from "./reshard/auto-split.ts";
-import type { SplitDriver } from "./reshard/split-driver.ts";
-import type { OutageWatch } from "./status/outage-watch.ts";
-import type { ShardMoves } from "./status/shard-moves.ts";
+import type { OtherClusters } from "./membership/other-clusters.ts";
 
 const SWEEP_MS = 100;
 
@@ -29,6 +30,7 @@ export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
   readonly health: HealthReports;
+  readonly otherClusters: OtherClusters;
   readonly memberEvents: MemberEvents;
   readonly moves: ShardMoves;
   readonly shardClocks: ShardClocks;

@@ -9,7 +9,7 @@ import type { AdminApi } from "../contracts/admin-api.ts";
 import { ExportAccess } from "../export/export-access.ts";
 import { ExportListener } from "../export/export-listener.ts";
 import { ExportPusher, type PusherDeps } from "../export/export-pusher.ts";
-import type { RequestLog } from "../node/logging/request-log.ts";
+import type { RequestLog } from "../logging/request-log.ts";
 import type { SharedListen } from "../server/listen.ts";
 import { lineLogger } from "../server/logger.ts";
 import { CertificateFiles } from "./certificate-files.ts";

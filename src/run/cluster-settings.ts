@@ -29,9 +29,9 @@ import {
   type UserDeletion,
 } from "../contracts/settings-api.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
-import type { OwnSettings } from "../node/status/setting-differences.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
+import type { OwnSettings } from "../status/setting-differences.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
 import { ClusterConfig } from "./cluster-config.ts";
 import type { NodeLog } from "./node-log.ts";

@@ -8,8 +8,8 @@ import { isHex64, type NodeId, nodeId } from "../base/ids.ts";
 import type { NodeEvent } from "../contracts/node-events.ts";
 import type { RecentEvents, RecordedEvent } from "../contracts/recorded-event.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
-import { isWorkerDetail } from "../node/logging/event-subject.ts";
-import { EventLog } from "../node/status/event-log.ts";
+import { EventLog } from "../status/events/event-log.ts";
+import { isWorkerDetail } from "../status/events/event-subject.ts";
 
 /** Argument: null for the whole history, or a time for the member's own events since then. Result: an array of records as JSON. */
 const METHOD_EVENTS = "node.events";

@@ -3,7 +3,7 @@ import { clientIds } from "../access/client-ids.ts";
 import type { User } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
 import { type Address, formatAddress } from "../base/address.ts";
-import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { RequestNotes } from "../logging/request-log.ts";
 import type { Login, Logins } from "../transport/logins.ts";
 import type { Hello } from "../wire/handshake-codec.ts";
 import { decodeLogin, type LoginProof } from "../wire/login-codec.ts";

@@ -10,7 +10,7 @@ import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-ve
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
-import type { RequestNotes } from "../node/logging/request-log.ts";
+import type { RequestNotes } from "../logging/request-log.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";

@@ -22,9 +22,9 @@ import {
   type SupervisorDeps,
 } from "../node/lifecycle/node-supervisor.ts";
 import type { DrainOptions } from "../node/lifecycle/shutdown.ts";
-import { describeEvent } from "../node/logging/event-text.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
+import { describeEvent } from "../status/events/event-text.ts";
 import { NameCache, type NameDone } from "../transport/name-cache.ts";
 import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
 import type { Life } from "./life.ts";

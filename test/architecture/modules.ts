@@ -29,20 +29,20 @@ const deterministic = (imports: string, external = ""): Module => ({
 const system = (imports: string, external = "node:*"): Module => ({ purity: "system", imports, external });
 
 const SHARD_MESSAGES = "shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts";
-const PUBLIC_TYPES = "crema-cache node api changes contracts config cluster eventual base";
+const PUBLIC_TYPES = "crema-cache eventual-api api changes contracts config cluster eventual base";
 
 /** From top to bottom. A module is a folder of `src`, a file beside those folders, or one of `cli`, `web` and `examples`. */
 export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/operator/move-text.ts node/status/node-labels.ts node/health/status-problems.ts node/status/machine-status.ts index
-     base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts node/logging/event-text.ts`,
+    `cli/operator/move-text.ts status/node-labels.ts status/health/status-problems.ts status/machine-status.ts index
+     base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `node/health/status-problems.ts node/logging/event-subject.ts node/status/machine-status.ts node/status/node-labels.ts
+    `status/health/status-problems.ts status/events/event-subject.ts status/machine-status.ts status/node-labels.ts
      contracts/restore-api.ts index sim import rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
@@ -61,21 +61,21 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   keyv: system("base/system-error.ts", "node:events"),
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
-  index: deterministic(`crema-replica crema-node ${PUBLIC_TYPES}`),
+  index: deterministic(`crema-replica crema-node status/events/event-text.ts services ${PUBLIC_TYPES}`),
   "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
   "crema-replica": deterministic("crema-node crema-cache run contracts config base"),
-  "crema-node": deterministic(`run ${PUBLIC_TYPES} placement/shard-map.ts`),
-  "crema-client": deterministic("crema-cache run client node api"),
+  "crema-node": deterministic(`run placement-rules services ${PUBLIC_TYPES} placement/shard-map.ts`),
+  "crema-client": deterministic("crema-cache run client eventual-api api"),
 
   sim: deterministic(
-    `backup crema-cache read-replica client node api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
+    `backup crema-cache read-replica client node status eventual-api api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
      run/cluster-settings.ts run/order-log.ts run/runtime-config.ts import/resp/reply-parser.ts server access/users.ts pubsub/listeners.ts
      shard rdb store raft swim placement crdt base`,
     "node:buffer",
   ),
   run: system(
-    `export buckets backup http server crema-cache read-replica client node api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
-     scheduler ports access commands/command-table.ts wire placement base`,
+    `export buckets backup http server crema-cache read-replica client node reshard status placement-rules eventual-api services api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
+     logging scheduler ports access commands/command-table.ts wire placement base`,
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
@@ -84,13 +84,13 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(
-    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts node/keyspaces/keyspace-api.ts node/keyspaces/keyspaces.ts node/logging/request-log.ts contracts
+    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts eventual-api/keyspace-api.ts eventual-api/keyspaces.ts logging contracts
      net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts placement/shard-tree.ts base`,
     "node:* prom-client",
   ),
   // Servers know the requests and replies of a shard, never its state.
   server: system(
-    `node/logging/request-log.ts changes routing/current-request-api.ts contracts config net/accepting.ts
+    `logging changes routing/current-request-api.ts contracts config net/accepting.ts
      net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
      ${SHARD_MESSAGES} placement/shard-map.ts base`,
@@ -101,12 +101,29 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client: deterministic(
-    "node api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
+    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
   ),
+  // Only assembles the modules below it, and runs a node's lifecycle and membership.
   node: deterministic(
-    `backup api changes routing replica contracts config cluster eventual pubsub host transport scheduler ports scripts
-     commands/command-table.ts commands/permission-check.ts wire shard raft swim placement crdt base`,
+    `reshard status placement-rules client-access eventual-api services backup api changes routing replica contracts config cluster eventual
+     pubsub host transport scheduler ports scripts commands/command-table.ts wire shard raft swim placement base`,
   ),
+  reshard: deterministic(
+    "status/cluster-view.ts routing replica contracts config cluster transport scheduler wire shard raft placement base",
+  ),
+  status: deterministic(
+    `placement-rules/rule-suggestions.ts backup changes routing replica contracts config cluster eventual pubsub host transport scheduler ports
+     wire shard raft swim placement base`,
+  ),
+  "placement-rules": deterministic("routing replica contracts cluster transport wire shard placement base"),
+  "client-access": deterministic(
+    `eventual-api/keyspace-calls.ts changes routing replica contracts cluster eventual pubsub transport scheduler ports scripts
+     commands/command-table.ts commands/permission-check.ts wire shard crdt base`,
+  ),
+  "eventual-api": deterministic(
+    "services/served-streams.ts api replica contracts eventual transport ports wire shard placement crdt base",
+  ),
+  services: deterministic("contracts transport ports wire base"),
   buckets: system(
     "backup/archive/key-mismatch.ts backup/archive/layout.ts backup/history/history-item.ts backup/history/restore-point.ts discovery/load-package.ts config ports wire base",
     "node:* @aws-sdk/client-s3",
@@ -140,6 +157,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   pubsub: deterministic("transport ports wire base"),
   host: deterministic("transport scheduler ports wire shard/entry-steps.ts raft swim base"),
   transport: deterministic("scheduler ports wire base"),
+  logging: deterministic("scheduler ports base"),
   scheduler: pure("ports"),
   ports: pure("raft base"),
   // Scripts run on every replica.
@@ -181,10 +199,10 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/eventual/legacy/settling-records.ts": "src/eventual/hand-off.ts",
   "src/eventual/legacy/unconfirmed-offers.ts": "src/eventual/delivery.ts",
   "src/eventual/legacy/undated-tombstones.ts": "src/eventual/replica.ts",
-  "src/node/legacy/old-client-channel.ts": "src/node/peer-services.ts",
-  "src/node/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
-  "src/node/legacy/stalled-keyspace-writes.ts": "src/node/keyspaces/keyspace-calls.ts",
-  "src/node/legacy/unprepared-keyspace-writes.ts": "src/node/keyspaces/remote-keyspaces.ts",
+  "src/client-access/legacy/old-client-channel.ts": "src/client-access/serve-clients.ts",
+  "src/client-access/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
+  "src/eventual-api/legacy/stalled-keyspace-writes.ts": "src/eventual-api/keyspace-calls.ts",
+  "src/eventual-api/legacy/unprepared-keyspace-writes.ts": "src/eventual-api/remote-keyspaces.ts",
   "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",
   "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
   "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",

@@ -13,11 +13,11 @@ import { nameIn } from "../../src/base/databases.ts";
 import { Random } from "../../src/base/random.ts";
 import { METHOD_CHANGES } from "../../src/changes/stream/protocol.ts";
 import type { ClusterClient } from "../../src/client/cluster-client.ts";
+import { USER_METHODS } from "../../src/client-access/call-rights.ts";
+import { USER_OPS, USER_QUERIES } from "../../src/client-access/request-rights.ts";
 import { groupKey } from "../../src/crdt/group-key.ts";
+import { METHODS } from "../../src/eventual-api/keyspace-calls.ts";
 import type { ClusterNode } from "../../src/node/cluster-node.ts";
-import { METHODS } from "../../src/node/keyspaces/keyspace-calls.ts";
-import { USER_METHODS } from "../../src/node/user-clients/call-rights.ts";
-import { USER_OPS, USER_QUERIES } from "../../src/node/user-clients/request-rights.ts";
 import { openClient } from "../../src/run/open-client.ts";
 import { ClientLogins } from "../../src/server/client-logins.ts";
 import { logOpSpecOfTag } from "../../src/shard/log-op-table.ts";
@@ -36,7 +36,7 @@ import { amount } from "../support/amount.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
-/** A new operation, query or method belongs either here or in the rules of `src/node/user-clients`. */
+/** A new operation, query or method belongs either here or in the rules of `src/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-token-era call-function change-libraries clear clear-all drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script persist put-value raise-counters

@@ -3,11 +3,11 @@
  */
 import { nodeId, shardId } from "../../src/base/ids.ts";
 import { describeEvent } from "../../src/index.ts";
-import { LongTurnLog } from "../../src/node/logging/long-turn-log.ts";
-import { RequestLog } from "../../src/node/logging/request-log.ts";
-import { wayBack } from "../../src/node/status/loss-advice.ts";
+import { LongTurnLog } from "../../src/logging/long-turn-log.ts";
+import { RequestLog } from "../../src/logging/request-log.ts";
 import { capacityError, noQuorumError } from "../../src/routing/pending-request.ts";
 import { strangerText } from "../../src/server/sign-in.ts";
+import { wayBack } from "../../src/status/loss-advice.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 const outage = { shards: [0, 1, 2, 3, 4, 9].map(shardId), system: true };

@@ -4,8 +4,8 @@ import { Random } from "../../src/base/random.ts";
 import { groupKey } from "../../src/crdt/group-key.ts";
 import type { LwwRecord } from "../../src/crdt/lww-map.ts";
 import { Replica } from "../../src/eventual/replica.ts";
-import { countOf } from "../../src/node/keyspaces/counters.ts";
-import { membersOf } from "../../src/node/keyspaces/sets.ts";
+import { countOf } from "../../src/eventual-api/counters.ts";
+import { membersOf } from "../../src/eventual-api/sets.ts";
 import { writer } from "../crdt/stamps.ts";
 
 const SEEDS = 60;

@@ -1,7 +1,7 @@
 /** Users at the HTTP door: how they say who they are, and what they may do. */
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Users } from "../../src/access/users.ts";
-import { NO_REQUEST_NOTES } from "../../src/node/logging/request-log.ts";
+import { NO_REQUEST_NOTES } from "../../src/logging/request-log.ts";
 import { rightsOf } from "../../src/server/command-rights.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { ROUTES } from "../docs/routes.ts";

@@ -1,6 +1,6 @@
 /** An id joins what a client was answered to a line in the log of the node. */
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { RequestNotes } from "../../src/node/logging/request-log.ts";
+import type { RequestNotes } from "../../src/logging/request-log.ts";
 import { clusterError } from "../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

@@ -2,10 +2,10 @@ import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { guardKeyOf } from "../../src/base/computed-keys.ts";
 import { nameIn } from "../../src/base/databases.ts";
-import { suggestionsFrom } from "../../src/node/placement/rule-suggestions.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { KeyRules, patternProblem } from "../../src/placement/key-rules.ts";
 import { ShardMap } from "../../src/placement/shard-map.ts";
+import { suggestionsFrom } from "../../src/placement-rules/rule-suggestions.ts";
 import { CrossShardPrefixes } from "../../src/routing/cross-shard-prefixes.ts";
 
 const { modulo } = await loadKeyHash();

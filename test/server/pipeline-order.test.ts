@@ -1,6 +1,6 @@
 /** Write commands that send no write at once keep their place in a pipeline too. */
 import { describe, expect, test } from "vitest";
-import { fleet } from "../node/reshard/split-fleet.ts";
+import { fleet } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 import { ErrorReply, OK } from "./resp-client.ts";
 

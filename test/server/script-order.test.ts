@@ -1,6 +1,6 @@
 /** A script may use any key, so it keeps its place in a pipeline with respect to all of them. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { fleet, KEYS } from "../node/reshard/split-fleet.ts";
+import { fleet, KEYS } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 
 describe.each([

@@ -1,6 +1,6 @@
 /** A client that is blocked on several keys does not notice a split that separates them. */
 import { expect, test } from "vitest";
-import { fleet } from "../node/reshard/split-fleet.ts";
+import { fleet } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 
 const PAIRS = Array.from({ length: 12 }, (_, at) => [`a${at}`, `b${at}`]);

@@ -1,7 +1,7 @@
 /** While shards split, a pipeline gets the replies that its commands get one at a time from a node with one shard. */
 import { describe, expect, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
-import { fleet } from "../node/reshard/split-fleet.ts";
+import { fleet } from "../reshard/split-fleet.ts";
 import { amount } from "../support/amount.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 

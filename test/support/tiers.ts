@@ -17,7 +17,9 @@ const entries = (text: string): readonly string[] => text.trim().split(/\s+/);
 /** With the unit tests, `npm test`. These need only Node.js and a POSIX shell, and should take about five minutes together. */
 const MAIN = [
   // The simulator, and clusters in virtual time.
-  ...entries("api/ changes/stream/ eventual/ node/ sim/"),
+  ...entries(
+    "api/ changes/stream/ eventual/ logging/ node/ placement-rules/ reshard/ services/ sim/ status/",
+  ),
   // Servers and clients on loopback, and short-lived child processes.
   ...entries(`
     architecture/purity architecture/tiers backup/automatic-backups backup/partial-restore bench/bare/ bench/load/resp-load cli/ client/
@@ -48,8 +50,8 @@ const FULL = [
   // Too slow for the tier that they would otherwise have.
   ...entries(`
     changes/stream/change-stream cluster/founding-schedules commands/set/set local/kernel local/kill local/model local/threads
-    node/faults node/growing-fleet node/lifecycle/restart node/reshard/split-calls node/reshard/split-faults node/reshard/split-losses
-    node/status/port-watch node/storm read-replica/splits replica/backups replica/capacity/capacity scripts/bounds
+    node/faults node/growing-fleet node/lifecycle/restart reshard/split-calls reshard/split-faults reshard/split-losses
+    status/port-watch node/storm read-replica/splits replica/backups replica/capacity/capacity scripts/bounds
     server/split-pipelines shard/eviction/hit-ratio shard/execution/precomputations shard/metering/entry-meter sim/checkers/mutants
     sim/checkers/quiet-cluster sim/scenarios sim/swim-fleet/ store/collections/sorted-set swim/large-group
   `),

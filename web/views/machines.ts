@@ -3,8 +3,8 @@
  */
 
 import type { MemberStatus } from "../../src/index.ts";
-import { memberState } from "../../src/node/health/status-problems.ts";
-import type { MachineStatus } from "../../src/node/status/machine-status.ts";
+import { memberState } from "../../src/status/health/status-problems.ts";
+import type { MachineStatus } from "../../src/status/machine-status.ts";
 import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";

@@ -3,7 +3,7 @@
  */
 
 import type { ClusterStatus, ShardStatus } from "../../src/index.ts";
-import { groupState } from "../../src/node/health/status-problems.ts";
+import { groupState } from "../../src/status/health/status-problems.ts";
 import { type Attributes, type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";
 import { change, type Picture, picture } from "../picture.ts";

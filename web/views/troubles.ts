@@ -3,7 +3,7 @@
  */
 
 import type { HistoryAnswer } from "../../src/http/history-answer.ts";
-import type { Trouble } from "../../src/node/health/status-problems.ts";
+import type { Trouble } from "../../src/status/health/status-problems.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { meaningOf, remedyFor } from "../remedies.ts";

@@ -2,8 +2,8 @@
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import type { KeyspaceApi } from "../../node/keyspaces/keyspace-api.ts";
-import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
+import type { KeyspaceApi } from "../../eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../eventual-api/keyspaces.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";

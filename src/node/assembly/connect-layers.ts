@@ -5,10 +5,10 @@
 
 import { formatAddress } from "../../base/address.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { lostSystemMajority } from "../../status/loss-advice.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
 import { servePeers } from "../peer-services.ts";
-import { lostSystemMajority } from "../status/loss-advice.ts";
 import type { BaseLayer, BaseListener } from "./base-layer.ts";
 import type { ConsensusLayer, ConsensusListener } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";

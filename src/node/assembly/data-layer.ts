@@ -13,13 +13,13 @@ import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
 import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
 import { Capacity } from "../../replica/capacity/capacity.ts";
+import { ownUsage } from "../../replica/capacity/own-usage.ts";
 import { workerShare } from "../../replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../replica/clocks/shard-clocks.ts";
 import { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
 import { goingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
-import { ownUsage } from "../status/own-usage.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 

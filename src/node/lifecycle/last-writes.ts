@@ -7,12 +7,12 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { ChangeServer } from "../../changes/stream/change-server.ts";
 import type { Changes } from "../../changes/stream/changes.ts";
+import { askMembers } from "../../contracts/ask-members.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { Router } from "../../routing/router.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { askMembers } from "../status/ask-members.ts";
 
 /** The result is the member's {@link STEPS step}, or null if it is not ending. */
 const CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });

@@ -15,7 +15,7 @@ import type { GroupReport } from "../../cluster/group-report.ts";
 import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
-import { wayBack } from "../status/loss-advice.ts";
+import { wayBack } from "../../status/loss-advice.ts";
 import { goingWith } from "./going-together.ts";
 import { isWholeStop } from "./whole-stop.ts";
 

@@ -3,20 +3,16 @@
  * full or stalled. Its leaderships then move to other members. @see Standing
  */
 
+import type { StandingView } from "../../contracts/member.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Standing } from "../../host/standing.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 
-export class NodeStanding {
-  /** Why the disk has too little space, for people; null when it has enough. */
+export class NodeStanding implements StandingView {
   diskFull: string | null = null;
-  /** It can still be written, so what frees space is taken. */
   takesRemovals = false;
-  /** Writes wait for the disk for longer than followers wait for a leader. */
   diskStalled = false;
-  /** The log store failed, and writes are refused until a restart. */
   storeFailure: Error | null = null;
-  /** The cluster map no longer lists the node, although it did not leave. */
   isRemoved = false;
   readonly #lifecycle: Lifecycle;
   readonly #take: (standing: Standing) => void;

@@ -1,12 +1,12 @@
 /** The steps of a node from `starting` to `joining`. It enters `serving` when the cluster map lists it. */
 
 import type { Member } from "../../contracts/member.ts";
+import type { PortWatch } from "../../status/port-watch.ts";
 import type { MemberAddresses } from "../membership/member-addresses.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
 import type { NodePorts } from "../node-ports.ts";
-import type { PortWatch } from "../status/port-watch.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
 

@@ -6,8 +6,8 @@
 import { KINDS } from "../../eventual/collection.ts";
 import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
 import { TOMBSTONES_KEPT_MS } from "../../eventual/replica.ts";
-import { Keyspaces } from "../../node/keyspaces/keyspaces.ts";
-import { LocalKeyspaces } from "../../node/keyspaces/local-keyspaces.ts";
+import { Keyspaces } from "../../eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../eventual-api/local-keyspaces.ts";
 import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
 import type { Contents } from "../eventual-fleet/keyspace-books.ts";
 import {

@@ -1,6 +1,6 @@
 /** SLOWLOG, by a clock that goes as the test says. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import type { RequestNotes } from "../../../src/node/logging/request-log.ts";
+import type { RequestNotes } from "../../../src/logging/request-log.ts";
 import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "../resp-fixture.ts";
 

@@ -52,7 +52,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
     edits: [
       {
-        file: "src/node/keyspaces/local-keyspaces.ts",
+        file: "src/eventual-api/local-keyspaces.ts",
         find: "const records = recordsOf(write);",
         replace:
           "const records = recordsOf({ ...write, stamp: source.eventual.replica.clock.next(source.clock.wallMs(), write.stamp) });",
@@ -66,7 +66,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A client reports the error of its last attempt, although an earlier one may have been applied.",
     edits: [
       {
-        file: "src/node/keyspaces/member-calls.ts",
+        file: "src/eventual-api/member-calls.ts",
         find: "mayHaveChanged ||= failure.ambiguous;",
         replace: 'mayHaveChanged = failure.code === "CREMA_TOO_FEW_ANSWERS" && failure.ambiguous;',
       },

@@ -3,7 +3,7 @@
  * node, and then does what they allow: it stops that node, or writes through it.
  */
 import { SYSTEM_GROUP } from "../../../base/ids.ts";
-import { isDown, troublesIn } from "../../../node/health/status-problems.ts";
+import { isDown, troublesIn } from "../../../status/health/status-problems.ts";
 import type { FleetLife } from "../../machine.ts";
 import { call } from "../automatic-recovery.ts";
 import type { Scenario } from "../scenario.ts";

@@ -1,0 +1,55 @@
+/** A set of an eventual keyspace as a program uses it. */
+import { KEY_BYTES_MAX } from "../base/limits.ts";
+import { binaryFromText, textFromBinary } from "../wire/binary-text.ts";
+import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
+
+const NO_OPTIONS: EventualOptions = Object.freeze({});
+
+/** An eventually consistent set of strings of up to 65,535 bytes each. */
+export class EventualSet {
+  readonly #keyspace: string;
+  readonly #key: string;
+  readonly #api: KeyspaceApi;
+  readonly #check: (options: EventualOptions) => void;
+
+  /** `keyspace` and `key` are binary. `check` throws for options that are none. */
+  constructor(keyspace: string, key: string, api: KeyspaceApi, check: (options: EventualOptions) => void) {
+    this.#keyspace = keyspace;
+    this.#key = key;
+    this.#api = api;
+    this.#check = check;
+  }
+
+  /** Adds members. */
+  async add(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<void> {
+    this.#check(options);
+    await this.#api.include(this.#keyspace, this.#key, binaryMembers(members), options);
+  }
+
+  /** Removes members. Returns how many of them this node knew. */
+  async delete(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<number> {
+    this.#check(options);
+    return await this.#api.exclude(this.#keyspace, this.#key, binaryMembers(members), options);
+  }
+
+  /** Returns whether `member` is in the set. */
+  async has(member: string, options: EventualOptions = NO_OPTIONS): Promise<boolean> {
+    return (await this.members(options)).includes(member);
+  }
+
+  /** Returns all members, in no particular order. */
+  async members(options: EventualOptions = NO_OPTIONS): Promise<readonly string[]> {
+    this.#check(options);
+    const members = await this.#api.members(this.#keyspace, this.#key, options);
+    return members.map(textFromBinary);
+  }
+}
+
+function binaryMembers(members: string | readonly string[]): readonly string[] {
+  return (typeof members === "string" ? [members] : members).map((member) => {
+    const binary = binaryFromText(member);
+    if (binary.length > KEY_BYTES_MAX)
+      throw new RangeError(`a member may have at most ${KEY_BYTES_MAX} bytes, got ${binary.length}`);
+    return binary;
+  });
+}

@@ -1,0 +1,168 @@
+/**
+ * What a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
+ * map and of what the members report.
+ */
+import { SINCE } from "../base/cluster-version.ts";
+import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
+import { fleetUsage } from "../cluster/capacity/fleet-usage.ts";
+import type { MemberUsage } from "../cluster/capacity/member-usage.ts";
+import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { sizeText } from "../cluster/loss.ts";
+import { machineCount } from "../cluster/machine-members.ts";
+import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
+import { splitOf } from "../cluster/split-commands.ts";
+import type { ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
+import type { ClusterStatus, MemberStatus } from "../contracts/status.ts";
+import { isDoubled } from "../placement/shard-tree.ts";
+import { NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
+
+/** Obstacles of one kind that are listed. The others are counted. */
+const LISTED_MAX = 3;
+
+export interface ReshardSituation {
+  readonly map: ClusterMap;
+  readonly status: Pick<ClusterStatus, "members" | "shards">;
+  /** Of the members that responded. */
+  readonly usages: ReadonlyMap<NodeId, MemberUsage>;
+}
+
+export function planReshard(situation: ReshardSituation, target: ReshardTarget): ReshardPlan {
+  const { map, status } = situation;
+  const { replicationFactor = map.replicationFactor, shards = splitOf(map).target } = target;
+  const shardCount = isDoubled(map.shardCount, shards) ? shards : map.shardCount;
+  const parentOf = <Item>(items: readonly Item[], shard: number): Item =>
+    items[shard % map.shardCount] as Item;
+  const all = Array.from({ length: shardCount }, (_, shard) => shard);
+  const placements = all.map((shard) => parentOf(map.shards, shard));
+  const { machines, shards: wholeSizes } = fleetUsage(map, situation.usages);
+  const sizes = all.map((shard) => shareOf(parentOf(wholeSizes, shard), map.shardCount / shardCount));
+  const changed = { ...map, replicationFactor, shardCount, shards: placements };
+  const limited = placementPlan(changed, { machines, shards: sizes });
+  // If copies do not fit, a plan for empty shards shows which members lack the memory.
+  const planned = (limited.unmet.copies === 0 ? limited : placementPlan(changed, { machines, shards: [] }))
+    .shards;
+  const add = { replicas: 0, bytes: 0 };
+  const remove = { replicas: 0, bytes: 0 };
+  for (const shard of all) {
+    const voters = status.shards[shard % map.shardCount]?.voters ?? [];
+    const current = voters.length > 0 ? voters : parentOf(map.shards, shard).wanted;
+    const next = planned[shard] ?? [];
+    const { bytes } = sizes[shard] ?? NO_USAGE;
+    for (const [amount, nodes, others] of [
+      [add, next, current],
+      [remove, current, next],
+    ] as const) {
+      const replicas = nodes.filter((node) => !others.includes(node)).length;
+      amount.replicas += replicas;
+      amount.bytes += replicas * bytes;
+    }
+  }
+  const risks = [
+    ...abridged(unhealthyMembers(situation), "members are not healthy"),
+    ...abridged(unhealthyShards(situation), "shards are not healthy"),
+    ...abridged(exceededLimits(situation, planned, sizes, wholeSizes), "members would exceed their limits"),
+  ];
+  // A split can be waited for or cancelled in any state of the cluster.
+  const startsNothing = target.replicationFactor === undefined && shards <= splitOf(map).target;
+  const obstacles =
+    map.clusterVersion < SINCE.replicationFactorChanges
+      ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
+      : [
+          ...impossibleCount(map, shards),
+          ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
+          ...(startsNothing ? [] : risks),
+        ];
+  return {
+    from: { shards: map.shardCount, replicationFactor: map.replicationFactor },
+    to: { shards, replicationFactor },
+    add,
+    remove,
+    obstacles,
+    paused: map.settings.rebalancePaused,
+    mapVersion: map.version,
+  };
+}
+
+/** The members that placement may use. The workers of a machine count as one. */
+export function eligibleCount({ members }: ClusterMap): number {
+  return machineCount(members.filter(({ state }) => state === "alive"));
+}
+
+/** Rounded down, so that the parts never exceed the whole. */
+function shareOf({ bytes, entries, heapBytes }: Usage, share: number): Usage {
+  return {
+    bytes: Math.floor(bytes * share),
+    entries: Math.floor(entries * share),
+    heapBytes: Math.floor(heapBytes * share),
+  };
+}
+
+function impossibleCount({ shardCount }: ClusterMap, shards: number): readonly string[] {
+  if (isDoubled(shardCount, shards)) return [];
+  if (shards < shardCount) return [`the cluster has ${shardCount} shards, and shards cannot be merged`];
+  const possible = [2, 4, 8].map((factor) => factor * shardCount).filter((count) => count <= SHARDS_MAX);
+  const advice =
+    possible.length === 0 ? `${SHARDS_MAX} is the limit` : `for example to ${possible.join(", ")}`;
+  return [`${shardCount} shards can only be doubled: ${advice}`];
+}
+
+function memberShortage(map: ClusterMap, factor: number): readonly string[] {
+  const count = eligibleCount(map);
+  if (count >= factor) return [];
+  return [
+    `${factor} replicas need ${factor} members that are neither dead nor leaving; the cluster has ${count}`,
+  ];
+}
+
+/** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
+function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly string[] {
+  const eligible = new Set(map.members.flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
+  return status.members.flatMap((member) => {
+    if (!eligible.has(member.nodeId)) return [];
+    if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
+    return member.trouble === undefined ? [] : `${label(member)}: ${member.trouble.reason}`;
+  });
+}
+
+function unhealthyShards({ status, usages }: ReshardSituation): readonly string[] {
+  return status.shards.flatMap(({ shard, leader, quarantined }) => {
+    if (quarantined !== undefined) return `shard ${shard} has quarantined replicas`;
+    return leader !== null && usages.has(leader) ? [] : `shard ${shard} has no leader`;
+  });
+}
+
+/** A member beyond its limit would evict keys or refuse writes. One that does not grow is no obstacle, even if it is full. */
+function exceededLimits(
+  { status, usages }: ReshardSituation,
+  planned: readonly (readonly NodeId[])[],
+  sizes: readonly Usage[],
+  presentSizes: readonly Usage[],
+): readonly string[] {
+  const plannedShards = new Map<NodeId, number[]>(status.members.map(({ nodeId }) => [nodeId, []]));
+  for (const [shard, nodes] of planned.entries())
+    for (const node of nodes) plannedShards.get(node)?.push(shard);
+  return status.members.flatMap((member) => {
+    const usage = usages.get(member.nodeId);
+    if (usage === undefined) return [];
+    for (const unit of USAGE_UNITS) {
+      const total = (shards: readonly number[], of: readonly Usage[]): number =>
+        shards.reduce((sum, shard) => sum + (of[shard]?.[unit] ?? 0), 0);
+      const needed = total(plannedShards.get(member.nodeId) ?? [], sizes);
+      const limit = usage.limit[unit];
+      if (needed <= limit || needed <= total([...usage.shards.keys()], presentSizes)) continue;
+      if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
+      const memory = unit === "bytes" ? "memory" : "heap";
+      return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;
+    }
+    return [];
+  });
+}
+
+function label({ name, address }: MemberStatus): string {
+  return `member ${name === "" ? address : name}`;
+}
+
+function abridged(reasons: readonly string[], rest: string): readonly string[] {
+  if (reasons.length <= LISTED_MAX + 1) return reasons;
+  return [...reasons.slice(0, LISTED_MAX), `${reasons.length - LISTED_MAX} more ${rest}`];
+}

@@ -1,0 +1,235 @@
+/**
+ * The cluster as people see it: the map, overlaid with what gossip says of the members and what the leaders say of
+ * their groups. Every shard of the cluster, whichever node is asked.
+ */
+
+import type { AutomaticBackups } from "../backup/automatic-backups.ts";
+import { formatAddress } from "../base/address.ts";
+import type { ClusterVersion } from "../base/cluster-version.ts";
+import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import { capacityStatus } from "../cluster/capacity/capacity-status.ts";
+import { findMember, type MapMember } from "../cluster/cluster-map.ts";
+import type { GroupReport } from "../cluster/group-report.ts";
+import { workersWith } from "../cluster/machine-members.ts";
+import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
+import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../contracts/status.ts";
+import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
+import type { Quarantines } from "../replica/quarantine/quarantines.ts";
+import type { ShardService } from "../replica/shard-service.ts";
+import type { Rpc } from "../transport/rpc.ts";
+import type { ExportProblems } from "./export-problems.ts";
+import type { HealthReports } from "./health/health-reports.ts";
+import { type HealthSurvey, surveyHealth, withoutTransients } from "./health/health-survey.ts";
+import { assessedMember, assessedReports, healthProblems, unsafeByHealth } from "./health/health-verdicts.ts";
+import { MemberTroubles, type ServingMember } from "./health/member-health.ts";
+import { unsafeToStop } from "./health/safe-to-stop.ts";
+import { isDown } from "./health/status-problems.ts";
+import type { MemberReleases } from "./member-releases.ts";
+import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
+
+/** A member that knows what the others run. */
+export interface ReportingMember extends ServingMember {
+  readonly releases: MemberReleases;
+  readonly settings: SettingDifferences;
+  readonly suggestions: RuleSuggestions;
+  readonly version: ClusterVersion;
+  readonly quarantines: Quarantines;
+  readonly shards: ShardService;
+  readonly automaticBackups: Pick<AutomaticBackups, "status">;
+  readonly exportProblems: ExportProblems;
+  readonly health: HealthReports;
+  problems(): readonly string[];
+}
+
+/** Who speaks this cluster version takes over from the other of two machines in order. @see cluster/rebalancing/electorate.ts */
+const HANDS_OVER_SINCE = 2;
+/** Reports gathered within this time are used again: many may ask at once. */
+const REPORTS_FRESH_MS = 250;
+
+export class ClusterView {
+  readonly #node: ReportingMember;
+  readonly #troubles: MemberTroubles;
+  #gathering: Promise<HealthSurvey> | null = null;
+  #gatheredAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: ReportingMember, calls: Rpc) {
+    this.#node = node;
+    this.#troubles = new MemberTroubles(node, calls);
+  }
+
+  members(): readonly MemberStatus[] {
+    const { map } = this.#node.control;
+    const listed = (map?.members ?? []).map((member) => this.#listedMember(member));
+    const known = new Set(listed.map(({ nodeId }) => nodeId));
+    const removed = new Set(map?.removed ?? []);
+    const others = this.#node.gossip
+      .members()
+      .filter(
+        ({ id, state }) => !known.has(id) && !removed.has(id) && (state === "alive" || state === "suspect"),
+      )
+      .map(
+        ({ id, meta, address }): MemberStatus => ({
+          nodeId: id,
+          name: meta.name,
+          state: "joining",
+          zone: meta.zone,
+          weight: meta.weight,
+          address: formatAddress(address),
+          respPort: meta.respPort,
+          httpPort: meta.httpPort,
+          self: id === this.#node.nodeId,
+          release: this.#node.releases.of(meta),
+        }),
+      );
+    return [...listed, ...others];
+  }
+
+  async status(): Promise<ClusterStatus> {
+    const { control } = this.#node;
+    const [survey, settings, suggestedRules, backup, exports, usage] = await Promise.all([
+      this.#survey(),
+      this.#node.settings.gather(),
+      this.#node.suggestions.gather(),
+      this.#node.automaticBackups.status(),
+      this.#node.exportProblems.gather(),
+      control.map === null ? null : control.usage.gather(control.map),
+    ]);
+    const differences = differencesIn(settings);
+    const { map } = this.#node.control;
+    const { quarantined } = survey;
+    const reports = assessedReports(survey);
+    const members = this.members().map((member) => assessedMember(survey, member));
+    const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
+    const isSplitting = (group: GroupId) =>
+      reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
+    const shards = (map?.shards ?? []).map(({ wanted }, shard) => ({
+      shard: shardId(shard),
+      ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+      ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
+      ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
+    }));
+    const isServing = !shards.some((shard) => isDown(shard, members));
+    const problems = [
+      this.#node.problems(),
+      backup?.problem ?? [],
+      exports,
+      healthProblems(survey, members, isServing),
+    ].flat();
+    return {
+      nodeId: this.#node.nodeId,
+      clusterId: this.#node.control.clusterId,
+      clusterVersion: this.#node.version.current,
+      mapVersion: map?.version ?? 0,
+      shardCount: map?.shardCount ?? 0,
+      ...(map?.split === undefined
+        ? {}
+        : { split: { target: map.split.target, paused: map.split.isPaused } }),
+      replicationFactor: map?.replicationFactor ?? 0,
+      members,
+      system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
+      shards,
+      ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
+      ...(problems.length === 0 ? {} : { problems }),
+      ...(backup === null ? {} : { backup }),
+      ...(differences.length === 0 ? {} : { differences }),
+      ...(suggestedRules.length === 0 ? {} : { suggestedRules }),
+    };
+  }
+
+  /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
+  async unsafeToStopReason(): Promise<string | null> {
+    const { map } = this.#node.control;
+    if (map === null) return null;
+    const { shards, durable } = this.#node;
+    const survey = await surveyHealth(this.#node, this.#troubles);
+    const { reports, quarantined } = survey;
+    for (const shard of quarantined.keys()) {
+      const replica = shards.group(shard);
+      // A quarantined replica on a disk loses nothing by a restart, which may bring the release that fixes it.
+      if (replica !== undefined && !(replica.isHalted && durable))
+        return `shard ${shard} has quarantined replicas, which need the one on this node`;
+    }
+    const living = new Set<NodeId>();
+    const elders = new Set<NodeId>();
+    for (const { id, state, meta } of this.#node.gossip.members()) {
+      if (state === "alive") living.add(id);
+      if (meta.protocolMax < HANDS_OVER_SINCE) elders.add(id);
+    }
+    return (
+      unsafeToStop(map, reports, living, this.#node.nodeId, elders) ??
+      unsafeByHealth(survey, workersWith(map, this.#node.nodeId))
+    );
+  }
+
+  #survey(): Promise<HealthSurvey> {
+    const nowMs = this.#node.clock.nowMs();
+    if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
+      this.#gatheredAtMs = nowMs;
+      this.#gathering = surveyHealth(this.#node, this.#troubles).then((survey) =>
+        withoutTransients(this.#node, survey),
+      );
+    }
+    return this.#gathering;
+  }
+
+  #listedMember(member: MapMember): MemberStatus {
+    const { nodeId, name, zone, weight, address, respPort, httpPort, worker } = member;
+    return {
+      nodeId,
+      name,
+      state: this.#stateOf(member),
+      zone,
+      weight,
+      address: formatAddress(address),
+      respPort,
+      httpPort,
+      self: nodeId === this.#node.nodeId,
+      ...(worker === undefined ? {} : { worker }),
+      release: this.#node.releases.of(this.#node.gossip.member(nodeId)?.meta),
+    };
+  }
+
+  #stateOf(member: MapMember): MemberState {
+    const gossiped =
+      this.#node.gossip.member(member.nodeId)?.state ?? this.#node.presumedState(member.nodeId);
+    if (member.state === "dead" || gossiped === "dead") return "dead";
+    if (gossiped === "left") return "left";
+    if (member.state === "draining") return "draining";
+    return gossiped === "suspect" ? "suspect" : "alive";
+  }
+}
+
+function groupStatus(
+  report: GroupReport | undefined,
+  wanted: readonly NodeId[],
+  isDead: (node: NodeId) => boolean,
+): GroupStatus {
+  if (report === undefined) {
+    return {
+      leader: null,
+      term: 0,
+      commitIndex: 0,
+      applyIndex: 0,
+      voters: [],
+      learners: [],
+      joint: false,
+      wanted,
+    };
+  }
+  const { leader, term, commitIndex, applyIndex, votersOutgoing, learners } = report;
+  const voters = replicasInPlace(report, wanted, isDead);
+  const unavailable = voters.filter((node) => report.lagging.includes(node));
+  const standby = learners.find((node) => voters.includes(node));
+  return {
+    leader,
+    term,
+    commitIndex,
+    applyIndex,
+    voters,
+    ...(standby === undefined ? {} : { standby }),
+    ...(unavailable.length === 0 ? {} : { unavailable }),
+    learners: learners.filter((node) => !voters.includes(node)),
+    joint: votersOutgoing.length > 0,
+    wanted,
+  };
+}

@@ -1,0 +1,103 @@
+/**
+ * What only a member itself can notice: that it is unready, that its disk takes no writes, or that its links are blocked or relayed.
+ * The status and safe-to-stop ask all members. For readiness, a node polls those that decline leadership.
+ */
+import { SINCE } from "../../base/cluster-version.ts";
+import type { NodeId } from "../../base/ids.ts";
+import { askMembers } from "../../contracts/ask-members.ts";
+import type { Relays } from "../../transport/relay/relays.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+import type { PortWatch } from "../port-watch.ts";
+import type { ServingMember } from "./member-health.ts";
+import { notReadyReason, type ReadinessView } from "./readiness.ts";
+import { WriteProbe, type WriteProbeDeps } from "./write-probe.ts";
+
+const CALL = Object.freeze({ method: "node.health", needs: SINCE.relays });
+const POLL_MS = 1_000;
+
+/** What a member reports of itself. */
+export interface HealthReport {
+  /** The reason that its `/readyz` gives; null if it is ready, or stopping. */
+  readonly unready: string | null;
+  /** Why none of its replicas can acknowledge a write; else null. */
+  readonly unwritable: string | null;
+  readonly linkProblems: readonly string[];
+  /** The ids of the members that relay its links. */
+  readonly relays: readonly string[];
+}
+
+/** A member that watches its links. */
+export interface LinkWatchingMember extends ServingMember {
+  readonly membership: ServingMember["membership"] & WriteProbeDeps["membership"];
+  readonly relays: Relays;
+  readonly portWatch: PortWatch;
+}
+
+/** Serves this node's report, and gathers those of the others. */
+export class HealthReports {
+  /** The members that could not acknowledge writes at the last poll. */
+  unwritable: ReadonlySet<NodeId> = new Set();
+  readonly #node: LinkWatchingMember & ReadinessView;
+  readonly #calls: Rpc;
+  readonly #probe: WriteProbe;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: LinkWatchingMember, calls: Rpc) {
+    this.#node = { ...node, health: this };
+    this.#calls = calls;
+    this.#probe = new WriteProbe(node);
+    calls.handle(CALL.method, () => this.#own());
+  }
+
+  /** Updates {@link unwritable} if that is due. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
+  poll(): void {
+    const { clock, gossip, log } = this.#node;
+    if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
+    this.#polledAtMs = clock.nowMs();
+    const declining = gossip.members().filter(({ state, meta }) => state === "alive" && meta.reluctant);
+    if (declining.length + this.unwritable.size === 0) return;
+    this.gather(declining.map(({ id }) => id)).then(
+      (reports) => {
+        this.unwritable = new Set(
+          [...reports].flatMap(([id, report]) => (report.unwritable === null ? [] : id)),
+        );
+      },
+      (error: unknown) => log("error", `failed to poll the health of members: ${String(error)}`),
+    );
+  }
+
+  /** Of this node and the living members that respond, or `only` of some. */
+  async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
+    const { nodeId } = this.#node;
+    const [responses, own] = await Promise.all([
+      askMembers(this.#node, this.#calls, CALL, null, only),
+      only?.includes(nodeId) === false ? null : this.#own(),
+    ]);
+    const reports = new Map(responses.map(([member, response]) => [member, reportIn(response)]));
+    return own === null ? reports : reports.set(nodeId, own);
+  }
+
+  async #own(): Promise<HealthReport> {
+    const { lifecycle, portWatch, relays } = this.#node;
+    return {
+      unwritable: await this.#probe.obstacle(),
+      unready: lifecycle.isEnding ? null : notReadyReason(this.#node),
+      linkProblems: [...portWatch.problems(), ...relays.problems()],
+      relays: relays.inUse,
+    };
+  }
+}
+
+function reportIn(response: unknown): HealthReport {
+  const { unready, unwritable, linkProblems, relays } = (response ?? {}) as Record<string, unknown>;
+  return {
+    unready: typeof unready === "string" ? unready : null,
+    unwritable: typeof unwritable === "string" ? unwritable : null,
+    linkProblems: stringsIn(linkProblems),
+    relays: stringsIn(relays),
+  };
+}
+
+function stringsIn(list: unknown): readonly string[] {
+  return Array.isArray(list) ? list.filter((item) => typeof item === "string") : [];
+}

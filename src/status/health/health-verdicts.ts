@@ -1,0 +1,87 @@
+/**
+ * The rule behind the status, its loss tolerance and safe-to-stop: a replica counts only if it can acknowledge a write now. A leader
+ * notices most failures only at the next write, so its report is corrected by what the members say of themselves.
+ */
+import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
+import type { MemberStatus, MemberTroubleKind } from "../../contracts/status.ts";
+import { machinesIn } from "../machine-status.ts";
+import type { HealthSurvey } from "./health-survey.ts";
+
+/** Such a member may acknowledge a write now, but no majority should depend on it. */
+const UNRELIABLE: readonly MemberTroubleKind[] = ["disk-full", "disk-stalled", "store-failed"];
+
+/** Why no replica on `member` can acknowledge a write; else null. */
+function obstacleOf({ silent, health }: HealthSurvey, member: NodeId): string | null {
+  if (silent.has(member)) return "it does not respond";
+  return health.get(member)?.unwritable ?? null;
+}
+
+/** The reports of `survey`, in which `lagging` lists every replica that cannot acknowledge a write. */
+export function assessedReports(survey: HealthSurvey): ReadonlyMap<GroupId, GroupReport> {
+  const assessed = [...survey.reports].map(([group, report]) => {
+    const quarantined = group === SYSTEM_GROUP ? [] : (survey.quarantined.get(shardOfGroup(group)) ?? []);
+    const lagging = [...new Set([...report.voters, ...report.votersOutgoing, ...report.learners])].filter(
+      (node) =>
+        report.lagging.includes(node) ||
+        obstacleOf(survey, node) !== null ||
+        quarantined.some(({ nodeId }) => nodeId === node),
+    );
+    return [group, { ...report, lagging }] as const;
+  });
+  return new Map(assessed);
+}
+
+/** `member` with what the survey knows beyond gossip. */
+export function assessedMember({ silent, troubles }: HealthSurvey, member: MemberStatus): MemberStatus {
+  const trouble = troubles.get(member.nodeId);
+  const state = member.state === "alive" && silent.has(member.nodeId) ? "suspect" : member.state;
+  return { ...member, state, ...(trouble === undefined ? {} : { trouble }) };
+}
+
+/**
+ * Problems that the states of members and groups do not show, once per machine. `isServing`: no outage of a shard explains an
+ * unready member.
+ */
+export function healthProblems(
+  { health, troubles }: HealthSurvey,
+  members: readonly MemberStatus[],
+  isServing: boolean,
+): readonly string[] {
+  return machinesIn(members).flatMap(({ first: { address }, workers }) => {
+    const linksOf = ({ nodeId }: MemberStatus) => health.get(nodeId)?.linkProblems ?? [];
+    const affected = workers.filter((worker) => linksOf(worker).length > 0);
+    // The status has the responding node's own link problems already.
+    const links = affected.some(({ self }) => self) ? [] : affected.slice(0, 1).flatMap(linksOf);
+    const conditions = workers.flatMap(({ nodeId }) => {
+      const { unready = null, unwritable = null } = health.get(nodeId) ?? {};
+      if (troubles.has(nodeId)) return [];
+      if (unwritable !== null) return `cannot acknowledge writes: ${unwritable}`;
+      return unready !== null && isServing ? `is not ready: ${unready}` : [];
+    });
+    return [...links.map((problem) => `reports: ${problem}`), ...conditions.slice(0, 1)].map(
+      (text) => `${address} ${text}`,
+    );
+  });
+}
+
+/** Why the members `stopping` are needed although the leaders find their groups complete; null if they are not. */
+export function unsafeByHealth(survey: HealthSurvey, stopping: readonly NodeId[]): string | null {
+  const replicas = [...survey.reports.values()].flatMap((report) => [
+    ...report.voters,
+    ...standbysOf(report),
+  ]);
+  for (const member of new Set(replicas)) {
+    const trouble = survey.troubles.get(member);
+    const reason =
+      trouble !== undefined && UNRELIABLE.includes(trouble.kind)
+        ? trouble.reason
+        : obstacleOf(survey, member);
+    if (reason !== null && !stopping.includes(member))
+      return `node ${member} cannot acknowledge writes: ${reason}`;
+  }
+  for (const [member, { relays }] of survey.health)
+    if (!stopping.includes(member) && stopping.some((node) => relays.includes(node)))
+      return `it relays for node ${member}, which cannot reach all members directly`;
+  return null;
+}

@@ -1,0 +1,41 @@
+/**
+ * What somebody should do when members that are needed do not answer: said in the log, in errors, and where a node says that it is not ready.
+ */
+
+import { SYSTEM_GROUP } from "../base/ids.ts";
+import type { Member } from "../contracts/member.ts";
+import { quorumLoss } from "../routing/group-quorum.ts";
+
+/** How a majority comes back, in a few words. `durable`: the members have disks. */
+export function wayBack({ durable, options }: Pick<Member, "durable" | "options">): string {
+  const advice = manualRemedy(durable);
+  if (options.autoRecoverMs === 0) return advice;
+  if (options.trustSeedProvider)
+    return `--auto-recover acts after ${options.autoRecoverMs / 1_000} s if the system group has a majority or the seed provider no longer lists their machines; otherwise ${advice}`;
+  return `--auto-recover rebuilds the shards after ${options.autoRecoverMs / 1_000} s if the system group has a majority; otherwise ${advice}`;
+}
+
+/** Why the cluster cannot admit members, and what to do; null unless the system group has lost its majority. */
+export function lostSystemMajority(node: Member): string | null {
+  const loss = quorumLoss(node, SYSTEM_GROUP);
+  if (loss === null) return null;
+  const { voters, answering } = loss;
+  const { autoRecoverMs, trustSeedProvider } = node.options;
+  const automatic =
+    autoRecoverMs === 0 || trustSeedProvider
+      ? ""
+      : " and --auto-recover cannot act without --trust-seed-provider";
+  const waiting = trustSeedProvider
+    ? `wait until the seed provider has omitted their machines for ${autoRecoverMs / 1_000} s, `
+    : "";
+  return (
+    `the system group has lost its majority, so no node can join${automatic}. ` +
+    `${voters.length - answering.length} of its ${voters.length} voters are unreachable: ${waiting}${manualRemedy(node.durable)}`
+  );
+}
+
+function manualRemedy(durable: boolean): string {
+  return durable
+    ? "start or reconnect their machines, or run 'crema recover' if they are permanently lost"
+    : "reconnect them if they are still running, or run 'crema recover' if they have exited: their in-memory data is lost";
+}

@@ -41,7 +41,7 @@ export interface StateMachine<Result> {
    */
   trailer?(pendingBytes: number): Uint8Array | null;
   /** Called once per term in which this replica leads, before it stamps an entry. It may advance or hold the group's `MachineClock`. */
-  readonly onLeading?: (() => void) | null;
+  onLeading?(): void;
   /** Stamp of the newest batch applied, in milliseconds of machine time. @see machine-clock.ts */
   readonly timeMs: number;
   /** Bytes of a snapshot of it, roughly; 0 where that is always little. */

@@ -51,33 +51,65 @@ export interface EntryTap {
   stop(): void;
 }
 
+/** What the machine of a replica asks of its node, and reports to it. */
+export interface ShardHost {
+  /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some, and the data of entries must never change. */
+  isWatched(): boolean;
+  /** @see CacheMachine.countsLoggedReads */
+  countsLoggedReads(): boolean;
+  /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
+  rulesOf(pendingBytes: number): EntryRules | null;
+  /** The clock marks for those entries; null: the logged ones are recent enough. */
+  marksOf(): ClockMarks | null;
+  /** Whether the cluster version allows key blocks in snapshots. */
+  allowsKeyBlocks(): boolean;
+  /** Called for every change in order of revision, when its entry has been applied. */
+  onChange(change: Change): void;
+  /** As {@link onChange}, for an event of a key that does not change it. */
+  onNote(key: string, note: KeyNote): void;
+  /** The state was replaced by a snapshot: revisions may have jumped. */
+  onReplaced(): void;
+  /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
+  onHolding(): void;
+  /** @see StateMachine.onLeading */
+  onLeading(): void;
+  /** The entry that is being applied has split off a child. */
+  onSplit(half: ShardHalf): void;
+  /** The shard is one of `count` now, or is about to be. Called before any reply that follows from that. */
+  onShardCount(count: number): void;
+}
+
+/** For a machine outside a node, such as one that is being rebuilt. */
+export const NO_HOST: ShardHost = Object.freeze({
+  isWatched: () => true,
+  countsLoggedReads: () => true,
+  rulesOf: () => null,
+  marksOf: () => null,
+  allowsKeyBlocks: () => false,
+  onChange() {},
+  onNote() {},
+  onReplaced() {},
+  onHolding() {},
+  onLeading() {},
+  onSplit() {},
+  onShardCount() {},
+});
+
+export interface ShardMachineDeps {
+  readonly host?: ShardHost;
+  /** Records the use of keys, for eviction. */
+  readonly meter?: HeatMeter | null;
+  /** Is notified of what the event loop is spent on. */
+  readonly turns?: TurnWatch | null;
+  /** Runs the scripts of clients. */
+  readonly scripts?: ScriptRunner<ShardState>;
+  readonly commands?: ShardCommands;
+  readonly options?: Partial<CacheOptions>;
+}
+
 export class ShardMachine implements StateMachine<Reply> {
   /** Replaced whole when a snapshot is installed: never keep a reference across turns. */
   cache: CacheMachine;
-  /** Called for every change in order of revision, when its entry has been applied. */
-  onChange: ((change: Change) => void) | null = null;
-  /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some, and the data of entries must never change. */
-  isWatched: () => boolean = () => true;
-  /** @see CacheMachine.countsLoggedReads */
-  countsLoggedReads: () => boolean = () => true;
-  /** As {@link onChange}, for what is no change. */
-  onNote: ((key: string, note: KeyNote) => void) | null = null;
-  /** The state was replaced by a snapshot: revisions may have jumped. */
-  onReplaced: (() => void) | null = null;
-  /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
-  onHolding: (() => void) | null = null;
-  /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
-  rulesOf: ((pendingBytes: number) => EntryRules | null) | null = null;
-  /** The clock marks for those entries; null: the logged ones are recent enough. */
-  marksOf: (() => ClockMarks | null) | null = null;
-  /** Whether the cluster version allows key blocks in snapshots; null: it does not. */
-  allowsKeyBlocks: (() => boolean) | null = null;
-  /** @see StateMachine.onLeading */
-  onLeading: (() => void) | null = null;
-  /** The entry that is being applied has split off a child. */
-  onSplit: ((half: ShardHalf) => void) | null = null;
-  /** The shard is one of `count` now, or is about to be. Called before any reply that follows from that. */
-  onShardCount: ((count: number) => void) | null = null;
   /** The phase of the repair after a forced recovery, by the cluster map; null: none is pending. @see repair-gate.ts */
   repair: "closed" | "tags" | null = null;
   tap: EntryTap | null = null;
@@ -92,6 +124,7 @@ export class ShardMachine implements StateMachine<Reply> {
   /** null unless the machine has halted and kept its state. */
   setAside: SetAsideState | null = null;
   readonly recovery: MachineRecovery<Reply> = this.#recovery();
+  readonly #host: ShardHost;
   readonly #held = new HeldChanges();
   readonly #scripts: ScriptRunner<ShardState>;
   readonly #options: Partial<CacheOptions>;
@@ -102,14 +135,15 @@ export class ShardMachine implements StateMachine<Reply> {
   #nextIndex = 0;
   readonly #trailer = new ByteWriter(TRAILER_BYTES_MAX);
 
-  /** `meter`: how the use of keys is noted; null when nobody wants to know. `turns`: likewise what takes long. `scripts`: runs those of clients. */
-  constructor(
-    meter: HeatMeter | null = null,
-    turns: TurnWatch | null = null,
-    scripts: ScriptRunner<ShardState> = NO_RUNNER,
-    commands: ShardCommands = NO_COMMANDS,
-    options: Partial<CacheOptions> = {},
-  ) {
+  constructor({
+    host = NO_HOST,
+    meter = null,
+    turns = null,
+    scripts = NO_RUNNER,
+    commands = NO_COMMANDS,
+    options = {},
+  }: ShardMachineDeps = {}) {
+    this.#host = host;
     this.#options = options;
     this.#scripts = scripts;
     this.#meter = meter;
@@ -134,7 +168,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#turns?.begins("apply", "");
     if (this.#next === null || this.#nextIndex !== index) {
       if (data.length > DECODED_BYTES_PER_MS) this.#turns?.progress(data.length / DECODED_BYTES_PER_MS);
-      this.#next = decodeBatch(data, !this.isWatched());
+      this.#next = decodeBatch(data, !this.#host.isWatched());
       this.#nextIndex = index;
     }
     const { stampMs, commands } = this.#next;
@@ -146,9 +180,9 @@ export class ShardMachine implements StateMachine<Reply> {
   apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
     if (this.#next === null) this.#turns?.begins("apply", "");
     this.#held.begin(data.length);
-    const isWatched = this.isWatched();
+    const isWatched = this.#host.isWatched();
     this.cache.isWatched = isWatched;
-    this.cache.countsLoggedReads = this.countsLoggedReads();
+    this.cache.countsLoggedReads = this.#host.countsLoggedReads();
     const batch =
       this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;
@@ -161,20 +195,24 @@ export class ShardMachine implements StateMachine<Reply> {
     else if (batch.rules.version < SINCE.wallClockExpiry && data.length > 0) this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
-    this.#held.release(this);
+    this.#held.release(this.#host);
     if (this.cache.splitter.state !== split) this.#announceSplit();
-    if (this.onHolding !== null) this.onHolding();
+    this.#host.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
     if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
     return replies;
   }
 
+  onLeading(): void {
+    this.#host.onLeading();
+  }
+
   trailer(pendingBytes: number): Uint8Array | null {
-    const rules = this.rulesOf?.(pendingBytes) ?? null;
+    const rules = this.#host.rulesOf(pendingBytes);
     if (rules === null) return null;
     // First, because it may submit a command, which can end in another call of this method.
-    const marks = this.marksOf?.() ?? null;
+    const marks = this.#host.marksOf();
     this.#trailer.reset();
     encodeRules(this.#trailer, rules);
     if (marks !== null) encodeClockMarks(this.#trailer, marks);
@@ -182,7 +220,7 @@ export class ShardMachine implements StateMachine<Reply> {
   }
 
   beginSnapshot(): SnapshotSource {
-    const source = this.cache.beginSnapshot(this.allowsKeyBlocks?.() === true ? "blocks" : "entries");
+    const source = this.cache.beginSnapshot(this.#host.allowsKeyBlocks() ? "blocks" : "entries");
     const writer = new ByteWriter(SLICE_BYTES_USUAL);
     return {
       next: (maxBytes) => {
@@ -208,9 +246,9 @@ export class ShardMachine implements StateMachine<Reply> {
   #announceSplit(): void {
     const { splitter } = this.cache;
     const half = splitter.takeHalf();
-    if (half !== null) this.onSplit?.(half);
+    if (half !== null) this.#host.onSplit(half);
     const count = splitter.state.pending?.placement.shardCount ?? splitter.count;
-    if (count !== 0) this.onShardCount?.(count);
+    if (count !== 0) this.#host.onShardCount(count);
   }
 
   #replace(cache: CacheMachine): void {
@@ -219,9 +257,9 @@ export class ShardMachine implements StateMachine<Reply> {
     this.setAside = null;
     this.#next = null;
     this.cache.observers.add(this.#held);
-    this.onReplaced?.();
+    this.#host.onReplaced();
     this.#announceSplit();
-    this.onHolding?.();
+    this.#host.onHolding();
   }
 
   #recovery(): MachineRecovery<Reply> {
@@ -243,7 +281,13 @@ export class ShardMachine implements StateMachine<Reply> {
         this.#replace(new CacheMachine(this.#options, this.#meter, this.#scripts, this.cache.commands));
         if (keep) this.setAside = state;
       },
-      blank: () => new ShardMachine(this.#meter, null, this.#scripts, this.cache.commands, this.#options),
+      blank: () =>
+        new ShardMachine({
+          meter: this.#meter,
+          scripts: this.#scripts,
+          commands: this.cache.commands,
+          options: this.#options,
+        }),
       adopt: (rebuilt) => {
         assert(rebuilt instanceof ShardMachine, "a shard is rebuilt in the machine of a shard");
         rebuilt.cache.observers.remove(rebuilt.#held);

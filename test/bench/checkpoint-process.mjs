@@ -17,11 +17,11 @@ const [action, folder, prefix, shards, keys, valueBytes, form] = process.argv.sl
 /** Release 0.2.0 has some modules in other folders. */
 const built = (...paths) =>
   import(pathToFileURL(paths.map((path) => join(folder, "dist", "src", path)).find(existsSync)).href);
-const { ShardMachine } = await built("replica/shard-machine.js", "node/shard-machine.js");
+const { NO_HOST, ShardMachine } = await built("replica/shard-machine.js", "node/shard-machine.js");
 const { CheckpointEncoder, checkpointDamage, readCheckpoint } = await built("disk/checkpoint-file.js");
 const { restoreCheckpoint } = await built("host/group-beginning.js");
 
-const machines = Array.from({ length: Number(shards) }, () => new ShardMachine());
+const machines = Array.from({ length: Number(shards) }, createMachine);
 if (action === "write") for (const machine of machines) fill(machine);
 const before = process.cpuUsage();
 for (const [shard, machine] of machines.entries())
@@ -29,6 +29,13 @@ for (const [shard, machine] of machines.entries())
 const { user, system } = process.cpuUsage(before);
 const digest = machines.map(({ cache }) => cache.digest()).join();
 console.log(JSON.stringify({ cpuMs: (user + system) / 1_000, digest }));
+
+/** Releases before 0.5.0 have callback fields instead of a host. */
+function createMachine() {
+  const host = { allowsKeyBlocks: () => form === "blocks" };
+  if (NO_HOST === undefined) return Object.assign(new ShardMachine(), host);
+  return new ShardMachine({ host: { ...NO_HOST, ...host } });
+}
 
 function fill(machine) {
   const command = { type: "open-session", node: "00000000000000aa", boot: "00000000000000bb" };
@@ -47,7 +54,6 @@ function fill(machine) {
 }
 
 async function write(machine, file) {
-  machine.allowsKeyBlocks = () => form === "blocks";
   const handle = await open(file, "w");
   const encoder = new CheckpointEncoder(handle);
   const source = machine.beginSnapshot();

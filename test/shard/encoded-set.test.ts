@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { logIndex } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import { NO_HOST, ShardMachine } from "../../src/replica/shard-machine.ts";
 import { EncodedSet } from "../../src/shard/ops/encoded-set.ts";
 import { BatchBuilder } from "../../src/wire/batch-builder.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
@@ -40,7 +40,7 @@ function drawCommand(random: Random, lengths: readonly number[]) {
 }
 
 function restoredDigest(source) {
-  const copy = new ShardMachine(null, null, undefined, SHARD_COMMANDS);
+  const copy = new ShardMachine({ commands: SHARD_COMMANDS });
   const sink = copy.beginRestore();
   for (let slice = source.next(1_000); slice !== null; slice = source.next(1_000)) sink.write(slice);
   sink.finish();
@@ -52,10 +52,9 @@ test.each([1, 2, 3, 4, 5, 6])("replies, state, history and snapshots are equal (
   const random = new Random(0, seed);
   const lengths = seed % 2 === 0 ? LENGTHS : [60, 64, 70];
   const [decoding, encoded] = [true, false].map((isWatched) => {
-    const machine = new ShardMachine(null, null, undefined, SHARD_COMMANDS);
     const heard = { count: 0 };
-    machine.isWatched = () => isWatched;
-    machine.onChange = () => heard.count++;
+    const host = { ...NO_HOST, isWatched: () => isWatched, onChange: () => heard.count++ };
+    const machine = new ShardMachine({ host, commands: SHARD_COMMANDS });
     machine.apply(
       logIndex(1),
       entryOf(1, [

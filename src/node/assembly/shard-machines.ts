@@ -7,7 +7,8 @@ import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { restoreCheckpoint } from "../../host/group-beginning.ts";
 import type { ShardSize } from "../../replica/capacity/growth-gate.ts";
 import { repairPhaseOf } from "../../replica/repair-gate.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
+import { type ShardHost, ShardMachine } from "../../replica/shard-machine.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -23,44 +24,21 @@ export function createShardMachine(
   shard: ShardId,
   initial?: NodePorts["initialShards"],
 ): ShardMachine {
-  const { capacity, watches, shardClocks, version } = node;
-  const machine = new ShardMachine(capacity.meter, node.turns, node.scripts, SHARD_COMMANDS, {
-    // The boot nonce is random, and only members of the cluster know it.
-    hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
-    onProgress: node.turns.progress,
-    clusterVersion: () => version.current,
+  const machine: ShardMachine = new ShardMachine({
+    host: shardHost(node, shard, () => machine.cache),
+    meter: node.capacity.meter,
+    turns: node.turns,
+    scripts: node.scripts,
+    commands: SHARD_COMMANDS,
+    options: {
+      // The boot nonce is random, and only members of the cluster know it.
+      hashSeed: [Number.parseInt(node.boot.slice(0, 8), 16), Number.parseInt(node.boot.slice(8), 16)],
+      onProgress: node.turns.progress,
+      clusterVersion: () => node.version.current,
+    },
   });
-  machine.onChange = (change) => watches.onLocalChange(shard, change);
-  machine.isWatched = () => watches.isListening;
-  machine.countsLoggedReads = () => {
-    const replica = node.shards.group(shard);
-    return replica?.isLeader === true && !replica.isReplayingLeader;
-  };
-  machine.onNote = (key, note) => watches.onLocalNote(shard, key, note);
-  machine.onReplaced = () => watches.onReplicaChanged(shard);
-  machine.onHolding = () => capacity.changed(shard, machine.cache);
-  machine.rulesOf = (pendingBytes) =>
-    version.allows(SINCE.meteredEntries)
-      ? {
-          version: version.current,
-          scriptSteps: scriptStepsOf(node.control.map),
-          ...capacity.gate.limitsOf(shard, sizeAt(machine, version.current), pendingBytes),
-        }
-      : null;
-  machine.allowsKeyBlocks = () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks);
-  machine.marksOf = () => shardClocks.marksFor(shard);
   machine.repair = repairPhaseOf(repairStateOf(node.control.map?.shared), shard);
   machine.tap = node.changeServer.createTap(shard, machine);
-  machine.onSplit = (half) => openChild(node, shard, half);
-  machine.onShardCount = (count) => {
-    node.shards.newestShardCount = Math.max(node.shards.newestShardCount, count);
-    node.router.noteShardCount(count);
-    node.watches.onSplit(shard);
-  };
-  machine.onLeading = () => {
-    shardClocks.beginLeading(shard);
-    node.shards.beganLeading(shard);
-  };
   const state = initial?.get(shard);
   if (state !== undefined) {
     initial?.delete(shard);
@@ -70,8 +48,44 @@ export function createShardMachine(
   return machine;
 }
 
+/** `cache` returns the replica's current state, which a snapshot replaces. */
+function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine): ShardHost {
+  const { capacity, watches, shardClocks, version } = node;
+  return {
+    isWatched: () => watches.isListening,
+    countsLoggedReads: () => {
+      const replica = node.shards.group(shard);
+      return replica?.isLeader === true && !replica.isReplayingLeader;
+    },
+    rulesOf: (pendingBytes) =>
+      version.allows(SINCE.meteredEntries)
+        ? {
+            version: version.current,
+            scriptSteps: scriptStepsOf(node.control.map),
+            ...capacity.gate.limitsOf(shard, sizeAt(cache(), version.current), pendingBytes),
+          }
+        : null,
+    marksOf: () => shardClocks.marksFor(shard),
+    allowsKeyBlocks: () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks),
+    onChange: (change) => watches.onLocalChange(shard, change),
+    onNote: (key, note) => watches.onLocalNote(shard, key, note),
+    onReplaced: () => watches.onReplicaChanged(shard),
+    onHolding: () => capacity.changed(shard, cache()),
+    onLeading: () => {
+      shardClocks.beginLeading(shard);
+      node.shards.beganLeading(shard);
+    },
+    onSplit: (half) => openChild(node, shard, half),
+    onShardCount: (count) => {
+      node.shards.newestShardCount = Math.max(node.shards.newestShardCount, count);
+      node.router.noteShardCount(count);
+      watches.onSplit(shard);
+    },
+  };
+}
+
 /** The size of a replica as an entry of cluster version `version` counts it. */
-function sizeAt({ cache }: ShardMachine, version: number): ShardSize {
+function sizeAt(cache: CacheMachine, version: number): ShardSize {
   return { accountedBytes: cache.accountedBytesAt(version), entryCount: cache.entryCount };
 }
 
@@ -92,6 +106,7 @@ function openChild(node: HoldingNode, parent: ShardId, half: ShardHalf): void {
     return machine;
   });
   if (!isOpened) return;
-  node.shards.machine(child)?.onHolding?.();
+  const opened = node.shards.machine(child);
+  if (opened !== undefined) node.capacity.changed(child, opened.cache);
   node.changeServer.inheritHolds(parent, child, index);
 }

@@ -7,9 +7,9 @@ const HELD_BYTES_MAX = 32 * 1024 * 1024;
 const CHANGE_BYTES = 64;
 
 export interface ChangeListeners {
-  readonly onChange: ((change: Change) => void) | null;
-  readonly onNote: ((key: string, note: KeyNote) => void) | null;
-  readonly onReplaced: (() => void) | null;
+  onChange(change: Change): void;
+  onNote(key: string, note: KeyNote): void;
+  onReplaced(): void;
 }
 
 export class HeldChanges implements ShardObserver {
@@ -69,12 +69,12 @@ export class HeldChanges implements ShardObserver {
     const held = this.#held;
     for (let at = 0; at < this.#count; at++) {
       const next = held[at];
-      if (typeof next === "string") to.onNote?.(next, held[++at] as KeyNote);
-      else to.onChange?.(next as Change);
+      if (typeof next === "string") to.onNote(next, held[++at] as KeyNote);
+      else to.onChange(next as Change);
     }
     const hasOverflown = this.#overflow !== null;
     this.#clear();
-    if (hasOverflown) to.onReplaced?.();
+    if (hasOverflown) to.onReplaced();
   }
 
   /** Drops what is held. Returns the keys that were changed after `revision`; all changed keys after an overflow. */

@@ -5,7 +5,7 @@ import { Random } from "../../../src/base/random.ts";
 import { BacklogMemory } from "../../../src/changes/stream/change-log.ts";
 import { ShardTap } from "../../../src/changes/stream/shard-tap.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { NO_HOST, ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { CacheMachine, ExpiredFirst } from "../../../src/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
 import type { Query } from "../../../src/shard/query.ts";
@@ -29,8 +29,8 @@ const SEEDS = amount(3, 60);
 const EPOCH_MS = 1_700_000_000_000;
 
 function recordedMachine(isWatched: boolean) {
-  const machine = new ShardMachine(null, null, createRunner(), SHARD_COMMANDS);
-  machine.isWatched = () => isWatched;
+  const host = { ...NO_HOST, isWatched: () => isWatched };
+  const machine = new ShardMachine({ host, scripts: createRunner(), commands: SHARD_COMMANDS });
   const tap = new ShardTap({
     shard: shardId(0),
     machine,

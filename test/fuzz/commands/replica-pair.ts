@@ -31,7 +31,7 @@ const CHECKS_TIME = process.env.VITEST === undefined;
 export const IS_TRACED = process.env.CREMA_FUZZ_TRACE !== undefined;
 
 const newMachine = (): ShardMachine =>
-  new ShardMachine(null, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
+  new ShardMachine({ scripts: new LuaScripts(() => shardId(0)), commands: SHARD_COMMANDS });
 
 export function processorMs(): number {
   const { user, system } = process.cpuUsage();

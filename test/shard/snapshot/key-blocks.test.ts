@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { COPIED_BYTES_MAX } from "../../../src/base/limits.ts";
 import { readCheckpoint } from "../../../src/disk/checkpoint-file.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { NO_HOST, ShardMachine } from "../../../src/replica/shard-machine.ts";
 import { BLOCK_VALUE_BYTES_MAX } from "../../../src/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
 import { ENGINE_COSTS } from "../../../src/store/memory-cost.ts";
@@ -46,14 +46,14 @@ describe("a snapshot in blocks", () => {
   });
 
   test("is written only if the cluster version allows it", () => {
-    const machine = new ShardMachine();
-    machine.cache = variedShard().machine;
-    const types = () => typesOf([machine.beginSnapshot().next(64 * 1024)]);
-    expect(types()).not.toContain("block");
-    machine.allowsKeyBlocks = () => false;
-    expect(types()).not.toContain("block");
-    machine.allowsKeyBlocks = () => true;
-    expect(types()).toContain("block");
+    const typesWith = (host) => {
+      const machine = new ShardMachine({ host });
+      machine.cache = variedShard().machine;
+      return typesOf([machine.beginSnapshot().next(64 * 1024)]);
+    };
+    expect(typesWith(undefined)).not.toContain("block");
+    expect(typesWith({ ...NO_HOST, allowsKeyBlocks: () => false })).not.toContain("block");
+    expect(typesWith({ ...NO_HOST, allowsKeyBlocks: () => true })).toContain("block");
   });
 
   test("can hold any value of the value log", () => {

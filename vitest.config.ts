@@ -5,6 +5,7 @@ import { IS_CI } from "./test/support/requirements.ts";
 import { SHORT_LIFE } from "./test/support/short-life.ts";
 import { SkipReporter } from "./test/support/skip-reporter.ts";
 import { filesOf } from "./test/support/tiers.ts";
+import { TOOL_CACHE } from "./test/support/tool-cache.ts";
 import { WaitingFirst } from "./test/support/waiting-first.ts";
 
 const ROOT = fileURLToPath(new URL("./", import.meta.url));
@@ -15,9 +16,6 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  * as modules of vitest. `npx vitest` takes the sources as they are, and the built files with CREMA_BUILT=1.
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
-
-/** The programs that `.ci/install` has installed. */
-const TOOLS = `${ROOT}node_modules/.cache/crema-tools/bin`;
 
 /** Otherwise `vitest bench` would run each benchmark once per project. */
 const NO_BENCHMARKS = { benchmark: { include: [] } };
@@ -66,7 +64,7 @@ export default defineConfig({
         test: {
           name: "full",
           include: filesOf("full"),
-          env: { PATH: `${TOOLS}${delimiter}${process.env.PATH}` },
+          env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` },
         },
       },
     ],

@@ -8,6 +8,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { freePorts } from "../support/free-ports.ts";
+import { PYTHON } from "../support/tool-cache.ts";
 import { CremaProcess } from "./clusters/crema-process.ts";
 import { ServerProcess } from "./clusters/server-process.ts";
 import { missingToSettle } from "./clusters/settled.ts";
@@ -88,10 +89,7 @@ for (const at of ports.keys()) await start(at);
 const clients = [
   new Client("ioredis with BullMQ", process.execPath, [`${SOURCES}/node-clients.mjs`, "bullmq", ports[0]]),
   new Client("node-redis", process.execPath, [`${SOURCES}/node-clients.mjs`, "node-redis", ports[0]]),
-  new Client("redis-py with Celery", "node_modules/.cache/crema-tools/python/bin/python", [
-    `${SOURCES}/celery_client.py`,
-    ...ports,
-  ]),
+  new Client("redis-py with Celery", PYTHON, [`${SOURCES}/celery_client.py`, ...ports]),
   new Client("go-redis", `${BUILT}/go-redis`, [ports[0]]),
   new Client("Lettuce", "java", [
     "-cp",

@@ -7,7 +7,8 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { ROOT } from "../architecture/imports.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { lacks } from "../support/requirements.ts";
-import { LIBRARIES, type Library, PROGRAMS, PYTHON } from "./libraries.ts";
+import { PYTHON } from "../support/tool-cache.ts";
+import { LIBRARIES, type Library, PROGRAMS } from "./libraries.ts";
 
 const nodes: NodeProcess[] = [];
 

@@ -6,8 +6,6 @@ import { join } from "node:path";
 import { ROOT } from "../architecture/imports.ts";
 
 export const PROGRAMS = join(ROOT, "test/ecosystem/programs");
-/** Made by `.ci/install`. */
-export const PYTHON = join(ROOT, "node_modules/.cache/crema-tools/python/bin/python");
 
 export interface Library {
   readonly name: string;

@@ -3,9 +3,9 @@
  * but a new user gets the newest. It installs into a temporary copy of the working tree.
  */
 import { execFileSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 
 const TESTS = {
   "@aws-sdk/client-ec2": "discovery/platforms",
@@ -24,7 +24,6 @@ const TESTS = {
 const HOSTS = "test/ecosystem/hosts";
 /** The releases that are installed in HOSTS, and their names there. */
 const HOSTED = { "next@16": "next", "keyv@6": "keyv6" };
-const TOOLS = "node_modules/.cache/crema-tools";
 
 const { peerDependencies } = JSON.parse(readFileSync("package.json", "utf8"));
 const peers = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(peerDependencies);
@@ -68,8 +67,6 @@ try {
         ...(folder === HOSTS ? ["--legacy-peer-deps"] : []),
         ...packages,
       );
-  mkdirSync(join(copy, "node_modules/.cache"), { recursive: true });
-  symlinkSync(resolve(TOOLS), join(copy, TOOLS));
   npm(".", "run", "build");
   npm(".", "exec", "--", "vitest", "run", ...new Set(peers.map((name) => `test/${TESTS[name]}.test.ts`)));
 } finally {

@@ -9,13 +9,13 @@ import { parseArgs } from "node:util";
 import { exitInOrder, expectBuilt, understood, wholeNumber } from "../../bench/command-line.ts";
 import { findPrograms, pathOf } from "../../bench/programs.ts";
 import { table } from "../../bench/table.ts";
+import { PYTHON } from "../../support/tool-cache.ts";
 import { startCrema } from "./crema-nodes.ts";
 import { startCutRedis } from "./cut-redis.ts";
 import type { KilledNodes } from "./killed-nodes.ts";
 import { type Outcome, QueueProgram } from "./queue-program.ts";
 
 const FOLDER = "test/ecosystem/programs";
-const PYTHON = "node_modules/.cache/crema-libraries/bin/python";
 const STARTED_WITHIN_MS = 60_000;
 /** Between two kills, so that each meets queues at work. */
 const WORK_MS = 2_000;

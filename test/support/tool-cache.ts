@@ -1,0 +1,8 @@
+/** Where `.ci/install` keeps tools and built releases. */
+import { homedir } from "node:os";
+import { join } from "node:path";
+
+export const TOOL_CACHE = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "crema-node-tests");
+
+/** Has the Python libraries of `test/ecosystem`. */
+export const PYTHON = join(TOOL_CACHE, "python/bin/python");

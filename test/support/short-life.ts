@@ -1,10 +1,19 @@
+/** V8 flags that lower the processor time of tests. The defaults suit a process that serves for hours. */
+
+/** How long V8 runs a function before it optimises it; the default is 67,584. Node.js 22 and later refuse this flag. */
+const optimiseAfter = (bytecodes: number): readonly string[] =>
+  process.versions.node.startsWith("20.") ? [`--interrupt-budget=${bytecodes}`] : [];
+
 /**
- * For programs that live for seconds. V8 compiles a function for speed once it has run for a while, which pays for one that serves for hours; here
- * half of the time would go to that, unless V8 waits for longer, and a fifth for whoever runs tests of all kinds for minutes. And it lets the space
- * for new objects grow from one megabyte, by a collection each time: a twentieth of the work.
+ * For a process that lives for seconds, which would otherwise spend half of its time on optimising. It also starts with the full young
+ * generation, instead of growing it by one collection at a time.
  */
-export const SHORT_LIFE: readonly string[] = [
-  // The V8 of Node.js 22 and later refuses this flag.
-  ...(process.versions.node.startsWith("20.") ? ["--interrupt-budget=600000"] : []),
-  "--min-semi-space-size=16",
+export const SHORT_LIFE: readonly string[] = [...optimiseAfter(600_000), "--min-semi-space-size=16"];
+
+/** For a process that computes for minutes while all processors are busy, so that parallel garbage collection gains nothing. */
+export const LONG_COMPUTATION: readonly string[] = [
+  ...optimiseAfter(200_000),
+  "--min-semi-space-size=64",
+  "--max-semi-space-size=64",
+  "--single-threaded-gc",
 ];

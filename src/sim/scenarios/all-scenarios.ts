@@ -25,6 +25,7 @@ import { movingMachines, resolverDown } from "./moving-machines.ts";
 import { brokenLinks } from "./network/broken-links.ts";
 import { healthVerdicts } from "./network/health-verdicts.ts";
 import { majorityUnlisted, providerInPartition } from "./network/trusted-provider.ts";
+import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";
@@ -48,6 +49,7 @@ import { wrongClocks } from "./wrong-clocks.ts";
 
 export const SCENARIOS: readonly Scenario[] = Object.freeze([
   voterDies,
+  newcomerDies,
   twoMachines,
   orderlyEnds,
   lastMachines,

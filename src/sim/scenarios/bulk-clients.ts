@@ -12,27 +12,38 @@ const VALUE_BYTES = 1024 * 1024;
 /** One connection, one direction. */
 const WAY_BYTES_PER_MS = [12_500, 40_000, 125_000] as const;
 const KEYS = 6;
+const TAGS_TRIED = 64;
 const CLIENTS = 16;
 /** As a program would say that knows its values are large. */
 const TIMEOUT_MS = 10_000;
 const PREPARED_LIMIT_MS = 60_000;
 const AFTERWARDS_MS = 5_000;
 
-export const bulkReaders: Scenario = bulkClients(
-  "bulk-readers",
-  "many clients read 1 MiB values through one node over slow links",
-  (life, key) => life.node.cache.consistentGet(key, { timeoutMs: TIMEOUT_MS }),
-);
+export const bulkReaders: Scenario = bulkClients({
+  name: "bulk-readers",
+  meaning: "many clients read 1 MiB values through one node over slow links",
+  // A node answers reads of its own replicas without a link, and of three nodes each has all shards.
+  fleets: [4, 5],
+  keyPrefix: remoteHashTag,
+  ask: (life, key) => life.node.cache.consistentGet(key, { timeoutMs: TIMEOUT_MS }),
+});
 
-export const bulkWriters: Scenario = bulkClients(
-  "bulk-writers",
-  "many clients write 1 MiB values through one node over slow links",
-  (life, key, value) => life.node.cache.put(key, value, { timeoutMs: TIMEOUT_MS }),
-);
+export const bulkWriters: Scenario = bulkClients({
+  name: "bulk-writers",
+  meaning: "many clients write 1 MiB values through one node over slow links",
+  fleets: [3, 5],
+  keyPrefix: () => "",
+  ask: (life, key, value) => life.node.cache.put(key, value, { timeoutMs: TIMEOUT_MS }),
+});
 
-type Ask = (life: FleetLife, key: string, value: string) => Promise<unknown>;
+interface BulkOptions extends Pick<Scenario, "name" | "meaning"> {
+  /** The numbers of nodes to choose from. */
+  readonly fleets: readonly number[];
+  keyPrefix(life: FleetLife): string;
+  ask(life: FleetLife, key: string, value: string): Promise<unknown>;
+}
 
-function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
+function bulkClients({ name, meaning, fleets, keyPrefix, ask }: BulkOptions): Scenario {
   return {
     name,
     meaning: `${meaning}: no leader is lost, and every request gets a reply or a retryable error`,
@@ -40,9 +51,9 @@ function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
     shards: [8],
     async run(world) {
       const { fleet, workload } = world;
-      await world.found(world.pick([3, 5] as const));
+      await world.found(world.pick(fleets));
       const life = world.pick(fleet.lives);
-      const keys = Array.from({ length: KEYS }, (_, at) => `bulk-${at}`);
+      const keys = Array.from({ length: KEYS }, (_, at) => `${keyPrefix(life)}bulk-${at}`);
       const value = "x".repeat(VALUE_BYTES);
       const prepared = keys.map((key) => asked(life, () => life.node.cache.put(key, value)));
       await world.settled(Promise.all(prepared), "values are stored", PREPARED_LIMIT_MS);
@@ -80,6 +91,12 @@ function bulkClients(name: string, meaning: string, ask: Ask): Scenario {
       world.measure("retryable errors", tally.refused);
     },
   };
+}
+
+/** The hash tag of a shard that `life` does not hold, so that one link carries all responses. */
+function remoteHashTag({ node }: FleetLife): string {
+  const tags = Array.from({ length: TAGS_TRIED }, (_, at) => `{${at}}`);
+  return tags.find((tag) => node.shards.group(node.router.shardOf(tag)) === undefined) ?? "";
 }
 
 /** What a client that lives in the process of `life` is told: null, or an error. */

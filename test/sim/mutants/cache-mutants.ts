@@ -85,7 +85,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "  shard.expire(key, entry);\n  return undefined;",
       },
     ],
-    world: "clocks",
+    world: "downtime",
     caughtBy: ["replicas-equal"],
   },
   {

@@ -109,8 +109,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "    if (rest.length === 0) break;\n",
       },
     ],
-    world: "churn",
-    caughtBy: ["liveness", "counters"],
+    world: "newcomer-dies",
+    caughtBy: ["scenario"],
   },
   {
     name: "replica-destroyed-unasked",
@@ -145,5 +145,18 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       faults: ["join", "leave", "drain", "crash", "power-loss", "isolation", "pause"],
     },
     caughtBy: ["monotonic", "one-cluster"],
+  },
+  {
+    name: "upgrade-overlooks-old-members",
+    what: "The cluster version is raised although a member runs a release that does not speak it.",
+    edits: [
+      {
+        file: "src/cluster/upgrade.ts",
+        find: "speaks === null || speaks < nextVersion",
+        replace: "speaks === null",
+      },
+    ],
+    world: "two-releases",
+    caughtBy: ["spoken-versions"],
   },
 ] satisfies readonly Mutant[]);

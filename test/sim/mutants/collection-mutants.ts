@@ -63,4 +63,17 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "queues",
     caughtBy: ["streams"],
   },
+  {
+    name: "popped-member-stays",
+    what: "SPOP returns a member without removing it from its set.",
+    edits: [
+      {
+        file: "src/commands/set/members.ts",
+        find: "    for (const member of members) set.value.delete(member);\n    set.save();\n    return count === null",
+        replace: "    return count === null",
+      },
+    ],
+    world: "collections",
+    caughtBy: ["collections"],
+  },
 ] satisfies readonly Mutant[]);

@@ -161,7 +161,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     ],
     world: "load",
     options: { faults: ["large-values", "join", "leave", "stream-stall"] },
-    caughtBy: ["liveness"],
+    caughtBy: ["liveness", "log-matching"],
   },
   {
     name: "checkpoint-of-one-slice",

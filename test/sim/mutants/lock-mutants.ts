@@ -28,6 +28,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
+    options: { limits: "none", clients: 0, faults: ["locks", "heavy-tail", "stream-stall"] },
     caughtBy: ["lock-exclusion", "lock-signal", "lock-tokens"],
   },
   {
@@ -141,6 +142,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "locks",
+    options: { clients: 12, chaosMs: 10_000, faults: ["locks"] },
     caughtBy: ["evictions", "lock-exclusion", "lock-tokens"],
   },
 ] satisfies readonly Mutant[]);

@@ -1,8 +1,9 @@
 /**
  * What a mutant is: a named bug, kept as a change of source text, so that no mutant exists in anything that is built or
  * shipped. The simulator is worth its time only if it catches them: a checker that finds nothing proves nothing until it
- * has been shown what to find. Nothing here reads or writes files.
+ * has been shown what to find.
  */
+import { readFileSync } from "node:fs";
 import type { RunOptions } from "../../../src/sim/run-options.ts";
 
 /** One replacement in one file. */
@@ -36,6 +37,14 @@ export function applyEdit(text: string, { file, find, replace }: Edit): string {
   if (occurrences !== 1)
     throw new Error(`what a mutant replaces occurs ${occurrences} times in ${file}, not once:\n${find}`);
   return parts.join(replace);
+}
+
+/** The new text of each file that `edits` change. */
+export function editedFiles(edits: readonly Edit[]): ReadonlyMap<string, string> {
+  const files = new Map<string, string>();
+  for (const edit of edits)
+    files.set(edit.file, applyEdit(files.get(edit.file) ?? readFileSync(edit.file, "utf8"), edit));
+  return files;
 }
 
 /** The module of `src` that the mutant changes first. */

@@ -1,14 +1,16 @@
 /**
- * The mutants fit the product as it is now. That each is caught is the affair of `npm run sim:mutants`, which takes minutes.
+ * The mutants fit the product as it is now. That each is caught is checked by `npm run sim:mutants`, which CI runs.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { allCheckers } from "../../../src/sim/checkers/all-checkers.ts";
 import { LOCK_RULES } from "../../../src/sim/faults/lock-books.ts";
 import { resolveRunOptions } from "../../../src/sim/run-options.ts";
 import { ALL_MUTANTS } from "./all-mutants.ts";
-import { applyEdit, type Mutant, moduleOf } from "./mutant.ts";
+import { applyEdit, editedFiles, moduleOf } from "./mutant.ts";
+import { readCatches } from "./stored-catches.ts";
 import { WORLDS } from "./worlds.ts";
 
 const CHECKERS = readdirSync("src/sim/checkers").map((file) => file.replace(/\.ts$/, ""));
@@ -49,20 +51,12 @@ const OTHER_FINDERS = [
   "scenario",
 ];
 
-/** The files that `mutant` changes, as they become. */
-function mutated({ edits }: Mutant): ReadonlyMap<string, string> {
-  const files = new Map<string, string>();
-  for (const edit of edits) {
-    const text = files.get(edit.file) ?? readFileSync(edit.file, "utf8");
-    files.set(edit.file, applyEdit(text, edit));
-  }
-  return files;
-}
+const CATCHES = readCatches();
 
 describe.each(ALL_MUTANTS.map((mutant) => [mutant.name, mutant] as const))("%s", (_, mutant) => {
   test("changes what it says, and only that", () => {
     expect(mutant.edits.length).toBeGreaterThan(0);
-    for (const [file, text] of mutated(mutant)) {
+    for (const [file, text] of editedFiles(mutant.edits)) {
       expect(file).toMatch(/^src\/(?!sim\/).+\.ts$/);
       expect(text).not.toBe(readFileSync(file, "utf8"));
     }
@@ -73,7 +67,9 @@ describe.each(ALL_MUTANTS.map((mutant) => [mutant.name, mutant] as const))("%s",
     expect(world).toBeDefined();
     expect(() => resolveRunOptions({ ...world?.options, ...mutant.options, seed: 1n })).not.toThrow();
     for (const checker of mutant.caughtBy) expect([...CHECKERS, ...OTHER_FINDERS]).toContain(checker);
-    expect(mutant.caughtBy.length).toBeGreaterThan(0);
+    expect(mutant.caughtBy, "npm run sim:mutants -- --find stores a seed").toContain(
+      CATCHES[mutant.name]?.checker,
+    );
   });
 });
 
@@ -81,6 +77,12 @@ test("every mutant has a name of its own", () => {
   const names = ALL_MUTANTS.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(name).toMatch(/^[a-z]+(-[a-z]+)*$/);
+});
+
+test("every checker of events is the first to report some mutant", () => {
+  const catching = Object.values(CATCHES).map(({ checker }) => checker);
+  const names = allCheckers({ nowMs: () => 0, report() {} }).map(({ name }) => name);
+  expect(names.filter((name) => !catching.includes(name))).toEqual([]);
 });
 
 test("the modules that keep promises have mutants", () => {
@@ -101,15 +103,9 @@ test("nothing that is shipped knows of mutants", () => {
   expect(files.filter((path) => path.startsWith("test") || path === "dist" || path === ".")).toEqual([]);
   const build = readFileSync("tsconfig.build.json", "utf8");
   expect(build).not.toContain('"test"');
-  for (const folder of ["src", "cli", "dist/src", "dist/cli"]) {
-    for (const file of sourceFiles(folder)) {
-      const text = readFileSync(file, "utf8");
-      const told = ["sim/mutants", ...ALL_MUTANTS.map(({ name }) => name)].filter((word) =>
-        text.includes(word),
-      );
-      if (told.length > 0) expect.fail(`${file} knows of ${told.join(", ")}`);
-    }
-  }
+  const words = new RegExp(["sim/mutants", ...ALL_MUTANTS.map(({ name }) => name)].join("|"));
+  const shipped = ["src", "cli", "dist/src", "dist/cli"].flatMap(sourceFiles);
+  expect(shipped.filter((file) => words.test(readFileSync(file, "utf8")))).toEqual([]);
 });
 
 test("the program compiles, and refuses a mutant that there is not", () => {

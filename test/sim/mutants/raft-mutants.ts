@@ -214,7 +214,14 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "elections",
     // It shows where a log that was left behind with a tail of its own is as long as that of the leader after next, and has not
     // heard of the next one: many groups, links that lose what they held back, and nobody who stands still with all his logs.
-    options: { shards: 16, faults: ["partition", "isolation", "stream-reset"] },
+    options: {
+      nodes: 3,
+      replicationFactor: 3,
+      shards: 8,
+      clients: 8,
+      chaosMs: 30_000,
+      faults: ["isolation", "stream-reset", "partition"],
+    },
     caughtBy: ["log-matching"],
   },
   {
@@ -293,6 +300,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "disks",
+    options: { shards: 8, clients: 1, faults: ["crash", "power-loss", "isolation", "partition"] },
     caughtBy: ["monotonic", "one-vote-per-term"],
   },
 ] satisfies readonly Mutant[]);

@@ -70,6 +70,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
       },
     ],
     world: "transactions",
+    options: { nodes: 3, shards: 8, clients: 0, faults: ["transactions", "pause"] },
     caughtBy: ["transactions"],
   },
   {

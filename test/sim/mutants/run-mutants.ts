@@ -1,123 +1,133 @@
 /**
- * `npm run sim:mutants`: hunts every mutant with the simulator and says which checker caught it, and after how many seeds. The
- * product as it is goes first, through all seeds of all worlds: what finds something there proves nothing elsewhere. `(!)` marks a
- * mutant that was caught by another checker than expected.
+ * `npm run sim:mutants`: runs the stored seed of every mutant, and requires that the stored checker reports it. The unmodified code
+ * then runs the same seeds as a control, because a finding that does not depend on the mutant proves nothing.
  *
- * `--mutant NAME` one mutant and its world, or several if said several times; `--seeds N` how many seeds each has; `--no-control` without the product as it is;
- * `--explain` tells what was found. Exit code 1 when a mutant survives or the control finds something.
+ *   --find          where the stored seed no longer exposes a mutant, searches for another and stores it
+ *   --seeds N       how many seeds that search tries, times the patience of the mutant's world
+ *   --mutant NAME   only this mutant; may be repeated
+ *   --no-control    skips the control
+ *   --explain       prints each finding
  */
-
-import { mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { ALL_MUTANTS } from "./all-mutants.ts";
-import { type Hunt, type HuntOptions, hunt } from "./hunting.ts";
 import type { Mutant } from "./mutant.ts";
-import { moduleOf } from "./mutant.ts";
-import { growTree } from "./mutant-tree.ts";
-import { headingRow, NAME_WIDTH, verdictRow } from "./verdict-table.ts";
-import { WORLDS, type World } from "./worlds.ts";
+import { type Finding, type Run, withSimulator } from "./simulator.ts";
+import { readCatches, storeCatch } from "./stored-catches.ts";
+import { WORLDS } from "./worlds.ts";
 
-const SEEDS_DEFAULT = "30";
+/** A search ends after this many findings of checkers that the mutant does not name: its `caughtBy` is probably wrong. */
+const UNEXPECTED_FINDINGS_MAX = 8;
 
-const { values } = parseArgs({
+type Execute = (run: Run) => Promise<Finding | null>;
+type Verdict = { readonly seed: number; readonly finding: Finding } | { readonly problem: string };
+
+const { values: flags } = parseArgs({
   options: {
+    find: { type: "boolean", default: false },
+    seeds: { type: "string", default: "30" },
     mutant: { type: "string", multiple: true, default: [] },
-    seeds: { type: "string", default: SEEDS_DEFAULT },
     "no-control": { type: "boolean", default: false },
     explain: { type: "boolean", default: false },
   },
 });
-
-const root = process.cwd();
-const seeds = Number(values.seeds);
+const seeds = Number(flags.seeds);
 if (!Number.isInteger(seeds) || seeds < 1) throw new RangeError("--seeds must be a whole number above 0");
-for (const name of values.mutant)
+for (const name of flags.mutant)
   if (!ALL_MUTANTS.some((mutant) => mutant.name === name)) throw new RangeError(`there is no mutant ${name}`);
-const mutants = ALL_MUTANTS.filter(({ name }) => values.mutant.length === 0 || values.mutant.includes(name));
 
-const trees = await mkdtemp(join(tmpdir(), "crema-mutants-"));
-let wrong = 0;
-try {
-  console.log(headingRow());
-  if (!values["no-control"]) await control();
-  for (const mutant of mutants) await judge(mutant);
-} finally {
-  await rm(trees, { recursive: true, force: true });
-}
-console.log(wrong === 0 ? "every mutant was caught" : `${wrong} rows are not as they should be`);
-process.exitCode = wrong === 0 ? 0 : 1;
+const mutants = ALL_MUTANTS.filter(({ name }) => flags.mutant.length === 0 || flags.mutant.includes(name));
+const stored = readCatches();
+const uncaught: string[] = [];
+/** The runs that have exposed a mutant, without duplicates, and the name of one such mutant. */
+const controls = new Map<string, string>();
+let failedControls = 0;
 
-/** Every world as it is, and once more for each mutant that changes it. */
-async function control(): Promise<void> {
-  const program = await growTree(root, join(trees, "control"), []);
-  const controlled = new Set<string>();
-  for (const mutant of mutants) {
-    const options = optionsFor(mutant);
-    const text = JSON.stringify(options);
-    if (controlled.has(text)) continue;
-    controlled.add(text);
-    const found = await hunt(program, options, seedsFor(mutant));
-    const ok = found.caught === null && found.broken === null;
-    const changed = mutant.options === undefined ? "" : ` for ${mutant.name}`;
-    report(
-      `control: ${mutant.world}${changed}`.slice(0, NAME_WIDTH),
-      "-",
-      ok ? "nothing, as it should be" : verdictOf(found),
-      found,
-      ok,
-    );
-  }
+await onAllProcessors(mutants, async (queue) => {
+  for (const mutant of queue) await judge(mutant);
+});
+if (!flags["no-control"]) await onAllProcessors([...controls], runControls);
+
+console.log(`mutants: ${mutants.length - uncaught.length} passed, ${uncaught.length} failed`);
+if (!flags["no-control"])
+  console.log(`controls: ${controls.size - failedControls} passed, ${failedControls} failed`);
+if (uncaught.length > 0)
+  console.log(
+    flags.find
+      ? `No seed exposes ${uncaught.join(", ")}. Repair the checker, or strengthen the workload.`
+      : "A change of the code can change the history of a seed. To store new seeds: npm run sim:mutants -- --find",
+  );
+process.exitCode = uncaught.length + failedControls === 0 ? 0 : 1;
+
+/** Calls `work` once per processor. The calls share one queue. */
+async function onAllProcessors<Item>(
+  items: readonly Item[],
+  work: (queue: Iterable<Item>) => Promise<void>,
+): Promise<void> {
+  const queue = items.values();
+  await Promise.all(
+    Array.from({ length: Math.min(items.length, availableParallelism()) }, () => work(queue)),
+  );
 }
 
 async function judge(mutant: Mutant): Promise<void> {
-  const { name, edits, caughtBy } = mutant;
-  const module = moduleOf(mutant);
-  const tree = join(trees, name);
-  try {
-    const program = await growTree(root, tree, edits);
-    const found = await hunt(program, optionsFor(mutant), seedsFor(mutant));
-    const ok = found.caught !== null;
-    const expected = !ok || caughtBy.includes(found.caught?.checker ?? "");
-    report(name, module, `${verdictOf(found)}${expected ? "" : " (!)"}`, found, ok);
-  } catch (error) {
-    report(name, module, "NO MUTANT", null, false);
-    console.log(indented(error instanceof Error ? error.message : String(error)));
-  } finally {
-    await rm(tree, { recursive: true, force: true });
+  const startedMs = performance.now();
+  const verdict = await withSimulator(mutant.edits, async (execute) => {
+    const replayed = await replay(mutant, execute);
+    return "problem" in replayed && flags.find ? search(mutant, execute) : replayed;
+  }).catch((error: Error): Verdict => ({ problem: error.message }));
+  const label = `${mutant.name.padEnd(52)} ${((performance.now() - startedMs) / 1_000).toFixed(1).padStart(5)} s`;
+  if ("problem" in verdict) {
+    uncaught.push(mutant.name);
+    console.log(`${label}  NOT CAUGHT: ${verdict.problem}`);
+    return;
   }
+  controls.set(JSON.stringify(runOf(mutant, verdict.seed)), mutant.name);
+  console.log(`${label}  ${verdict.finding.checker}, seed ${verdict.seed}`);
+  if (flags.explain) console.log(verdict.finding.message.replace(/^/gm, "    "));
 }
 
-function report(name: string, module: string, verdict: string, found: Hunt | null, ok: boolean): void {
-  if (!ok) wrong++;
-  console.log(verdictRow(name, module, verdict, found));
-  if (found === null || (ok && !values.explain)) return;
-  const { caught, broken } = found;
-  if (caught !== null) console.log(indented(`seed ${caught.seed}: ${caught.message}\n${caught.details}`));
-  if (broken !== null) console.log(indented(broken));
+async function replay(mutant: Mutant, execute: Execute): Promise<Verdict> {
+  const expected = stored[mutant.name];
+  if (expected === undefined) return { problem: "no seed is stored" };
+  const { seed, checker } = expected;
+  const finding = await execute(runOf(mutant, seed));
+  if (finding?.checker === checker) return { seed, finding };
+  const instead = finding === null ? "" : `; ${finding.checker} does`;
+  return { problem: `${checker} does not report seed ${seed}${instead}` };
 }
 
-function verdictOf({ caught, broken }: Hunt): string {
-  if (broken !== null) return "BROKEN";
-  return caught === null ? "SURVIVES" : (caught.checker ?? "");
+async function search(mutant: Mutant, execute: Execute): Promise<Verdict> {
+  const unexpected: string[] = [];
+  const last = seeds * WORLDS[mutant.world].patience;
+  for (let seed = 1; seed <= last && unexpected.length < UNEXPECTED_FINDINGS_MAX; seed++) {
+    const finding = await execute(runOf(mutant, seed));
+    if (finding === null) continue;
+    if (mutant.caughtBy.includes(finding.checker)) {
+      storeCatch(mutant.name, { seed, checker: finding.checker });
+      return { seed, finding };
+    }
+    unexpected.push(`${finding.checker} in seed ${seed}`);
+  }
+  if (unexpected.length === 0) return { problem: `it survives ${last} seeds` };
+  return {
+    problem: `only checkers other than ${mutant.caughtBy.join(", ")} report it: ${unexpected.join(", ")}`,
+  };
 }
 
-function optionsFor({ world, options }: Mutant): HuntOptions {
-  const { scenario, options: usual } = worldOf(world);
-  return { ...usual, ...options, ...(scenario === undefined ? {} : { scenario }) };
+function runControls(queue: Iterable<readonly [run: string, mutant: string]>): Promise<void> {
+  return withSimulator([], async (execute) => {
+    for (const [run, mutant] of queue) {
+      const finding = await execute(JSON.parse(run));
+      if (finding === null) continue;
+      failedControls++;
+      console.log(`CONTROL FAILED: ${finding.checker} reports the unmodified code: ${finding.message}`);
+      console.log(`    to repeat it: npm run sim:mutants -- --mutant ${mutant}`);
+    }
+  });
 }
 
-function seedsFor({ world }: Mutant): number {
-  return seeds * worldOf(world).patience;
-}
-
-function worldOf(name: string): World {
-  const world = WORLDS[name];
-  if (world === undefined) throw new RangeError(`there is no world ${name}`);
-  return world;
-}
-
-function indented(text: string): string {
-  return text.replace(/^/gm, "    ");
+function runOf({ world, options }: Mutant, seed: number): Run {
+  const { scenario, options: usual } = WORLDS[world];
+  return { scenario, options: { ...usual, ...options }, seed };
 }

@@ -221,6 +221,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "majority-unlisted": { patience: 1, scenario: "majority-unlisted", options: {} },
   "provider-in-partition": { patience: 1, scenario: "provider-in-partition", options: {} },
   "shard-refill": { patience: 1, scenario: "shard-refill", options: {} },
+  "newcomer-dies": { patience: 1, scenario: "newcomer-dies", options: {} },
+  "two-releases": { patience: 1, scenario: "two-releases", options: {} },
   /** A node is cut off while it leaves. */
   "silent-leaver": { patience: 1, scenario: "silent-leaver", options: {} },
   /** Leadership moves away and back under a pipeline. */

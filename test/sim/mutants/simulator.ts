@@ -1,0 +1,90 @@
+/**
+ * The product and the simulator in a child process, with a mutant's edits applied as the bundler loads the sources. Nothing is
+ * copied or type-checked, so this takes about a second.
+ */
+import { type ChildProcess, fork } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { rm } from "node:fs/promises";
+import { relative, resolve } from "node:path";
+import { build } from "rolldown";
+import { SHORT_LIFE } from "../../support/short-life.ts";
+import { type Edit, editedFiles } from "./mutant.ts";
+import type { WorldOptions } from "./worlds.ts";
+
+/** Inside `node_modules`, so that a bundle finds the packages that it imports. */
+const BUNDLES = "node_modules/.cache/crema-mutants/bundles";
+/** A run that takes longer hangs: no run that ends takes a tenth of it. */
+const RUN_LIMIT_MS = 180_000;
+const STDERR_CHARACTERS_MAX = 4_000;
+
+/** A scenario, or random faults under `options`. */
+export interface Run {
+  readonly scenario?: string | undefined;
+  readonly options: WorldOptions;
+  readonly seed: number;
+}
+
+export interface Finding {
+  readonly checker: string;
+  readonly message: string;
+}
+
+/** Calls `use` with a function that executes one run at a time. That function rejects if the process ends or hangs. */
+export async function withSimulator<Result>(
+  edits: readonly Edit[],
+  use: (execute: (run: Run) => Promise<Finding | null>) => Promise<Result>,
+): Promise<Result> {
+  const file = resolve(BUNDLES, `${randomUUID()}.mjs`);
+  await bundle(edits, file);
+  const child = fork(file, { execArgv: [...SHORT_LIFE], stdio: ["ignore", "ignore", "pipe", "ipc"] });
+  const ended = endOf(child);
+  try {
+    return await use(async (run) => {
+      const watchdog = setTimeout(() => child.kill("SIGKILL"), RUN_LIMIT_MS);
+      child.send(run);
+      const response = await Promise.race([once(child, "message"), ended]).finally(() =>
+        clearTimeout(watchdog),
+      );
+      if (typeof response === "string")
+        throw new Error(`the simulator ended in seed ${run.seed}: ${response}`);
+      return response[0].finding;
+    });
+  } finally {
+    child.kill("SIGKILL");
+    await ended;
+    await rm(file);
+  }
+}
+
+async function bundle(edits: readonly Edit[], file: string): Promise<void> {
+  const edited = editedFiles(edits);
+  const unloaded = new Set(edited.keys());
+  const load = (id: string): string | undefined => {
+    const path = relative(".", id);
+    unloaded.delete(path);
+    return edited.get(path);
+  };
+  await build({
+    platform: "node",
+    input: "test/sim/mutants/run-server.ts",
+    treeshake: { moduleSideEffects: false },
+    external: /^[^./]/,
+    // Without the filter, the bundler would call into JavaScript for each of a thousand files.
+    plugins: [
+      { name: "mutant", load: { filter: { id: [...unloaded].map((path) => resolve(path)) }, handler: load } },
+    ],
+    output: { file, format: "esm", comments: false, codeSplitting: false },
+  });
+  if (unloaded.size > 0) throw new Error(`the simulator does not load ${[...unloaded].join(", ")}`);
+}
+
+/** Resolves with the reason once `child` has ended. */
+async function endOf(child: ChildProcess): Promise<string> {
+  let errors = "";
+  child.stderr?.setEncoding("utf8").on("data", (text: string) => {
+    errors = (errors + text).slice(-STDERR_CHARACTERS_MAX);
+  });
+  const [code, signal] = await once(child, "close");
+  return `${signal ?? `exit code ${code}`}\n${errors}`;
+}

@@ -1,7 +1,9 @@
 /** `npm run fuzz`: the long run. See docs/internals/fuzzing.md. */
 import { randomInt } from "node:crypto";
+import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { TOOL_CACHE } from "../support/tool-cache.ts";
 import { loadTarget, targetNames } from "./target.ts";
 import { TargetProcess } from "./target-process.ts";
 
@@ -94,6 +96,8 @@ try {
   console.error(`${(error as Error).message}\n${USAGE}`);
   process.exit(2);
 }
+// Two targets compare replies with the Redis that `.ci/install` has installed.
+process.env.PATH = `${join(TOOL_CACHE, "bin")}${delimiter}${process.env.PATH}`;
 // Only the long run checks processor time.
 process.env.CREMA_FUZZ_TIMED = "1";
 process.exitCode = await fuzz(options);

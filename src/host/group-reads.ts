@@ -97,6 +97,11 @@ export class GroupReads {
     return true;
   }
 
+  /** Removes the reads that were not handed to the core yet. */
+  takeNew(): readonly ReadSink[] {
+    return this.#next.splice(0);
+  }
+
   /** Nobody here will answer them any more. */
   takeAll(): readonly ReadSink[] {
     const sinks = [...this.#next];

@@ -370,7 +370,10 @@ export class RaftGroup<Result> {
     this.#batches.clear();
     // Whoever is told that this is no leader asks once more, and then it is known what takes space and what frees some.
     const why = this.#observer.standing() === "read-only" ? "disk-full" : "not-leader";
+    // The reads that waited behind these commands would overtake their retries.
+    const reads = this.#reads.takeNew();
     for (const sink of sinks) sink.dropped(why);
+    for (const sink of reads) sink.dropped("not-leader");
   }
 
   /** The map of the cluster is small, and without it no node is let in. */

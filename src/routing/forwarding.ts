@@ -43,6 +43,8 @@ const TRACED = 0x80;
 const IN_ROUND = 0x40;
 /** Flag in the kind byte: a count and that many requests follow, numbered consecutively. Needs `SINCE.batchedRequests`. */
 const BATCH = 0x20;
+/** Flag in the kind byte: an earlier attempt may have applied this write, so its lane retries it after any refusal. Needs `SINCE.resentWrites`. */
+const RESENT = 0x10;
 /** Of W3C's `traceparent`. */
 const TRACE_BYTES_MAX = 64;
 /** A write that carries so much is not sent where more waits than this: the small ones of everybody else wait behind it. */
@@ -115,9 +117,11 @@ export class Forwarding {
     try {
       writer.varint(outstanding.nextNumber);
       const context = request.span?.context ?? null;
-      writer.u8(
-        KINDS.indexOf(request.sentAs) + (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND),
-      );
+      const isResent =
+        request.kind === "write" && request.uncertain > 0 && channel.terms.protocol >= SINCE.resentWrites;
+      const flags =
+        (context === null ? 0 : TRACED) + (round === NO_ROUND ? 0 : IN_ROUND) + (isResent ? RESENT : 0);
+      writer.u8(KINDS.indexOf(request.sentAs) + flags);
       if (context !== null) writer.latin1(context);
       if (round !== NO_ROUND) writer.varint(round);
       writer.varint(request.shard);
@@ -166,12 +170,19 @@ export class Forwarding {
     const reader = new ByteReader(body);
     const number = reader.varint();
     const tag = reader.u8();
-    const kind = KINDS[tag % BATCH];
+    const kind = KINDS[tag % RESENT];
     if (kind === undefined) throw new WireError("unknown request kind", reader.offset);
     const context = tag >= TRACED ? reader.latin1(TRACE_BYTES_MAX) : null;
     const round = (tag & IN_ROUND) === 0 ? NO_ROUND : reader.varint();
     const shard = readShardId(reader);
-    const origin: Origin = { forwarding: this, channel, shard, round, isRead: kind !== "write" };
+    const origin: Origin = {
+      forwarding: this,
+      channel,
+      shard,
+      round,
+      isRead: kind !== "write",
+      isResent: (tag & RESENT) !== 0,
+    };
     const isFenced = kind !== "local-read" && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
       if (kind === "local-read") throw new WireError("a batch of local reads", reader.offset);
@@ -392,6 +403,7 @@ interface Origin {
   readonly shard: ShardId;
   readonly round: number;
   readonly isRead: boolean;
+  readonly isResent: boolean;
 }
 
 /** Carries the outcome of a served request back to the node that asked. Once told, it is the answer that is sent. */
@@ -399,6 +411,7 @@ class RemoteAnswer implements AttemptSink, Answer {
   readonly #forwarding: Forwarding;
   readonly #channel: Channel;
   readonly #round: number;
+  readonly #isResent: boolean;
   readonly number: number;
   readonly shard: ShardId;
   readonly isRead: boolean;
@@ -410,8 +423,9 @@ class RemoteAnswer implements AttemptSink, Answer {
   readonly hasMore = false;
   span: ServedSpan | null = null;
 
-  constructor({ forwarding, channel, shard, round, isRead }: Origin, number: number) {
+  constructor({ forwarding, channel, shard, round, isRead, isResent }: Origin, number: number) {
     this.#round = round;
+    this.#isResent = isResent;
     this.#forwarding = forwarding;
     this.#channel = channel;
     this.number = number;
@@ -442,8 +456,8 @@ class RemoteAnswer implements AttemptSink, Answer {
     this.failure = isUnknown ? "busy" : why;
     // A release without rounds does not know this failure either, and sends its write again after `not-leader`.
     if (why === "out-of-order" && this.#round === NO_ROUND) this.failure = "not-leader";
-    if (!this.isRead && (why === "not-leader" || why === "unknown" || why === "out-of-order"))
-      this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
+    const isRetried = this.#isResent || why === "not-leader" || why === "unknown" || why === "out-of-order";
+    if (!this.isRead && isRetried) this.#forwarding.fences.fence(this.#channel, this.shard, this.#round);
     this.span?.ended(why);
     this.#forwarding.respond(this.#channel, this);
   }

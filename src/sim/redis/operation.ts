@@ -15,7 +15,7 @@ export interface Operation {
 export type Outcome = "replied" | "refused" | "rolled-back" | "unknown";
 
 /** The errors that faults and full nodes explain. */
-const REFUSAL = /^(CLUSTERDOWN|BUSY|TIMEOUT|MISCONF|OOM|EXECABORT) |^ERR the node (is|was) closed/;
+const REFUSAL = /^(CLUSTERDOWN|BUSY|TIMEOUT|MISCONF|OOM|EXECABORT) |^ERR the node (is |was )?closed/;
 
 /** `mayBeMisplaced`: placement rules change. A split alone must never cause TRYAGAIN. */
 export function outcomeOfReply(reply: Reply, mayBeMisplaced: boolean): Outcome {

@@ -87,7 +87,8 @@ export class ShardEvictions {
     this.#propose(shard, {
       type: "evict",
       reason: "memory",
-      items,
+      // An entry spares locked keys, so it would be proposed again and again for as long as their transaction lasts.
+      items: items.filter(({ key }) => !cache.hasToWait({ type: "get", key })),
       ...(volatile === null ? {} : { onlyExpiring: true }),
     });
   }

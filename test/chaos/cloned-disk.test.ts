@@ -3,7 +3,7 @@
  */
 import { cpSync } from "node:fs";
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { makeDisks } from "./machine-data.ts";
 import { untilRead, untilWritten } from "./shard-witness.ts";
@@ -12,7 +12,7 @@ const SHARDS = 16;
 
 it("of two processes on copies of one disk the second is refused in clear words, and the first serves on", async () => {
   const disk = makeDisks();
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const founder = cluster.launch({ "data-dir": disk(0) });
   await founder.untilReady();
   const seed = founder.ready.cluster;

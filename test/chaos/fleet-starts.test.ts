@@ -3,7 +3,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { freePorts, TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, LONG } from "./figures.ts";
@@ -41,7 +41,7 @@ it("a machine that is its own only seed is one cluster at once", async () => {
 });
 
 async function startFleet({ machines, seeds, spreadMs, restarts }: Start): Promise<void> {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const ports = await freePorts(machines);
   const seed = ports.slice(0, seeds).map((port) => `127.0.0.1:${port}`);
   const restarted = new Set(chosen(restarts, machines));

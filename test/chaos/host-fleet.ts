@@ -1,7 +1,7 @@
 /**
  * A node on each of several hosts, all named by one list of seeds.
  */
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { Hosts } from "./hosts.ts";
 
@@ -17,7 +17,7 @@ export class HostFleet {
   constructor(hostCount: number, flags: Readonly<Record<string, string>> = {}) {
     // Made first, so that the nodes end before their machines.
     this.hosts = new Hosts(hostCount);
-    this.cluster = new TestCluster();
+    this.cluster = new TestCluster(DEFAULT_TIMING);
     this.#flags = flags;
   }
 

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import type { ClusterStatus } from "../../src/index.ts";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { slowdown } from "../support/slowdown.ts";
 import { expectWithin, Stopwatch } from "./figures.ts";
@@ -20,7 +20,7 @@ const PORTS = { port: "7946", "resp-port": "6380", "http-port": "7980" };
 
 class MovingFleet {
   readonly hosts = new Hosts(HOSTS.length);
-  readonly cluster = new TestCluster();
+  readonly cluster = new TestCluster(DEFAULT_TIMING);
   readonly #folder = mkdtempSync(join(tmpdir(), "crema-names-"));
   readonly #names = join(this.#folder, "hosts");
 

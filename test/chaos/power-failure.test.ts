@@ -4,6 +4,7 @@
  */
 import { expect, it } from "vitest";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
+import { DEFAULT_TIMING } from "../integration/harness.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { askEveryShard, refusals, untilRead, untilWritten } from "./shard-witness.ts";
 
@@ -12,7 +13,10 @@ const SURVIVORS = [0, 1, 2];
 const VICTIMS = [3, 4, 5, 6, 7, 8];
 
 it("six of nine killed at once: shards without a majority refuse, the others serve, and all is there again after", async () => {
-  const fleet = await DurableFleet.start(SURVIVORS.length + VICTIMS.length, { shards: String(SHARDS) });
+  const fleet = await DurableFleet.start(SURVIVORS.length + VICTIMS.length, {
+    ...DEFAULT_TIMING,
+    shards: String(SHARDS),
+  });
   const door = fleet.respPorts[0] ?? 0;
   await untilWritten(door, SHARDS, 20_000, "kept");
   const { shards } = await fleet.node(0).status();

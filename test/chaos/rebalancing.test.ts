@@ -4,7 +4,7 @@
  */
 import { expect, it } from "vitest";
 import type { ClusterStatus } from "../../src/index.ts";
-import { leaderCounts, TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, leaderCounts, TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
@@ -13,7 +13,7 @@ import { Stopwatch, tell } from "./figures.ts";
 const EVEN_WITHIN_MS = 30_000;
 
 it("three zones of one machine, of two and of one again keep one replica of each shard per zone", async () => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const zones = ["a", "b", "c"];
   await cluster.launch({ zone: "a" }).untilReady();
   for (const zone of ["b", "c"]) await cluster.add({ zone });
@@ -27,7 +27,7 @@ it("three zones of one machine, of two and of one again keep one replica of each
 });
 
 it("three machines, five, and four are even without zones, too", async () => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   await cluster.start(3, { shards: "16" });
   const load = await startLoad(cluster);
   const [, leaver] = await Promise.all([cluster.add(), cluster.add()]);

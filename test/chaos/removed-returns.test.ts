@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, Stopwatch } from "./figures.ts";
 import { makeDisks } from "./machine-data.ts";
@@ -15,7 +15,7 @@ const SHARDS = 16;
 
 it("a removed member with its old disk archives that, joins under a new id, and raises nobody's term", async () => {
   const disk = makeDisks();
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const flags = { gossip: "local", "dead-grace": "1s" };
   const founder = cluster.launch({ ...flags, "data-dir": disk(0) });
   await founder.untilReady();

@@ -3,7 +3,7 @@
  * gone, and clients write all the while.
  */
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
@@ -14,7 +14,7 @@ const GENERATIONS = LONG ? 4 : 1;
 it(
   `all three machines are replaced under load, ${GENERATIONS} times, and no write fails`,
   async () => {
-    const cluster = new TestCluster();
+    const cluster = new TestCluster(DEFAULT_TIMING);
     await cluster.start(3);
     // Like every Redis client: finds another door when its own closes, and repeats what had no answer.
     const doors = cluster.nodes.map((node) => node.respPort);

@@ -3,7 +3,7 @@
  * failure.
  */
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
@@ -12,7 +12,7 @@ const SMALL = 3;
 const LARGE = 9;
 
 it("three machines become nine and three again, six of them told to go at once, and no write fails", async () => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const few = [...(await cluster.start(SMALL, { shards: "16" }))];
   const load = new WriteLoad({
     ports: few.map((node) => node.respPort),

@@ -2,7 +2,7 @@
  * An empty machine comes up at the address of a seed while the cluster lives: it joins, and never founds beside it.
  */
 import { expect, it } from "vitest";
-import { freePorts, TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, freePorts, TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, Stopwatch } from "./figures.ts";
 import { untilRead, untilWritten } from "./shard-witness.ts";
@@ -10,7 +10,7 @@ import { untilRead, untilWritten } from "./shard-witness.ts";
 const SHARDS = 16;
 
 it("each seed in turn is replaced by an empty machine at its address, and it is one cluster with all its data", async () => {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const ports = await freePorts(3);
   const seed = ports.map((port) => `127.0.0.1:${port}`).join(",");
   const launch = (port: number) => cluster.launch({ seed, port: String(port) });

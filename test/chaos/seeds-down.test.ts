@@ -2,7 +2,7 @@
  * The machines that everybody's seed list names are gone. The cluster does not need them; newcomers do, and wait for them.
  */
 import { expect, it } from "vitest";
-import { freePorts, TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, freePorts, TestCluster } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
 import { makeDisks } from "./machine-data.ts";
@@ -14,7 +14,7 @@ const PATIENCE_MS = 8_000;
 
 it("a cluster whose seeds are gone serves, newcomers wait for a seed, and a member with a disk finds its way back", async () => {
   const disk = makeDisks();
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const [first = 0, second = 0, httpPort = 0] = await freePorts(3);
   const seed = `127.0.0.1:${first},127.0.0.1:${second}`;
   const seeds = [first, second].map((port) => cluster.launch({ seed, port: String(port) }));

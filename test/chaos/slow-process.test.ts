@@ -3,7 +3,7 @@
  * happened. Others lead meanwhile, nobody else is taken for dead, and what it says afterwards is not older than what they said.
  */
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
@@ -44,7 +44,7 @@ async function expectNothingStale(
   pauseMs: number,
   pause: (node: NodeProcess) => () => void,
 ): Promise<void> {
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const stalled = cluster.launch({}, [], via);
   await stalled.untilReady();
   const healthy = [await cluster.add(), await cluster.add()];

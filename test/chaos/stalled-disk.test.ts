@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
+import { DEFAULT_TIMING } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { skipWithout } from "../support/requirements.ts";
@@ -22,6 +23,7 @@ it("a node whose disk stalls leads nothing before long, loses nothing, and leads
   const disk = mountOwnDisk();
   if (disk === null) return skipWithout(context, "the right to mount and freeze a file system");
   const fleet = await DurableFleet.start(3, {
+    ...DEFAULT_TIMING,
     shards: String(SHARDS),
     "min-free-disk": "0",
     "dead-grace": "60s",

@@ -11,7 +11,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { expect, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { cremaWith, testFolder } from "../integration/durability/backup-process.ts";
-import { TestCluster, unsettledReason } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster, unsettledReason } from "../integration/harness.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { Authority } from "../support/certificates.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
@@ -24,7 +24,7 @@ const ADMIN = { CREMA_USER: "admin", CREMA_PASSWORD: "root" };
 
 class ScalingGroup {
   readonly hosts;
-  readonly cluster = new TestCluster();
+  readonly cluster = new TestCluster(DEFAULT_TIMING);
   readonly #addresses = new Map();
   readonly #folder;
   readonly #authority;

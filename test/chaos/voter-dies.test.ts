@@ -2,7 +2,7 @@
  * The commonest day of an ephemeral fleet: a machine is gone, another one with nothing but the seeds comes instead.
  */
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { WriteLoad } from "../integration/load.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, LONG, Stopwatch, tell } from "./figures.ts";
@@ -14,7 +14,7 @@ const ROUNDS = LONG ? 6 : 1;
 it(
   `a voter dies under load and a new machine comes, ${ROUNDS} times: leaders, writes and copies are all there`,
   async () => {
-    const cluster = new TestCluster();
+    const cluster = new TestCluster(DEFAULT_TIMING);
     await cluster.start(3, { shards: String(SHARDS) });
     await cluster.untilBalanced();
     for (let round = 0; round < ROUNDS; round++) {

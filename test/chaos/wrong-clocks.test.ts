@@ -3,7 +3,7 @@
  * Nothing but the clock of the wall can be moved in a process, which is the one that people and time servers move.
  */
 import { expect, it } from "vitest";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { expectWithin, Stopwatch, tell } from "./figures.ts";
@@ -24,7 +24,7 @@ const PRELOAD = `--import=data:text/javascript,${encodeURIComponent(CLOCK)}`;
 
 it("clocks jump by an hour both ways while leaders change: keys go in time, and nobody stands for election", async () => {
   process.env.NODE_OPTIONS = PRELOAD;
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const nodes = await cluster.start(3, { shards: String(SHARDS) });
   delete process.env.NODE_OPTIONS;
   await cluster.untilBalanced();

@@ -11,7 +11,7 @@ import { expect, it } from "vitest";
 import { parseDocument } from "yaml";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
-import { freePorts, TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, freePorts, TestCluster } from "../integration/harness.ts";
 import type { NodeProcess } from "../integration/node-process.ts";
 
 const FILE = "examples/monitoring/alerts.test.yaml";
@@ -36,7 +36,7 @@ it.runIf(process.env.RECORD_ALERTS === "yes")("records a start, a join and a los
     .map((port) => `127.0.0.1:${port}`)
     .join(",");
   const folder = await testFolder();
-  const cluster = new TestCluster();
+  const cluster = new TestCluster(DEFAULT_TIMING);
   const start = (member: number): NodeProcess =>
     cluster.launch({
       port: String(ports[member]),

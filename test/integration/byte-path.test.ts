@@ -6,7 +6,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { encodeRequest, RespTestClient } from "../server/resp-client.ts";
-import { TestCluster } from "./harness.ts";
+import { sharedCluster, TestCluster } from "./harness.ts";
+
+const loneNode = sharedCluster(1, { "slow-request": "0" });
 
 const USUAL = [
   "GET K",
@@ -137,7 +139,7 @@ test("both paths give the same replies, and count and log their commands alike",
 test.each([0, 5])(
   "in database %i, hot keys and requests that span reads stay on the byte path",
   async (database) => {
-    const [node] = await new TestCluster().start(1, { "slow-request": "0" });
+    const [node] = await loneNode();
     const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
     for (const each of [client, observer]) await each.ask("SELECT", `${database}`);
     await client.ask("SET", "hot", "");

@@ -1,19 +1,57 @@
 /**
  * Clusters of real processes for tests. Whatever a test starts here is gone when the test ends, however it ends.
  */
-import { onTestFailed, onTestFinished } from "vitest";
+import { afterAll, onTestFailed, onTestFinished } from "vitest";
 import type { ClusterStatus } from "../../src/index.ts";
 import { NodeProcess } from "./node-process.ts";
+import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
 
 export { freePorts } from "../support/free-ports.ts";
 
+type Flags = Readonly<Record<string, string>>;
+
+/** Detects a death in half of the default time. A test that waits for a replacement also sets `dead-grace`. */
+const FAST_TIMING: Flags = { gossip: "local" };
+/** The timing that users get, for chaos tests. An empty value removes a flag. */
+export const DEFAULT_TIMING: Flags = { gossip: "" };
+
+/**
+ * One cluster for the tests of a file that inject no fault and change no setting. Call this at the top level of the file, and the
+ * result inside a test: it starts the cluster, or removes the keys, scripts and functions of the previous test.
+ */
+export function sharedCluster(count: number, flags: Flags = {}): () => Promise<readonly NodeProcess[]> {
+  const cluster = new TestCluster(FAST_TIMING, "file");
+  let started: Promise<readonly NodeProcess[]> | undefined;
+  return async () => {
+    cluster.showLogsOnFailure();
+    started ??= cluster.start(count, flags);
+    const nodes = await started;
+    const client = await RespClient.open(nodes[0].respPort);
+    for (const command of ["FLUSHALL", "SCRIPT FLUSH", "FUNCTION FLUSH"])
+      await client.ask(...command.split(" "));
+    client.close();
+    return nodes;
+  };
+}
+
 export class TestCluster {
   readonly nodes: NodeProcess[] = [];
+  readonly #timing: Flags;
 
-  /** Call inside a test: the cluster stops with it, and shows its last words when the test fails. */
-  constructor() {
+  /** Call inside a test: the cluster stops with it, and shows its last log lines when the test fails. */
+  constructor(timing = FAST_TIMING, lifetime: "test" | "file" = "test") {
+    this.#timing = timing;
+    if (lifetime === "file") {
+      afterAll(() => this.#stop());
+      return;
+    }
     onTestFinished(() => this.#stop());
+    this.showLogsOnFailure();
+  }
+
+  /** For the current test. */
+  showLogsOnFailure(): void {
     onTestFailed(() => {
       process.stderr.write(`${this.nodes.map((node) => node.tail()).join("\n")}\n`);
     });
@@ -54,7 +92,13 @@ export class TestCluster {
     via: readonly string[] = [],
     folder?: string,
   ): NodeProcess {
-    const node = new NodeProcess(`node ${this.nodes.length + 1}`, flags, extra, via, folder);
+    const node = new NodeProcess(
+      `node ${this.nodes.length + 1}`,
+      { ...this.#timing, ...flags },
+      extra,
+      via,
+      folder,
+    );
     this.nodes.push(node);
     return node;
   }

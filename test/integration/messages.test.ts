@@ -2,9 +2,12 @@
 import { Redis } from "ioredis";
 import { BasicClientSideCache, createClient } from "redis";
 import { expect, it, onTestFinished } from "vitest";
-import { TestCluster } from "./harness.ts";
+import { sharedCluster, TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { waitUntil } from "./wait-until.ts";
+
+/** Of four nodes each leads some shards, follows others, and lacks the rest. */
+const fourNodes = sharedCluster(4);
 
 function ioredis(node: NodeProcess): Redis {
   const redis = new Redis({ host: "127.0.0.1", port: node.respPort, retryStrategy: () => 50 });
@@ -64,9 +67,7 @@ it("what is published through one node is heard at another in order, also while 
 });
 
 it("the cache of node-redis forgets what is changed through another node", async () => {
-  const cluster = new TestCluster();
-  const [first, second] = await cluster.start(3);
-  if (first === undefined || second === undefined) throw new Error("three nodes were started");
+  const [first, second] = await fourNodes();
   const { reader, cache } = await caching(first);
   const writer = ioredis(second);
   for (let n = 0; n < 50; n++) {
@@ -80,9 +81,7 @@ it("the cache of node-redis forgets what is changed through another node", async
 });
 
 it("the cache of node-redis never shows what its own client has overwritten, wherever the shard is", async () => {
-  // Of four nodes each leads some shards, follows others, and lacks the rest.
-  const [first] = await new TestCluster().start(4);
-  if (first === undefined) throw new Error("four nodes were started");
+  const [first] = await fourNodes();
   const { reader, cache } = await caching(first);
   const keys = Array.from({ length: 16 }, (_, n) => `key:${n}`);
   const readTwice = async (key: string) => [await reader.get(key), await reader.get(key)];

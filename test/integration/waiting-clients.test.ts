@@ -1,9 +1,11 @@
 /** Clients that wait for elements while the node that leads the shard dies. */
 import { expect, it, onTestFinished } from "vitest";
-import { TestCluster } from "./harness.ts";
+import { sharedCluster, TestCluster } from "./harness.ts";
 import type { NodeProcess } from "./node-process.ts";
 import { RespClient, type RespValue } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";
+
+const threeNodes = sharedCluster(3);
 
 async function connect(node: NodeProcess): Promise<RespClient> {
   const client = await RespClient.open(node.respPort);
@@ -82,8 +84,7 @@ it.each([
 );
 
 it("CLIENT UNBLOCK ends the waiting of a client, and what follows on its connection is answered", async () => {
-  const [node] = await new TestCluster().start(1);
-  if (node === undefined) throw new Error("one node was started");
+  const [node] = await threeNodes();
   const [client, other] = [await connect(node), await connect(node)];
   const id = String(await client.ask("CLIENT", "ID"));
   const answers = [client.send("BLPOP", "queue", "0"), client.send("PING")];
@@ -95,8 +96,7 @@ it("CLIENT UNBLOCK ends the waiting of a client, and what follows on its connect
 });
 
 it("a client does not wait any more when CLIENT UNBLOCK is answered", async () => {
-  const [node] = await new TestCluster().start(3);
-  if (node === undefined) throw new Error("three nodes were started");
+  const [node] = await threeNodes();
   const [client, other] = [await connect(node), await connect(node)];
   const id = String(await client.ask("CLIENT", "ID"));
   for (let round = 0; round < 10; round++) {

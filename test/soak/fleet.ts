@@ -9,7 +9,7 @@ import { expect, onTestFailed, onTestFinished } from "vitest";
 import { LONG, tell } from "../chaos/figures.ts";
 import { Hosts } from "../chaos/hosts.ts";
 import { cremaWith } from "../integration/durability/backup-process.ts";
-import { TestCluster } from "../integration/harness.ts";
+import { DEFAULT_TIMING, TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
@@ -35,7 +35,7 @@ export class Fleet {
   /** The machines that should run, oldest first: `{ node, host, zone }`. */
   machines = [];
   replica = null;
-  readonly #cluster = new TestCluster();
+  readonly #cluster = new TestCluster(DEFAULT_TIMING);
   readonly #secret = new SecretFile(newKey());
   readonly #backupKey = new SecretFile(newKey());
   readonly #stopping = new Set();

@@ -2,13 +2,14 @@ import { describe, expect, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
 import { BULK_CHUNK_BYTES_MAX, type BulkSink } from "../../src/transport/bulk-stream.ts";
 import { amount } from "../support/amount.ts";
+import { generatedBytes } from "../support/generated-bytes.ts";
 import { type LinkNode, LinkWorld, nonceOf } from "./link-world.ts";
 
 const KIB = 1024;
 const STREAMS = amount(15, 60);
 
 function bytesOf(seed: number, length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, at) => ((at + seed) * 2_654_435_761) >>> 24);
+  return generatedBytes(length, (at) => ((at + seed) * 2_654_435_761) >>> 24);
 }
 
 /** Keeps what it is given; digests after a while; finishes after a while. */

@@ -3,13 +3,14 @@ import { describe, expect, test } from "vitest";
 import { InvariantError } from "../../src/base/assert.ts";
 import { SentWindow } from "../../src/transport/sent-window.ts";
 import { amount } from "../support/amount.ts";
+import { generatedBytes } from "../support/generated-bytes.ts";
 
 const KIB = 1024;
 const WINDOW = 300 * KIB;
 
 /** The bytes `from` .. `end`-1 of a stream whose values follow from their places. */
 function pattern(from: number, end: number): Uint8Array {
-  return Uint8Array.from({ length: end - from }, (_, at) => ((from + at) * 2_654_435_761) >>> 24);
+  return generatedBytes(end - from, (at) => ((from + at) * 2_654_435_761) >>> 24);
 }
 
 /** Everything from `offset` on, put together from as many views as it takes. */

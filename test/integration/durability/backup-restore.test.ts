@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { Random } from "../../../src/base/random.ts";
-import { leaderCounts, TestCluster } from "../harness.ts";
+import { leaderCounts, sharedCluster, TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
 import {
   crema,
@@ -19,15 +19,13 @@ import {
   testFolder,
 } from "./backup-process.ts";
 
+const loneNode = sharedCluster(1, { shards: "3" });
+
 const HOUR_MS = 3_600_000;
 const random = new Random(20, 26);
 
 it("a backup taken while clients write holds all they were told is stored, and fills a cluster of another shape", async () => {
-  const [cluster, other] = [new TestCluster(), new TestCluster()];
-  const [nodes, [target]] = await Promise.all([
-    cluster.start(3, { shards: "8" }),
-    other.start(1, { shards: "3" }),
-  ]);
+  const [nodes, [target]] = await Promise.all([new TestCluster().start(3, { shards: "8" }), loneNode()]);
   const [first, second, third] = nodes;
   if (!first || !second || !third || !target) throw new Error("a node is missing");
   const path = join(await testFolder(), "under-load.crema");
@@ -138,9 +136,7 @@ it("a backup through a node that leads nothing is whole, and so is one during wh
 });
 
 it("nothing is written to a cluster from a file that is not in order, and the exit code is 1", async () => {
-  const cluster = new TestCluster();
-  const [node] = await cluster.start(1, { shards: "4" });
-  if (node === undefined) throw new Error("no node");
+  const [node] = await loneNode();
   const folder = await testFolder();
   const [path, bad] = [join(folder, "good.crema"), join(folder, "bad.crema")];
   const redis = redisAt(node);

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { ROOT } from "../../architecture/imports.ts";
-import { TestCluster } from "../harness.ts";
+import { sharedCluster } from "../harness.ts";
 import { crema, entriesOf, readAll, redisAt, type Stored, storeAll, testFolder } from "./backup-process.ts";
 
 const KEYS = 3_000;
@@ -16,15 +16,10 @@ const keys: Stored = new Map(
   Array.from({ length: KEYS }, (_, at) => [`key:${at}`, { value: Buffer.alloc(500, `${at}`), ttlMs: null }]),
 );
 
-async function started() {
-  const cluster = new TestCluster();
-  const [node] = await cluster.start(1, { shards: "4" });
-  if (node === undefined) throw new Error("a node is missing");
-  return node;
-}
+const [source, target] = [sharedCluster(1), sharedCluster(1)];
 
 it("a backup through a pipe fills another cluster, and what is said goes elsewhere", async () => {
-  const [from, to] = await Promise.all([started(), started()]);
+  const [[from], [to]] = await Promise.all([source(), target()]);
   await storeAll(redisAt(from), keys);
   const program = `"${process.execPath}" "${ROOT}lib/crema.js"`;
   const line = `set -o pipefail; ${program} backup --out - --http ${from.ready.http} | ${program} restore - --http ${to.ready.http}`;
@@ -40,7 +35,7 @@ it("a backup through a pipe fills another cluster, and what is said goes elsewhe
 });
 
 it("a restore from a pipe that was changed on its way stops at the part that is wrong", async () => {
-  const [from, to] = await Promise.all([started(), started()]);
+  const [[from], [to]] = await Promise.all([source(), target()]);
   await storeAll(redisAt(from), keys);
   const path = join(await testFolder(), "changed.crema");
   expect(await crema(from, "backup", "--out", path)).toMatchObject({ code: 0 });
@@ -64,7 +59,7 @@ it("a restore from a pipe that was changed on its way stops at the part that is 
 });
 
 it("a reader that goes before the end is told in words", async () => {
-  const node = await started();
+  const [node] = await source();
   await storeAll(redisAt(node), keys);
   const program = `"${process.execPath}" "${ROOT}lib/crema.js"`;
   const child = spawn("bash", [
@@ -79,7 +74,7 @@ it("a reader that goes before the end is told in words", async () => {
 });
 
 it("a device stays a device, a pipe a pipe, and a link a link", async () => {
-  const node = await started();
+  const [node] = await source();
   await storeAll(redisAt(node), keys);
   const folder = await testFolder();
   for (const force of [[], ["--force"]]) {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { expect, it } from "vitest";
 import { ROOT } from "../../architecture/imports.ts";
-import { TestCluster } from "../harness.ts";
+import { sharedCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import {
   type CommandEnd,
@@ -30,16 +30,12 @@ const stored: Stored = new Map(
   ]),
 );
 
+const [source, target] = [sharedCluster(1), sharedCluster(1)];
 let from: NodeProcess;
 let to: NodeProcess;
 
 async function start(): Promise<void> {
-  const started = async (): Promise<NodeProcess> => {
-    const [node] = await new TestCluster().start(1, { shards: "4" });
-    if (node === undefined) throw new Error("a node is missing");
-    return node;
-  };
-  [from, to] = await Promise.all([started(), started()]);
+  [[from], [to]] = await Promise.all([source(), target()]);
   await storeAll(redisAt(from), stored);
 }
 

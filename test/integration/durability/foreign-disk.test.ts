@@ -24,7 +24,6 @@ it("a node with the disk of another cluster answers nobody, says so once, and gi
     "resp-port": String(respPort),
     "http-port": String(httpPort),
     "data-dir": join(folder, "data"),
-    gossip: "local",
   };
   const stray = new TestCluster().launch(flags);
   await stray.untilReady();
@@ -33,7 +32,7 @@ it("a node with the disk of another cluster answers nobody, says so once, and gi
   await stray.terminate();
 
   const cluster = new TestCluster();
-  const members = await cluster.start(2, { gossip: "local" });
+  const members = await cluster.start(2);
   const { cluster: seed, clusterId } = await (members[0] as NodeProcess).untilReady();
   const again = new TestCluster().launch({ ...flags, seed });
   const answer = async (): Promise<RespError> => {

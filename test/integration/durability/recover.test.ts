@@ -14,7 +14,7 @@ const KEYS = 40;
 
 it("crema recover tells the price, and with --force the survivors go on with what they hold", async () => {
   const cluster = new TestCluster();
-  const nodes = await cluster.start(5, { shards: "16", gossip: "local" });
+  const nodes = await cluster.start(5, { shards: "16" });
   const [survivor, other, ...victims] = nodes;
   if (survivor === undefined || other === undefined) throw new Error("five nodes were started");
   const client = await RespClient.open(survivor.respPort);

@@ -96,7 +96,7 @@ describe("drain", () => {
 describe("crema leave --wait", () => {
   it("returns when the node at --http has left, and the others do not count on it any more", async () => {
     const cluster = new TestCluster();
-    const nodes = await cluster.start(4, { gossip: "local" });
+    const nodes = await cluster.start(4);
     const [first, , , last] = nodes;
     if (first === undefined || last === undefined) throw new Error("no nodes");
     expect(await crema("leave", "--wait", "60s", "--http", last.ready.http)).toBe("OK\n");

@@ -11,10 +11,10 @@ import { waitUntil } from "../wait-until.ts";
 it("a founder that is started again answers nobody before it has joined its old cluster, under a new id", async () => {
   const cluster = new TestCluster();
   const [port, respPort] = await freePorts(2);
-  const fixed = { gossip: "local", port: String(port), "resp-port": String(respPort), "dead-grace": "2s" };
+  const fixed = { port: String(port), "resp-port": String(respPort), "dead-grace": "2s" };
   const founder = cluster.launch(fixed);
   await founder.untilReady();
-  const flags = { gossip: "local", seed: founder.ready.cluster, "dead-grace": "2s" };
+  const flags = { seed: founder.ready.cluster, "dead-grace": "2s" };
   const others = [cluster.launch(flags), cluster.launch(flags)];
   await Promise.all(others.map((node) => node.untilReady()));
   const before = await cluster.untilSettled();

@@ -7,7 +7,7 @@ import { TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { waitUntil } from "../wait-until.ts";
 
-const FLAGS = { shards: "16", gossip: "local", "dead-grace": "1s" };
+const FLAGS = { shards: "16", "dead-grace": "1s" };
 
 it("paused through one node, it moves nothing to a newcomer but what died; resumed through another, all share alike", async () => {
   const cluster = new TestCluster();

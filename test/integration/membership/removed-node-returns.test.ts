@@ -8,7 +8,7 @@ import { waitUntil } from "../wait-until.ts";
 
 it("a node that was given up for dead comes back under a new id and answers with what the cluster holds now", async () => {
   const cluster = new TestCluster();
-  const nodes = await cluster.start(4, { gossip: "local", "dead-grace": "1s" });
+  const nodes = await cluster.start(4, { "dead-grace": "1s" });
   const [witness, , , sleeper] = nodes;
   if (witness === undefined || sleeper === undefined) throw new Error("four nodes were started");
   const client = await RespClient.open(witness.respPort);

@@ -14,6 +14,7 @@ import {
   encodeBackupFailed,
 } from "../../../src/wire/backup/backup-codec.ts";
 import { WireError } from "../../../src/wire/wire-error.ts";
+import { generatedBytes } from "../../support/generated-bytes.ts";
 import { binaryString } from "../arbitrary-bytes.ts";
 import { blockOf, entry, fileParts, SMALL_FILE } from "../backup-support.ts";
 
@@ -46,7 +47,7 @@ describe("a block of a backup", () => {
 
   it("holds the largest entry there can be, also one that cannot be packed", () => {
     const noise = Buffer.from(
-      Uint8Array.from({ length: VALUE_BYTES_MAX }, (_, at) => Math.imul(at + 1, 2_654_435_761) >>> 13),
+      generatedBytes(VALUE_BYTES_MAX, (at) => Math.imul(at + 1, 2_654_435_761) >>> 13),
     ).toString("latin1");
     const largest = entry("k".repeat(KEY_BYTES_MAX), noise, Number.MAX_SAFE_INTEGER);
     const frame = blockOf(0, 0, [entry("before", "v".repeat(256 * 1024 - 20)), largest]);

@@ -1,12 +1,14 @@
+import { availableParallelism } from "node:os";
 import { delimiter, dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { defineConfig, type Plugin } from "vitest/config";
+import { LongestFirst } from "./test/support/longest-first.ts";
+import { ProcessorTimeReporter } from "./test/support/processor-time-reporter.ts";
 import { IS_CI } from "./test/support/requirements.ts";
-import { SHORT_LIFE } from "./test/support/short-life.ts";
+import { LONG_COMPUTATION, SHORT_LIFE } from "./test/support/short-life.ts";
 import { SkipReporter } from "./test/support/skip-reporter.ts";
-import { filesOf } from "./test/support/tiers.ts";
+import { filesOf, type Project } from "./test/support/tiers.ts";
 import { TOOL_CACHE } from "./test/support/tool-cache.ts";
-import { WaitingFirst } from "./test/support/waiting-first.ts";
 
 const ROOT = fileURLToPath(new URL("./", import.meta.url));
 const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
@@ -17,8 +19,26 @@ const SOURCES = [`${ROOT}src/`, `${ROOT}cli/`];
  */
 const isBuilt = process.env.CREMA_BUILT === "1" || /^test(:|$)/.test(process.env.npm_lifecycle_event ?? "");
 
-/** Otherwise `vitest bench` would run each benchmark once per project. */
-const NO_BENCHMARKS = { benchmark: { include: [] } };
+/** The two pools run one after the other. @see test/support/tiers.ts */
+const COMPUTE = {
+  sequence: { groupOrder: 0 },
+  maxWorkers: availableParallelism(),
+  execArgv: [...LONG_COMPUTATION],
+};
+/** These tests wait for half of their time. */
+const TIMING = {
+  sequence: { groupOrder: 1 },
+  maxWorkers: 2 * availableParallelism(),
+  execArgv: [...SHORT_LIFE],
+};
+
+const WITH_TOOLS = { env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` } };
+
+function project(name: Project, pool: typeof COMPUTE, settings = {}) {
+  // Otherwise `vitest bench` would run each benchmark once per project.
+  const benchmark = name === "full-timing" ? {} : { include: [] };
+  return { extends: true, test: { name, include: filesOf(name), benchmark, ...pool, ...settings } } as const;
+}
 
 /** What a file stands for: itself, or what was made of it. */
 function loaded(path: string): string {
@@ -49,38 +69,26 @@ export default defineConfig({
   },
   test: {
     projects: [
-      {
-        extends: true,
-        test: {
-          name: "unit",
-          include: filesOf("unit"),
-          setupFiles: ["test/support/unit-guard.ts"],
-          ...NO_BENCHMARKS,
-        },
-      },
-      { extends: true, test: { name: "main", include: filesOf("main"), ...NO_BENCHMARKS } },
-      {
-        extends: true,
-        test: {
-          name: "full",
-          include: filesOf("full"),
-          env: { PATH: `${TOOL_CACHE}/bin${delimiter}${process.env.PATH}` },
-        },
-      },
+      project("unit", COMPUTE, { setupFiles: ["test/support/unit-guard.ts"] }),
+      project("main-compute", COMPUTE),
+      project("main-timing", TIMING),
+      project("full-compute", COMPUTE, WITH_TOOLS),
+      project("full-timing", TIMING, WITH_TOOLS),
     ],
-    ...(IS_CI ? { reporters: ["default", new SkipReporter()] } : {}),
-    setupFiles: ["test/support/property-seed.ts", "test/support/remove-folders.ts"],
+    reporters: ["default", new ProcessorTimeReporter(), ...(IS_CI ? [new SkipReporter()] : [])],
+    setupFiles: [
+      "test/support/processor-time.ts",
+      "test/support/property-seed.ts",
+      "test/support/remove-folders.ts",
+    ],
     server: { deps: { external: [/\/dist\/(src|cli)\//] } },
-    sequence: { sequencer: WaitingFirst },
+    sequence: { sequencer: LongestFirst },
     // Waits inside tests have limits of their own; this one is for what hangs, also on a machine that is busy with other things.
     testTimeout: 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 60_000 } },
     pool: "forks",
-    execArgv: [...SHORT_LIFE],
     // Test files keep nothing in modules, so a worker loads the source once: a third less work.
     isolate: false,
-    // Half of the time is spent waiting for nodes, so four keep two processors busy.
-    maxWorkers: 4,
   },
 });

@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
+import { LONGEST } from "../support/longest-first.ts";
 import { filesOf, matches, TIER_ENTRIES } from "../support/tiers.ts";
 import { ROOT, readSource } from "./imports.ts";
 
@@ -26,7 +27,7 @@ it("every test file is in exactly one project, which npm test or npm run test:fu
   expect(listed.map(({ file }) => relative(ROOT, file)).sort()).toEqual(files.toSorted());
 
   const { scripts } = JSON.parse(readSource("package.json"));
-  const run = [...`${scripts.test} ${scripts["test:full"]}`.matchAll(/--project (\w+)/g)].map(
+  const run = [...`${scripts.test} ${scripts["test:full"]}`.matchAll(/--project ([\w-]+)/g)].map(
     ([, name]) => name,
   );
   expect(run.sort()).toEqual([...new Set(listed.map(({ projectName }) => projectName))].sort());
@@ -35,13 +36,15 @@ it("every test file is in exactly one project, which npm test or npm run test:fu
 it("each entry of the tier table appears once and matches a file", () => {
   const entries = TIER_ENTRIES.map(([entry]) => entry);
   expect(entries.filter((entry, at) => entries.indexOf(entry) !== at)).toEqual([]);
-  expect(entries.filter((entry) => !files.some((file) => matches(entry, file)))).toEqual([]);
+  expect([...entries, ...LONGEST].filter((entry) => !files.some((file) => matches(entry, file)))).toEqual([]);
 });
 
 it("the files of npm test require no tool or release", () => {
   const required =
     /from "[./a-z]*\/(requirements|certificates|chromium|driven-page|old-release|releases)\.ts"/;
-  expect([...filesOf("unit"), ...filesOf("main")].filter((file) => required.test(readSource(file)))).toEqual(
-    [],
-  );
+  expect(
+    ["unit", "main-compute", "main-timing"]
+      .flatMap(filesOf)
+      .filter((file) => required.test(readSource(file))),
+  ).toEqual([]);
 });

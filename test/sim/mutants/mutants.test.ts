@@ -1,5 +1,5 @@
 /**
- * The mutants fit the product as it is now. That each is caught is checked by `npm run sim:mutants`, which CI runs.
+ * The mutants fit the product as it is now. That each is caught is checked by `npm run sim:mutants`.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";

@@ -133,7 +133,8 @@ spec:
         fsGroup: 1000
         seccompProfile:
           type: RuntimeDefault
-      # Two replicas of a shard on one machine die together.
+      # Two replicas of a shard on one machine die together. Each revision is spread by itself: counted together with the pods that it
+      # replaces, it would end up stacked.
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -141,12 +142,14 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: crema-memory
+          matchLabelKeys: [pod-template-hash]
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: crema-memory
+          matchLabelKeys: [pod-template-hash]
       containers:
         - name: crema-node
           image: crema-node

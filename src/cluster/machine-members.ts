@@ -31,6 +31,12 @@ export function machineAddress({ members }: ClusterMap, { address, worker }: Mem
   return first?.address ?? { host: address.host, port: address.port - worker.number + 1 };
 }
 
+/** Equal for members that advertise the same host. Their processes are taken to fail together. */
+export function hostOf({ address }: Pick<MemberIdentity, "address">): string {
+  const host = address.host.toLowerCase();
+  return host === "localhost" || host === "::1" ? "127.0.0.1" : host;
+}
+
 export function machineCount(members: readonly MapMember[]): number {
   return new Set(members.map(machineOf)).size;
 }
@@ -40,7 +46,7 @@ export function machinesOf({ members }: ClusterMap): Machines {
   return new Machines(
     members.map((member) => {
       const { nodeId: id, zone, weight, state } = member;
-      return { id, zone, weight, state, machine: machineOf(member) };
+      return { id, zone, host: hostOf(member), weight, state, machine: machineOf(member) };
     }),
   );
 }

@@ -97,8 +97,8 @@ export class LimitedReplicas {
   #addFittingCopy(shard: number, isReplacement: boolean): void {
     const fill = (node: NodeIndex): number => this.#fills.of(node, [shard]);
     const fitting = this.#nodesWithout(shard).filter((node) => fill(node) <= 1);
-    // The fill is at most 1, so the zone decides first.
-    const cost = (node: NodeIndex): number => 2 * this.#table.inZoneOf(node, shard) + fill(node);
+    // The fill is at most 1, so host and zone decide first.
+    const cost = (node: NodeIndex): number => 2 * this.#table.crowdingAt(node, shard) + fill(node);
     const node =
       lowest(
         fitting.filter((at) => fill(at) <= FILL_MAX),
@@ -141,7 +141,7 @@ export class LimitedReplicas {
       if (!table.holds(node, shard) || table.nodesOf(shard).length < target) continue;
       if (this.displaced.has(shard) || this.#waiting.has(shard)) continue;
       const fitting = receivers.filter((at) => !table.holds(at, shard) && fills.of(at, [shard]) <= FILL_MAX);
-      const to = fitting.find((at) => table.keepsZones(shard, node, at)) ?? fitting[0];
+      const to = fitting.find((at) => table.keepsSpread(shard, node, at)) ?? fitting[0];
       if (to === undefined) continue;
       fills.free(node, shard);
       fills.add(to, shard);
@@ -213,7 +213,7 @@ export class LimitedReplicas {
         shard,
         from,
         (to) =>
-          this.#surplus(from) - this.#surplus(to) >= 2 && table.keepsZones(shard, from, to) && isFair(to),
+          this.#surplus(from) - this.#surplus(to) >= 2 && table.keepsSpread(shard, from, to) && isFair(to),
       );
     }
   }
@@ -256,7 +256,7 @@ export class LimitedReplicas {
         const grown = fills.of(to, [shard]);
         if (grown > FILL_MAX || fills.pressure(to, grown) * TOLERANCE > pressure) continue;
         const peak = Math.max(fills.pressure(from, rest), fills.pressure(to, grown));
-        if (peak >= lowestPeak || !table.keepsZones(shard, from, to)) continue;
+        if (peak >= lowestPeak || !table.keepsSpread(shard, from, to)) continue;
         best = { shard, to };
         lowestPeak = peak;
       }
@@ -282,10 +282,11 @@ export class LimitedReplicas {
     this.#fills.add(node, shard);
   }
 
-  /** The most loaded node of `shard` in the zone with most of its replicas. */
+  /** The most loaded node of `shard` on the host or in the zone with most of its replicas. */
   #mostCrowded(shard: number): NodeIndex {
-    return this.#table.nodesOf(shard).reduce((most, node) => {
-      const more = this.#table.inZoneOf(node, shard) - this.#table.inZoneOf(most, shard);
+    const crowded = this.#table.crowdedNodes(shard);
+    return (crowded.length > 0 ? crowded : this.#table.nodesOf(shard)).reduce((most, node) => {
+      const more = this.#table.crowdingAt(node, shard) - this.#table.crowdingAt(most, shard);
       return (more || this.#surplus(node) - this.#surplus(most)) >= 0 ? node : most;
     });
   }

@@ -38,7 +38,7 @@ export class Machines {
         id,
         workers.map((worker) => worker.id),
       );
-      return workers.slice(0, 1).map(({ zone, weight, state }) => ({ id, zone, weight, state }));
+      return workers.slice(0, 1).map(({ zone, host, weight, state }) => ({ id, zone, host, weight, state }));
     });
   }
 

@@ -5,6 +5,8 @@ export interface PlacementMember {
   readonly id: NodeId;
   /** A failure domain. Nodes of one zone are expected to fail together; "" is a zone too. */
   readonly zone: string;
+  /** Members with the same host fail together. Absent: it shares its host with none. */
+  readonly host?: string | undefined;
   /** Capacity relative to other nodes, >= 0. A node of weight 0 holds nothing while others can. */
   readonly weight: number;
   /** `draining` wants to leave; `dead` is believed to be gone for good. */

@@ -2,7 +2,7 @@
  * Which nodes should hold each shard: a pure function of the members and the current plan, run by the system
  * group's leader. The shards' own leaders then carry the plan out by safe membership changes.
  *
- * Priorities: replicas on distinct nodes within their memory, then as many zones as possible, even loads by weight, and few
+ * Priorities: replicas on distinct nodes within their memory, then as many hosts and zones as possible, even loads by weight, and few
  * moves.
  */
 import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
@@ -12,13 +12,13 @@ import { evenOut } from "./load-balance.ts";
 import { FILL_MAX, FULL, NodeFills } from "./node-fills.ts";
 import { eligibleMembers, type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { preferredLeaders } from "./preferred-leaders.ts";
-import { type Quota, quotasOf } from "./quotas.ts";
+import { cappedByHost, type Quota, quotasOf } from "./quotas.ts";
 import { nodeSeed, rendezvousScore } from "./rendezvous.ts";
 import { ReplicaTable } from "./replica-table.ts";
 import { Replicas } from "./replicas.ts";
 import { withUnavailable } from "./unavailable-replicas.ts";
 import { type FleetSizes, weightedByLimit } from "./usage.ts";
-import { smallestZoneMax, zoneNumbers } from "./zones.ts";
+import { failureDomains } from "./zones.ts";
 
 export interface PlanInput {
   /** 1 .. 4,096. */
@@ -71,9 +71,9 @@ export type ReplicaPlan = NodeId[][];
 /**
  * Plans the replicas of every shard.
  *
- * - Each shard gets min(replication factor, living nodes) replicas on living nodes, spread evenly over zones.
+ * - Each shard gets min(replication factor, living nodes) replicas on living nodes, spread evenly over hosts and zones.
  * - A node's load, and its number of preferred leaders, differ from its share by weight by less than one,
- *   unless zones prevent it.
+ *   unless hosts or zones prevent it.
  * - While there are too few living nodes for the factor, dead replicas keep their places, so failures never
  *   shrink a quorum. Draining replicas go at once, unless the shard would lose its living majority.
  * - Replicas stay where they can. Planning again from the result changes nothing.
@@ -94,13 +94,13 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
 
   const target = Math.min(replicationFactor, eligible.length);
   const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
-  const zoneOf = zoneNumbers(eligible);
-  const zoneMax = smallestZoneMax(zoneOf, target);
+  const domains = failureDomains(eligible, target);
+  const { zoneOf, zoneMax, hostOf, hostMax } = domains;
   const held = Array.from({ length: shards }, (_, shard) =>
     [...new Set(current[shard])].map((id) => indexOf.get(id)),
   );
   const currentTable = (): ReplicaTable => {
-    const table = new ReplicaTable(shards, zoneOf, zoneMax);
+    const table = new ReplicaTable(shards, domains);
     for (const [shard, nodes] of held.entries())
       for (const node of nodes) if (node !== undefined) table.adopt(shard, node);
     return table;
@@ -117,7 +117,7 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
 
   const weighted = sizes === undefined ? eligible : weightedByLimit(eligible, sizes);
   const vessels = weighted.map(({ weight }, node) => ({ zone: zoneOf[node] ?? 0, weight, cap: shards }));
-  const quotas = quotasOf(shards * target, vessels, shards * zoneMax);
+  const quotas = quotasOf(shards * target, cappedByHost(vessels, hostOf, shards * hostMax), shards * zoneMax);
   const ideal = currentTable();
   const replicas = new Replicas(ideal, weighted);
   replicas.trim(target, quotas);

@@ -52,6 +52,28 @@ export function quotasOf(total: number, vessels: readonly Vessel[], zoneCap: num
   });
 }
 
+/** `vessels` with lower caps, so that those of one host hold at most `hostCap` together. */
+export function cappedByHost(
+  vessels: readonly Vessel[],
+  hostOf: readonly number[],
+  hostCap: number,
+): Vessel[] {
+  const hosts = new Map<number | undefined, Vessel[]>();
+  for (const [at, vessel] of vessels.entries())
+    hosts.set(hostOf[at], [...(hosts.get(hostOf[at]) ?? []), vessel]);
+  const levels = new Map<number | undefined, number>();
+  for (const [host, shared] of hosts)
+    if (volume(shared, Number.POSITIVE_INFINITY) > hostCap)
+      levels.set(
+        host,
+        levelFor(hostCap, shared, (level) => volume(shared, level)),
+      );
+  return vessels.map((vessel, at) => {
+    const level = levels.get(hostOf[at]);
+    return level === undefined ? vessel : { ...vessel, cap: Math.min(vessel.cap, level * vessel.weight) };
+  });
+}
+
 /** What the vessels hold at `level`. */
 function volume(vessels: readonly Vessel[], level: number): number {
   let sum = 0;

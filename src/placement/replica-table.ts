@@ -3,6 +3,8 @@
  * never break. A replica may only go where `allows` says so; everything else is a matter of balance.
  */
 import { assert } from "../base/assert.ts";
+import { REPLICATION_FACTOR_MAX } from "../base/limits.ts";
+import type { FailureDomains } from "./zones.ts";
 
 /** A node as the planner sees it: an index into its list. */
 export type NodeIndex = number;
@@ -10,18 +12,15 @@ export type NodeIndex = number;
 export class ReplicaTable {
   readonly shards: number;
   readonly nodes: number;
-  /** Zone of each node: 0, 1, 2, ... */
-  readonly zoneOf: readonly number[];
-  /** Most replicas of one shard in one zone. */
-  readonly zoneMax: number;
+  readonly #domains: FailureDomains;
   readonly #nodesOf: NodeIndex[][];
   readonly #shardsOf: Set<number>[];
 
-  constructor(shards: number, zoneOf: readonly number[], zoneMax: number) {
+  constructor(shards: number, domains: FailureDomains) {
+    const { zoneOf } = domains;
     this.shards = shards;
     this.nodes = zoneOf.length;
-    this.zoneOf = zoneOf;
-    this.zoneMax = zoneMax;
+    this.#domains = domains;
     this.#nodesOf = Array.from({ length: shards }, () => []);
     this.#shardsOf = Array.from({ length: zoneOf.length }, () => new Set());
   }
@@ -46,25 +45,47 @@ export class ReplicaTable {
   /** Whether `node` may join `shard` once `leaving` has left it (-1: nobody leaves). */
   allows(shard: number, node: NodeIndex, leaving: NodeIndex = -1): boolean {
     if (this.holds(node, shard)) return false;
-    const zone = this.zoneOf[node];
-    let inZone = 0;
-    for (const other of this.nodesOf(shard)) if (other !== leaving && this.zoneOf[other] === zone) inZone++;
-    return inZone < this.zoneMax;
+    const { zoneOf, zoneMax, hostOf, hostMax } = this.#domains;
+    return (
+      this.#count(zoneOf, node, shard, leaving) < zoneMax &&
+      this.#count(hostOf, node, shard, leaving) < hostMax
+    );
   }
 
-  /** The number of replicas of `shard` in the zone of `node`. */
-  inZoneOf(node: NodeIndex, shard: number): number {
-    return this.nodesOf(shard).filter((other) => this.zoneOf[other] === this.zoneOf[node]).length;
+  /** Rises with the replicas of `shard` on the host of `node`, and then with those in its zone. */
+  crowdingAt(node: NodeIndex, shard: number): number {
+    const { zoneOf, hostOf } = this.#domains;
+    return this.#count(hostOf, node, shard) * (REPLICATION_FACTOR_MAX + 1) + this.#count(zoneOf, node, shard);
   }
 
-  /** Whether `shard` is spread over the zones at least as well after a replica has moved. */
-  keepsZones(shard: number, from: NodeIndex, to: NodeIndex): boolean {
-    return this.zoneOf[to] === this.zoneOf[from] || this.inZoneOf(to, shard) < this.inZoneOf(from, shard);
+  /** Whether `shard` is spread over hosts and zones at least as well after a replica has moved. */
+  keepsSpread(shard: number, from: NodeIndex, to: NodeIndex): boolean {
+    return [this.#domains.hostOf, this.#domains.zoneOf].every(
+      (domainOf) =>
+        domainOf[to] === domainOf[from] ||
+        this.#count(domainOf, to, shard) < this.#count(domainOf, from, shard),
+    );
   }
 
-  /** Whether some zone has more replicas of `shard` than it should. */
+  /** The nodes of `shard` on hosts that have more of its replicas than they should, or else those in such zones. */
+  crowdedNodes(shard: number): readonly NodeIndex[] {
+    const { zoneOf, zoneMax, hostOf, hostMax } = this.#domains;
+    const nodes = this.nodesOf(shard);
+    const onHosts = nodes.filter((node) => this.#count(hostOf, node, shard) > hostMax);
+    return onHosts.length > 0 ? onHosts : nodes.filter((node) => this.#count(zoneOf, node, shard) > zoneMax);
+  }
+
+  /** Whether some host or zone has more replicas of `shard` than it should. */
   isCrowded(shard: number): boolean {
-    return this.nodesOf(shard).some((node) => this.inZoneOf(node, shard) > this.zoneMax);
+    return this.crowdedNodes(shard).length > 0;
+  }
+
+  /** The replicas of `shard` in the domain of `node`, without that on `except`. */
+  #count(domainOf: readonly number[], node: NodeIndex, shard: number, except: NodeIndex = -1): number {
+    let count = 0;
+    for (const other of this.nodesOf(shard))
+      if (other !== except && domainOf[other] === domainOf[node]) count++;
+    return count;
   }
 
   /** Takes over an existing replica, even where no new one would be allowed. */

@@ -31,7 +31,7 @@ export class Replicas implements Movables {
     this.#original = Array.from({ length: table.shards }, (_, shard) => [...table.nodesOf(shard)]);
   }
 
-  /** Removes replicas beyond `target`, and beyond what a zone may hold, from the fullest nodes first. */
+  /** Removes replicas beyond `target`, and beyond what a host or zone may hold, from the fullest nodes first. */
   trim(target: number, quotas: readonly Quota[]): void {
     const table = this.#table;
     for (let shard = 0; shard < table.shards; shard++) {
@@ -102,12 +102,7 @@ export class Replicas implements Movables {
   /** The nodes of `shard` of which one has to go; none if all is well. */
   #surplus(shard: number, target: number): readonly NodeIndex[] {
     const nodes = this.#table.nodesOf(shard);
-    const { zoneOf, zoneMax } = this.#table;
-    const crowded = nodes.filter((node) => {
-      let inZone = 0;
-      for (const other of nodes) if (zoneOf[other] === zoneOf[node]) inZone++;
-      return inZone > zoneMax;
-    });
+    const crowded = this.#table.crowdedNodes(shard);
     if (crowded.length > 0) return crowded;
     return nodes.length > target ? nodes : [];
   }

@@ -1,8 +1,9 @@
 /**
  * Which nodes vote in the system group, which owns the cluster map: few enough to agree quickly, enough to
- * survive failures, spread over zones.
+ * survive failures, spread over hosts and zones.
  */
 import type { NodeId } from "../base/ids.ts";
+import { SYSTEM_VOTERS_MAX } from "../base/limits.ts";
 import { type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { withUnavailable } from "./unavailable-replicas.ts";
 
@@ -16,7 +17,7 @@ export function systemVoterTarget(members: number): number {
 const ENOUGH_ALIVE = 3;
 
 /**
- * Plans the voters. Current voters stay, unless another choice spreads better over zones; draining ones go. A
+ * Plans the voters. Current voters stay, unless another choice spreads better over hosts and zones; draining ones go. A
  * dead voter keeps its place while nobody can replace it, so failures never make the group weaker. With three
  * or more living members dead voters go: three of three survive one more loss, just as four of five do, and
  * do not depend on a machine that may never return.
@@ -30,21 +31,21 @@ export function planSystemVoters(members: readonly PlacementMember[], current: r
     sorted.some((member) => member.id === id && member.state === "dead"),
   );
   const counted = alive.length >= ENOUGH_ALIVE ? alive.length : alive.length + deadVoters.length;
-  const target = systemVoterTarget(counted);
+  const target = Math.min(systemVoterTarget(counted), votersMaxOn(alive));
 
   const voters = known.flatMap((id) => alive.find((member) => member.id === id) ?? []);
-  while (voters.length > target) voters.splice(lastOfFullestZone(voters), 1);
+  while (voters.length > target) voters.splice(lastOfMostCrowded(voters), 1);
   while (voters.length < target) {
-    const spare = spareOfEmptiestZone(alive, voters);
+    const spare = leastCrowdedSpare(alive, voters, voters);
     if (spare === undefined) break;
     voters.push(spare);
   }
-  // Each exchange makes the zones more even, so this ends: there are at most five voters.
+  // Each exchange makes hosts or zones more even, so this ends: there are at most five voters.
   for (let exchange = 0; exchange < target; exchange++) {
-    const leaving = lastOfFullestZone(voters);
-    const spare = spareOfEmptiestZone(alive, voters);
-    if (spare === undefined || inZone(voters, spare.zone) + 1 >= inZone(voters, voters[leaving]?.zone ?? ""))
-      break;
+    const leaving = lastOfMostCrowded(voters);
+    const rest = voters.toSpliced(leaving, 1);
+    const [spare, former] = [leastCrowdedSpare(alive, voters, rest), voters[leaving]];
+    if (spare === undefined || former === undefined || crowding(rest, spare) >= crowding(rest, former)) break;
     voters.splice(leaving, 1);
     voters.push(spare);
   }
@@ -56,38 +57,37 @@ export function planSystemVoters(members: readonly PlacementMember[], current: r
   );
 }
 
-function inZone(voters: readonly PlacementMember[], zone: string): number {
-  let count = 0;
-  for (const voter of voters) if (voter.zone === zone) count++;
-  return count;
+/** Three voters on three hosts survive the loss of a host. Five do not if one host must have three of them. */
+function votersMaxOn(alive: readonly PlacementMember[]): number {
+  const sizes = new Map<string, number>();
+  for (const { id, host = id } of alive) sizes.set(host, (sizes.get(host) ?? 0) + 1);
+  const places = [...sizes.values()].reduce((sum, size) => sum + Math.min(size, 2), 0);
+  return sizes.size >= 3 && places < SYSTEM_VOTERS_MAX ? 3 : SYSTEM_VOTERS_MAX;
 }
 
-/** The position of the last voter in the zone with the most voters; -1 without voters. */
-function lastOfFullestZone(voters: readonly PlacementMember[]): number {
-  let fullest = -1;
-  let most = 0;
-  for (const [at, { zone }] of voters.entries()) {
-    const count = inZone(voters, zone);
-    if (count < most) continue;
-    fullest = at;
-    most = count;
+/** Rises with the `voters` on the host of `member`, and then with those in its zone. */
+function crowding(voters: readonly PlacementMember[], member: PlacementMember): number {
+  let crowding = 0;
+  for (const { id, host = id, zone } of voters) {
+    if (host === (member.host ?? member.id)) crowding += SYSTEM_VOTERS_MAX + 1;
+    if (zone === member.zone) crowding++;
   }
-  return fullest;
+  return crowding;
 }
 
-/** The non-voter with the lowest id in the zone with the fewest voters. */
-function spareOfEmptiestZone(
+/** The position of the last of the most crowded voters; -1 without voters. */
+function lastOfMostCrowded(voters: readonly PlacementMember[]): number {
+  const crowdings = voters.map((voter) => crowding(voters, voter));
+  return crowdings.lastIndexOf(Math.max(...crowdings));
+}
+
+/** Of the members that are not `voters`, the one with the lowest id among those that are least crowded by `staying`. */
+function leastCrowdedSpare(
   alive: readonly PlacementMember[],
   voters: readonly PlacementMember[],
+  staying: readonly PlacementMember[],
 ): PlacementMember | undefined {
-  let best: PlacementMember | undefined;
-  let fewest = Number.POSITIVE_INFINITY;
-  for (const member of alive) {
-    if (voters.includes(member)) continue;
-    const count = inZone(voters, member.zone);
-    if (count >= fewest) continue;
-    best = member;
-    fewest = count;
-  }
-  return best;
+  const spares = alive.filter((member) => !voters.includes(member));
+  const crowdings = spares.map((spare) => crowding(staying, spare));
+  return spares[crowdings.indexOf(Math.min(...crowdings))];
 }

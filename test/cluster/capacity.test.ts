@@ -33,6 +33,20 @@ test("a cluster can lose a machine if majorities remain and its replicas fit els
   expect(capacityStatus(MAP, usageWith(40, MAP.members.slice(1)), reports).machineLoss).toBe("no-majority");
 });
 
+test("members on one host are lost together", () => {
+  const rows = [MAP.systemVoters, ...MAP.shards.map(({ wanted }) => wanted)];
+  const reports = new Map(
+    rows.map((voters, group) => [group, { isLeader: true, voters, votersOutgoing: [], lagging: [] }]),
+  );
+  const members = MAP.members.map((member, at) =>
+    at < 2 ? { ...member, address: { host: "10.0.9.9", port: 7946 + at } } : member,
+  );
+  expect(capacityStatus({ ...MAP, members }, usageWith(400), reports)).toMatchObject({
+    hosts: 3,
+    machineLoss: "no-majority",
+  });
+});
+
 test("replicas that are moving away take memory until they are gone", () => {
   const shard = MAP.shards.findIndex(({ wanted }) => !wanted.includes(idOf(1)));
   const moved = {

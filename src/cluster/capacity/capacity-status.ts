@@ -4,7 +4,7 @@ import { shardsOf } from "../../placement/shard-map.ts";
 import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";
-import { machineCount, machineOf, machineOfNode } from "../machine-members.ts";
+import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
 import { placementPlan } from "../rebalancing/placement-moves.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
 import { MoveBudget } from "./move-budget.ts";
@@ -32,7 +32,9 @@ export type LossOutcome = "safe" | "no-room" | "no-majority";
 export interface CapacityStatus {
   /** The machines that responded. */
   readonly machines: readonly MachineUsage[];
-  /** The result of losing any one machine. */
+  /** The number of different hosts that the members advertise. Absent in the status of a node before release 0.5.0. */
+  readonly hosts?: number;
+  /** The result of losing any one host, with all members on it. */
   readonly machineLoss: LossOutcome;
   /** The result of losing any one zone. null if no member has a zone. */
   readonly zoneLoss: LossOutcome | null;
@@ -46,8 +48,11 @@ type Reports = ReadonlyMap<number, GroupReport>;
 export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Reports): CapacityStatus {
   const used = new Map<NodeId, Usage>();
   const zones = new Map<string, Set<NodeId>>();
+  const hosts = new Map<string, Set<NodeId>>();
   for (const member of map.members) {
     const machine = machineOf(member);
+    const host = hostOf({ address: machineAddress(map, member) });
+    hosts.set(host, (hosts.get(host) ?? new Set<NodeId>()).add(machine));
     zones.set(member.zone, (zones.get(member.zone) ?? new Set<NodeId>()).add(machine));
     const shards = usage.members.get(member.nodeId)?.shards.values();
     if (shards !== undefined) used.set(machine, [...shards].reduce(addUsage, used.get(machine) ?? NO_USAGE));
@@ -68,7 +73,8 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
         keysMax: finite(limit?.entries),
       };
     }),
-    machineLoss: worstOf([...new Set(map.members.map(machineOf))].map((machine) => new Set([machine]))),
+    hosts: hosts.size,
+    machineLoss: worstOf([...hosts.values()]),
     zoneLoss: map.members.some(({ zone }) => zone !== "") ? worstOf([...zones.values()]) : null,
     unmetGoals: unmetGoals(map, usage),
   };

@@ -4,6 +4,7 @@
 import type { NodeId } from "../../base/ids.ts";
 import type { MapMember } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
+import { hostOf } from "../machine-members.ts";
 
 export class MemberFacts {
   readonly #members: ReadonlyMap<NodeId, MapMember>;
@@ -44,6 +45,11 @@ export class MemberFacts {
 
   machineOf(node: NodeId): string {
     return this.#members.get(node)?.worker?.machine ?? node;
+  }
+
+  hostOf(node: NodeId): string {
+    const member = this.#members.get(node);
+    return member === undefined ? node : hostOf(member);
   }
 
   zoneOf(node: NodeId): string {

@@ -29,9 +29,10 @@ export function repairOnly(
     const machines = kept.map((node) => facts.machineOf(node));
     const spares = planned.filter((node) => !machines.includes(facts.machineOf(node)));
     while (nodes.length < copies) {
-      // Zones that have no replica yet come first: the plan spread them over its own nodes, not over those that stay.
+      // Zones and hosts that have no replica yet come first: the plan spread them over its own nodes, not over those that stay.
       const spare =
         spares.find((node) => !nodes.some((other) => facts.zoneOf(other) === facts.zoneOf(node))) ??
+        spares.find((node) => !nodes.some((other) => facts.hostOf(other) === facts.hostOf(node))) ??
         spares[0];
       if (spare === undefined) break;
       nodes.push(spare);

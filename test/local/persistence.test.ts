@@ -70,6 +70,7 @@ async function crashedLog(fsync: string) {
   const bytes = readFileSync(file("log", 1));
   store.close();
   writeFileSync(file("log", 1), bytes);
+  rmSync(join(directory, "high-water"));
   return { bytes, ends };
 }
 
@@ -77,6 +78,7 @@ test("a log that ends in the middle of a write loses only that write, and can be
   const { bytes, ends } = await crashedLog("always");
   for (let length = ends[1]; length < ends[2]; length += 7) {
     writeFileSync(file("log", 1), bytes.subarray(0, length));
+    rmSync(join(directory, "high-water"), { force: true });
     const store = await open();
     store.set("d", "value");
     store.close();
@@ -132,7 +134,7 @@ test.each([
 ])("a snapshot that is %s is replaced by the one before it, with a warning", async (_, damage) => {
   await withSnapshots();
   expect(readdirSync(directory).sort().join(" ").replaceAll("0000000", "")).toBe(
-    "crema.json log-3 log-4 reserve snapshot-3 snapshot-4",
+    "crema.json high-water log-3 log-4 reserve snapshot-3 snapshot-4",
   );
   damage();
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
@@ -304,7 +306,8 @@ test("after a failed sync, writes are refused and reads go on, and the sync is n
   expect(() => store.set("c", "value")).toThrow(code("STORE_UNWRITABLE", { ambiguous: false }));
   expect([store.get("a"), store.get("c")]).toEqual(["value", null]);
   expect(() => store.close()).toThrow(code("STORE_UNWRITABLE"));
-  expect(sync).toHaveBeenCalledOnce();
+  const [[log]] = sync.mock.calls;
+  expect(sync.mock.calls.filter(([descriptor]) => descriptor === log)).toHaveLength(1);
   expect((await open()).get("a")).toBe("value");
 });
 

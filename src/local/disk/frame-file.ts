@@ -22,15 +22,15 @@ export class FrameFile {
   /** Bytes up to the end of the last complete frame. */
   length: number;
   syncedBytes = 0;
+  readonly salt: number;
   readonly #descriptor: number;
-  readonly #salt: number;
   #hasTornEnd = false;
 
   private constructor(path: string, descriptor: number, generation: number, salt: number, length: number) {
     this.path = path;
     this.#descriptor = descriptor;
     this.generation = generation;
-    this.#salt = salt;
+    this.salt = salt;
     this.length = length;
   }
 
@@ -81,7 +81,7 @@ export class FrameFile {
   /** Appends a frame whose header is still to be filled in. If it fails, it can be tried again. */
   append(frame: Buffer): void {
     if (this.#hasTornEnd) ftruncateSync(this.#descriptor, this.length);
-    sealFrame(frame, this.#salt, this.syncedBytes);
+    sealFrame(frame, this.salt, this.syncedBytes);
     this.#hasTornEnd = true;
     this.#writeAt(frame, this.length);
     this.#hasTornEnd = false;

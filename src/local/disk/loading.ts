@@ -28,7 +28,10 @@ export interface Loaded {
 export function load(engine: Engine, directory: StoreDirectory): Loaded {
   const snapshots = directory.generations("snapshot");
   const logs = directory.generations("log");
-  if (snapshots.length === 0 && logs.length === 0) return startEmpty(directory);
+  if (snapshots.length === 0 && logs.length === 0) {
+    directory.logEnd.verify(null);
+    return startEmpty(directory);
+  }
   const { base, snapshotBytes, failures } = loadNewestSnapshot(engine, directory, snapshots);
   const newest = Math.max(base, ...logs, ...snapshots);
   let logBytes = 0;
@@ -39,6 +42,8 @@ export function load(engine: Engine, directory: StoreDirectory): Loaded {
     previous = replayLog(engine, path, generation, previous, generation === newest);
     logBytes += previous.position;
   }
+  const { path, header, position } = previous as FrameReader;
+  directory.logEnd.verify({ generation: newest, salt: header.salt, syncedBytes: position });
   for (const { path } of failures) {
     process.emitWarning(`${path} is damaged; the store was loaded from earlier files`, {
       code: "CREMA_STORE_DAMAGED",
@@ -46,7 +51,6 @@ export function load(engine: Engine, directory: StoreDirectory): Loaded {
     });
     rmSync(path);
   }
-  const { path, header, position } = previous as FrameReader;
   return { log: FrameFile.resume(path, newest, header.salt, position), base, snapshotBytes, logBytes };
 }
 

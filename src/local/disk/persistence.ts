@@ -64,6 +64,7 @@ export class Persistence implements Journal {
     this.#settings = settings;
     this.#reserve = new ReserveFile(directory.reservePath);
     this.#log = loaded.log;
+    directory.logEnd.advance(this.#log);
     this.#base = loaded.base;
     this.#snapshotBytes = loaded.snapshotBytes;
     this.#logBytes = loaded.logBytes;
@@ -112,6 +113,7 @@ export class Persistence implements Journal {
       this.#dropSnapshot();
       const previous = this.#log;
       this.#log = this.#directory.clear(previous);
+      this.#directory.logEnd.advance(this.#log);
       previous.close();
       this.#reserve.shrink(reserveBytesFor(0, 0));
     } catch (error) {
@@ -320,6 +322,7 @@ export class Persistence implements Journal {
     if (this.#log.syncedBytes === this.#log.length) return;
     try {
       this.#log.sync();
+      this.#directory.logEnd.advance(this.#log);
       this.#counts.syncs++;
     } catch (error) {
       throw this.#fail(error, isAmbiguous);
@@ -367,6 +370,7 @@ export class Persistence implements Journal {
     try {
       previous.close();
       syncDirectoryOf(log.path);
+      this.#directory.logEnd.advance(log);
     } catch (error) {
       throw this.#fail(error);
     }

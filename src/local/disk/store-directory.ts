@@ -4,6 +4,7 @@
  *   crema.json      what this is, and in which format
  *   lock-<random>   the socket of the store that has it open
  *   log-<n>         changes, in the order of the generations n
+ *   high-water      how far the newest log is known to reach
  *   snapshot-<n>    the keys as they were while log n was written; valid together with the logs from n on
  *   reserve         space for logging deletions on a full disk
  *   cleared         only during `clear`: all logs and snapshots are void
@@ -28,6 +29,7 @@ import { isIncidentalFile } from "../../base/incidental-files.ts";
 import type { Part } from "../store-types.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { FrameFile, syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
+import { LogEndFile } from "./log-end-file.ts";
 
 const PRODUCT = "crema-node/local";
 const FORMAT = 1;
@@ -43,11 +45,21 @@ export type FileKind = "log" | "snapshot";
 
 export class StoreDirectory {
   readonly path: string;
-  readonly release: () => void;
+  readonly logEnd: LogEndFile;
+  readonly #unlock: () => void;
 
-  private constructor(path: string, release: () => void) {
+  private constructor(path: string, unlock: () => void) {
     this.path = path;
-    this.release = release;
+    this.logEnd = new LogEndFile(join(path, "high-water"));
+    this.#unlock = unlock;
+  }
+
+  release(): void {
+    try {
+      this.logEnd.close();
+    } finally {
+      this.#unlock();
+    }
   }
 
   /** Creates the directory if necessary, and locks it. A foreign or newer one is refused before anything in it changes. */

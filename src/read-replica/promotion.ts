@@ -22,6 +22,7 @@ export async function checkPromotion(replica: ReadReplica, force: boolean): Prom
   const override = "add --force to accept that";
   if (served === null)
     throw refused(`its copy is incomplete, and may hold parts of transactions; ${override}`);
+  if (replica.loss !== null) throw refused(`its stored copy has lost its latest writes; ${override}`);
   if (prefixes.length > 0) throw refused(`it holds only the prefixes ${prefixes.join(", ")}; ${override}`);
   const sign = await replica.link.signOfLife(source);
   if (sign !== null)

@@ -145,15 +145,32 @@ export class ReadReplica {
     this.#logStateChanges("loading");
   }
 
-  /** Resolves once there is a complete copy. Rejects if the source refuses this replica, or the copy exceeds the memory limit. */
+  /** Resolves once there is a complete copy. Rejects if the source refuses this replica or cannot repair its stored copy, or if the copy exceeds the memory limit. */
   async ready(options: Pick<CallOptions, "signal"> = {}): Promise<void> {
-    const isHopeless = (): boolean => this.#failure !== null && SETTINGS_AT_FAULT.has(this.#failure.code);
+    const isHopeless = (): boolean =>
+      this.#failure !== null && (SETTINGS_AT_FAULT.has(this.#failure.code) || this.loss !== null);
     await this.#conditions.until(
-      () => this.copy.served !== null || isHopeless(),
+      () => !this.#isLoading || isHopeless(),
       options,
       () => "",
     );
-    if (this.copy.served === null || this.#full !== null) throw this.#full ?? this.#failure;
+    if (this.#full !== null) throw this.#full;
+    if (this.loss !== null)
+      throw new CremaError(
+        "CREMA_STORE_DAMAGED",
+        `${this.loss}. Following the source failed: ${this.#failure?.message}`,
+        { cause: this.#failure },
+      );
+    if (this.#isLoading) throw this.#failure;
+  }
+
+  /** @see ReplicaStore.loss */
+  get loss(): string | null {
+    return this.#store?.loss ?? null;
+  }
+
+  get #isLoading(): boolean {
+    return this.copy.served === null || this.loss !== null;
   }
 
   /** Infinite if it is not known. */
@@ -165,10 +182,14 @@ export class ReadReplica {
   get refusal(): CremaError | null {
     if (this.#isClosed) return new CremaError("CREMA_CLOSED", "the replica is closed");
     if (this.#full !== null) return this.#full;
-    if (this.copy.served === null)
-      return new CremaError("CREMA_REPLICA_LOADING", "the replica is loading its copy of the cluster", {
-        retryable: true,
-      });
+    if (this.#isLoading)
+      return new CremaError(
+        "CREMA_REPLICA_LOADING",
+        this.loss ?? "the replica is loading its copy of the cluster",
+        {
+          retryable: true,
+        },
+      );
     const { maxLagMs } = this.#settings;
     if (maxLagMs === 0 || this.lagMs <= maxLagMs) return null;
     return new CremaError("CREMA_REPLICA_LAGGING", `${this.#lagText}; the maximum is ${maxLagMs} ms`, {
@@ -179,7 +200,7 @@ export class ReadReplica {
   get state(): ReplicaState {
     if (this.#full !== null) return "full";
     if (this.#replacedBy !== null) return "source-replaced";
-    if (this.copy.served === null) return "loading";
+    if (this.#isLoading) return "loading";
     return this.#reached.stream === this.#streams && this.#stream !== null && this.lagMs < DISCONNECTED_MS
       ? "following"
       : "disconnected";
@@ -192,6 +213,7 @@ export class ReadReplica {
       state === "disconnected" ? `${this.#lagText}${cause === undefined ? "" : `: ${cause}`}` : null,
       this.#failure?.message,
       this.#store?.problem,
+      this.loss,
     ];
     return {
       state,

@@ -15,6 +15,7 @@ import { FrameSplitter } from "../wire/changes/change-frame.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { ReplicaCopy, SourceFacts } from "./replica-copy.ts";
 import { describeCopy, loadFrame, snapshotOf } from "./stored-copy.ts";
+import { StoredEnd } from "./stored-end.ts";
 
 /** The pause between two synced writes to a log. */
 const FLUSH_MS = 100;
@@ -38,6 +39,7 @@ class Generation {
   readonly number: number;
   snapshotBytes = 0;
   logBytes = 0;
+  syncedBytes = 0;
   queue: Uint8Array[] = [];
   queuedBytes = 0;
   flushing: Promise<void> | null = null;
@@ -52,7 +54,10 @@ class Generation {
 export class ReplicaStore {
   /** Why the files do not follow the copy. */
   problem: string | null = null;
+  /** Why the loaded copy is older than the one that was stored; null if it is not, or has caught up since. */
+  loss: string | null = null;
   readonly #deps: StoreDeps;
+  readonly #end: StoredEnd;
   #current: Generation | null = null;
   /** Its snapshot is being written. Meanwhile both logs get all batches. */
   #next: Generation | null = null;
@@ -64,6 +69,7 @@ export class ReplicaStore {
 
   constructor(deps: StoreDeps) {
     this.#deps = deps;
+    this.#end = new StoredEnd(deps.files);
   }
 
   get isCurrent(): boolean {
@@ -91,6 +97,7 @@ export class ReplicaStore {
       const tail = names.includes(logName) ? await this.#read(logName, check) : null;
       generation.snapshotBytes = snapshot.bytes;
       generation.logBytes = tail?.bytes ?? 0;
+      generation.syncedBytes = generation.logBytes;
       generation.isEnded = tail?.damage != null;
       if (generation.isEnded)
         log(
@@ -100,6 +107,8 @@ export class ReplicaStore {
       this.#current = generation;
       asOfMs = tail?.asOfMs ?? snapshot.asOfMs;
     }
+    this.loss = this.#end.lossIn(names, { generation: generation.number, logBytes: generation.logBytes });
+    if (this.loss !== null) log("error", this.loss);
     await this.#removeAllBut(generation);
     return asOfMs;
   }
@@ -110,6 +119,8 @@ export class ReplicaStore {
     const nowMs = clock.nowMs();
     if (!continues) for (const each of [this.#current, this.#next]) if (each !== null) each.isEnded = true;
     if (!batch.position.isConsistent) return;
+    // A cut includes every write that the source had acknowledged when this process asked for it.
+    if (batch.cut > 0) this.loss = null;
     if (copy.source !== this.#loggedSource) this.#append(describeCopy(copy, prefixes));
     this.#loggedSource = copy.source;
     if (batch.events.length > 0 || nowMs - this.#loggedAtMs >= HEARTBEAT_MS) {
@@ -169,7 +180,10 @@ export class ReplicaStore {
     try {
       while (generation.queue.length > 0) {
         generation.queuedBytes = 0;
-        await files.append(`${generation.number}.log`, Buffer.concat(generation.queue.splice(0)));
+        const bytes = Buffer.concat(generation.queue.splice(0));
+        await files.append(`${generation.number}.log`, bytes);
+        generation.syncedBytes += bytes.length;
+        await this.#markEnd(generation);
         await new Promise<void>((resolve) => clock.setTimer(FLUSH_MS, resolve));
       }
     } catch (error) {
@@ -203,6 +217,7 @@ export class ReplicaStore {
       this.#current = next;
       this.#next = null;
       if (!next.isEnded) this.problem = null;
+      await this.#markEnd(next);
       await previous?.flushing;
     } catch (error) {
       this.#next = null;
@@ -212,6 +227,12 @@ export class ReplicaStore {
     snapshot.close();
     await this.#removeAllBut(this.#current).catch((error: unknown) => this.#report(error));
     this.#checkpoint = null;
+  }
+
+  /** A mark that shows a loss stays until the loss is repaired, so that a restart finds it again. */
+  async #markEnd(generation: Generation): Promise<void> {
+    if (generation !== this.#current || this.loss !== null) return;
+    await this.#end.advance({ generation: generation.number, logBytes: generation.syncedBytes });
   }
 
   async #removeAllBut(kept: Generation | null): Promise<void> {

@@ -6,10 +6,10 @@ import { onTestFinished } from "vitest";
 import { CremaNode, CremaReplica } from "../../src/index.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 
-export async function openNode(options = {}): Promise<CremaNode> {
+export async function openNode(options = {}, untilReady = true): Promise<CremaNode> {
   const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, shards: 4, ...options });
   onTestFinished(() => node.terminate());
-  await node.waitUntilReady();
+  if (untilReady) await node.waitUntilReady();
   return node;
 }
 

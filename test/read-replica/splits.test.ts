@@ -1,5 +1,5 @@
 /** Read replicas while the shards of their source split. */
-import { readFileSync, truncateSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { decodeBatch } from "../../src/changes/stream/batch-codec.ts";
@@ -86,6 +86,9 @@ it.each(["xxhash64", "crc16"])(
     await first.close();
     await source.terminate();
     cutAfterFirstSplit(join(dataDir, "copy", "1.log"));
+    // As after a crash, the rest was never synced.
+    for (const name of readdirSync(join(dataDir, "copy")))
+      if (name.endsWith(".end")) rmSync(join(dataDir, "copy", name));
 
     const replica = await openReplica(source, { dataDir });
     const { shards } = parsePosition(replica.status().position);

@@ -11,7 +11,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = Object.freeze([
     "replica-serves-while-loading",
     "A replica answers reads during its first copy: they see some shards and not others.",
     "read-replica.ts",
-    "if (this.#full !== null) return this.#full;\n    if (this.copy.served === null)",
+    "if (this.#full !== null) return this.#full;\n    if (this.#isLoading)",
     "if (this.#full !== null) return this.#full;\n    if (this.copy.source === null)",
   ),
   mutant(

@@ -4,9 +4,11 @@
  *   crema.json    what this is, and in which format
  *   lock/         held by the one process that uses it
  *   log/          the records, in LevelDB
+ *   high-water    how far the log is known to reach
+ *   members.json  what a node must know of its cluster even without the log
  *   checkpoints/  machines at some index, which records name
  *   archive/      what former ids left behind, or was damaged; the newest few
- *   copy/         only of a read replica, which has none of the three above
+ *   copy/         only of a read replica, which has no log, checkpoints or archive
  *
  * Node.js has no locks of its own, and LevelDB has one that ends with its process. So an empty database stands for the lock, and
  * is taken before anything else is looked at: what another process is writing must not be taken for damaged.
@@ -24,6 +26,8 @@ import { isIncidentalFile } from "../base/incidental-files.ts";
 import { errorCode } from "../base/system-error.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
+import { DiskNoteFile } from "./disk-note-file.ts";
+import { LOG_END_FILE } from "./log-end.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { storeError } from "./store-error.ts";
 
@@ -34,8 +38,9 @@ const PRODUCTS: Readonly<Record<DirectoryRole, string>> = {
   member: "crema-node",
   replica: "crema-read-replica",
 };
+const NOTES = "members.json";
 /** What a member keeps. In a replica's directory it is left over from a promotion that was not committed. */
-const MEMBER_DATA: readonly string[] = ["log", "checkpoints", "eventual", "archive"];
+const MEMBER_DATA: readonly string[] = ["log", LOG_END_FILE, NOTES, "checkpoints", "eventual", "archive"];
 const DESCRIPTION = "crema.json";
 /** What may lie in a folder that is not described yet: what a crash of the first start left. */
 const MAY_BE_THERE: readonly string[] = ["lock", `${DESCRIPTION}.tmp`];
@@ -43,6 +48,7 @@ const ARCHIVES_KEPT = 3;
 
 export class DataDirectory implements StoreFormat {
   readonly path: string;
+  readonly notes: DiskNoteFile;
   readonly #lock: Level;
   #version: number;
   #role: DirectoryRole;
@@ -50,6 +56,7 @@ export class DataDirectory implements StoreFormat {
   private constructor(path: string, lock: Level, version: number, role: DirectoryRole) {
     this.#role = role;
     this.path = path;
+    this.notes = new DiskNoteFile(join(path, NOTES));
     this.#lock = lock;
     this.#version = version;
   }
@@ -73,6 +80,7 @@ export class DataDirectory implements StoreFormat {
         else await formatOf(absolute, role);
         if (role === "replica") await directory.discardMemberData();
         else await rm(directory.copyPath, { recursive: true, force: true });
+        await directory.notes.load();
       } catch (error) {
         await directory.close();
         throw error;
@@ -102,6 +110,8 @@ export class DataDirectory implements StoreFormat {
   async discardMemberData(): Promise<void> {
     // The file decides: a commit that failed may have renamed it nevertheless.
     await formatOf(this.path, "replica");
+    await this.notes.idle;
+    this.notes.text = null;
     for (const name of MEMBER_DATA) await rm(join(this.path, name), { recursive: true, force: true });
   }
 
@@ -128,15 +138,17 @@ export class DataDirectory implements StoreFormat {
     this.#version = version;
   }
 
-  /** Puts log and checkpoints aside, so that the next to use this folder is a new node. Answers where they are. */
+  /** Moves log and checkpoints into a data directory of their own, so that the next to use this folder is a new node. Returns its path. */
   async archive(why: string): Promise<string> {
     const name = `${new Date().toISOString().replaceAll(":", "").replace(/\..*/, "")}-${why}`;
     const archives = join(this.path, "archive");
     try {
+      await this.notes.idle;
       const target = await freshFolder(archives, name);
-      for (const folder of ["log", "checkpoints"])
-        await rename(join(this.path, folder), join(target, folder)).catch(ignoreMissing);
-      await syncFolder(target);
+      // The mark goes last: without it, a damaged log that a crash has left here would be believed.
+      for (const name of ["log", "checkpoints", LOG_END_FILE])
+        await rename(join(this.path, name), join(target, name)).catch(ignoreMissing);
+      await describe(target, this.#version, "member");
       await syncFolder(this.path);
       const names = (await readdir(archives)).filter((name) => !isIncidentalFile(name));
       for (const old of names.sort().slice(0, -ARCHIVES_KEPT))
@@ -150,8 +162,9 @@ export class DataDirectory implements StoreFormat {
   }
 
   /** Lets go of the lock. Idempotent. */
-  close(): Promise<void> {
-    return this.#lock.close();
+  async close(): Promise<void> {
+    await this.notes.idle;
+    await this.#lock.close();
   }
 }
 

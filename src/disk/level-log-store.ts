@@ -5,7 +5,7 @@
  *
  * Invariant: a record is dropped, and a file removed, only after the record that replaces it is as durable as any.
  */
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { GroupId } from "../base/ids.ts";
 import type {
   Checkpoint,
@@ -39,6 +39,7 @@ import type { DiskOptions } from "./disk-options.ts";
 import { FreeSpace } from "./free-space.ts";
 import { LateSync } from "./late-sync.ts";
 import type { RecordDatabase } from "./level-database.ts";
+import { LOG_END_FILE, LogEnd } from "./log-end.ts";
 import { finishReplay, readLog } from "./read-log.ts";
 import { RecordQueue } from "./record-queue.ts";
 import { SlotFile } from "./slot-file.ts";
@@ -96,6 +97,7 @@ export class LevelLogStore implements LogStore {
   /** Beside the log: what it may not wait for. */
   readonly #slots: SlotFile;
   readonly #mark: SyncMark;
+  readonly #end: LogEnd;
   /** null: everything is synced before it is confirmed. */
   readonly #lateSync: LateSync | null;
   readonly #newVotes = new NewVotes();
@@ -132,6 +134,7 @@ export class LevelLogStore implements LogStore {
     });
     this.#slots = new SlotFile(join(parts.logPath, "synced"));
     this.#mark = new SyncMark(parts.logPath, this.#slots);
+    this.#end = new LogEnd(join(dirname(parts.logPath), LOG_END_FILE), (message) => log("warn", message));
     this.#lateSync = this.#lateSyncOf(parts);
     this.#queue = new RecordQueue({
       database: parts.database,
@@ -169,6 +172,7 @@ export class LevelLogStore implements LogStore {
         log,
       });
       const replayed = await finishReplay(replay, this.#database, (file) => this.#files.damage(file));
+      await this.#end.verify(replayed.node?.nodeId ?? null, replay.index.lastSequence);
       this.#index = replay.index;
       this.#sequence = replay.index.lastSequence;
       this.#node = replayed.node;
@@ -259,6 +263,7 @@ export class LevelLogStore implements LogStore {
       await this.#files.idle();
       await this.#database.close();
       await this.#slots.close();
+      await this.#end.close();
     }
   }
 
@@ -266,7 +271,7 @@ export class LevelLogStore implements LogStore {
     if (fsync.type === "always") return null;
     return new LateSync({
       database,
-      mark: this.#mark,
+      mark: { write: (marked) => this.#mark.write(marked).then(() => this.#synced(marked.to)) },
       keepVotes: (votes) => this.#slots.write(voteCells(votes)),
       intervalMs: fsync.type === "interval" ? fsync.intervalMs : null,
       onFailed: (error) => this.#queue.fail(error),
@@ -278,6 +283,11 @@ export class LevelLogStore implements LogStore {
     const { firstSequence: from, lastSequence: to } = this.#index;
     if (this.#lateSync === null) await this.#mark.write({ to: EVERY_RECORD, from });
     else await this.#lateSync.opened({ to, from });
+    this.#synced(to);
+  }
+
+  #synced(sequence: number): void {
+    if (this.#node !== null) this.#end.advance(this.#node.nodeId, sequence);
   }
 
   #append(changes: readonly StoreChange[], done: StoreDone): void {
@@ -292,6 +302,7 @@ export class LevelLogStore implements LogStore {
       if (error === null) {
         this.#index.note(record.sequence, record.bytes.length, record.sections);
         this.#confirmedSequence = record.sequence;
+        if (this.#lateSync === null) this.#synced(record.sequence);
         this.#confirmed(changes);
       }
       done(error);

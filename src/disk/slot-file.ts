@@ -45,8 +45,8 @@ export class SlotFile {
     return found;
   }
 
-  /** Durable when it resolves. Not two at a time for one cell. */
-  async write(cells: ReadonlyMap<number, Uint8Array>): Promise<void> {
+  /** Durable when it resolves, unless `sync` is false. Not two at a time for one cell. */
+  async write(cells: ReadonlyMap<number, Uint8Array>, sync = true): Promise<void> {
     this.#file ??= this.#open().catch((error: unknown) => {
       this.#file = null;
       throw error;
@@ -58,7 +58,7 @@ export class SlotFile {
       const at = (cell * SLOTS + (turn % SLOTS)) * SLOT_BYTES;
       await file.write(encode(turn, content), 0, SLOT_BYTES, at);
     }
-    await file.datasync();
+    if (sync) await file.datasync();
   }
 
   /** Idempotent. */

@@ -20,6 +20,7 @@ import { Random } from "../../src/base/random.ts";
 import { DEFAULT_DISK_OPTIONS } from "../../src/disk/disk-options.ts";
 import { LevelDatabase } from "../../src/disk/level-database.ts";
 import { LevelLogStore } from "../../src/disk/level-log-store.ts";
+import { LOG_END_FILE } from "../../src/disk/log-end.ts";
 import { amount } from "../support/amount.ts";
 import { LevelSubject } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";
@@ -49,6 +50,8 @@ beforeAll(async () => {
   }
   await store.close();
   cpSync(subject.root, original, { recursive: true });
+  // As after a crash, in which any of the last records may have been torn.
+  rmSync(join(original, LOG_END_FILE));
   await subject.dispose();
 });
 

@@ -30,6 +30,7 @@ export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
     case "shard-quarantined":
     case "shard-recovered":
     case "store-damaged":
+    case "writes-discarded":
       return "warn";
     default:
       return "info";

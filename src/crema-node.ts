@@ -10,6 +10,7 @@ import type { Address } from "./base/address.ts";
 import { CremaError } from "./base/errors.ts";
 import type { ClusterId, NodeId } from "./base/ids.ts";
 import type { RecoveryPlan } from "./cluster/recovery/recovery-plan.ts";
+import type { DiscardedWrites } from "./cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "./cluster/upgrade.ts";
 import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
@@ -62,10 +63,11 @@ export class CremaNode extends CremaCache {
 
   /**
    * Opens a node, and resolves once it is a member and knows the cluster map. Without seeds it founds a cluster, unless
-   * a running cluster had a member at its address. With seeds it waits for one of them without a time limit.
+   * a running cluster had a member at its address. With seeds it waits for one of them without a time limit. Without
+   * `onLog`, a process warning says after 5 s what it is waiting for.
    *
    * With `dataDir` the node resumes the identity stored there. If that store can no longer be trusted, it is archived
-   * and the node rejoins as a new member, which requires a seed.
+   * and the node rejoins as a new member, which requires another member.
    *
    * Rejects with `TypeError` or `RangeError` for invalid options, and with CREMA_ADDRESS_IN_USE,
    * CREMA_ADDRESS_UNAVAILABLE, CREMA_INSECURE_HOST, CREMA_ABORTED, CREMA_ID_CONFLICT, CREMA_STORE_LOCKED,
@@ -197,6 +199,11 @@ export class CremaNode extends CremaCache {
     return this.#running.recover(lost);
   }
 
+  /** Removes the reports in `discarded` of the status, and returns them. Rejects with CREMA_NO_LEADER. */
+  acknowledgeDiscarded(): Promise<readonly DiscardedWrites[]> {
+    return this.#running.acknowledgeDiscarded();
+  }
+
   /** Returns the shards that cannot apply a log entry, and what `skipEntry` would skip in each. */
   skipPlan(): Promise<readonly SkipPlan[]> {
     return this.#running.node.quarantines.plan();
@@ -292,16 +299,25 @@ export class CremaNode extends CremaCache {
     return shardsOf(node.control.map).groups.map((group) => node.leaderOf(group));
   }
 
-  /** Resolves when this node knows a leader for every shard, and has replayed the logs of those it leads. Rejects with CREMA_NOT_READY after `timeoutMs` (default 30,000). */
-  async waitUntilReady(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    if (await this.#running.node.waitFor(() => this.#running.node.notReadyReason() === null, timeoutMs)) {
+  /**
+   * Resolves when this node can serve every shard and holds the replicas that the cluster needs from it, so that the next node of a
+   * rolling restart may be stopped. Rejects with CREMA_NOT_READY after `timeoutMs`. The default is 30,000, and longer while replicas are
+   * being copied.
+   */
+  async waitUntilReady(timeoutMs?: number): Promise<void> {
+    const running = this.#running;
+    const isReady = (): boolean => running.node.notReadyReason() === null;
+    const isCopying = (): boolean => running.node.startGate.isCopying && !running.node.lifecycle.isEnding;
+    do await running.node.waitFor(isReady, timeoutMs ?? READY_TIMEOUT_MS);
+    while (timeoutMs === undefined && !isReady() && isCopying());
+    if (isReady()) {
       // Whoever listens hears it first.
       this.#running.node.sweep.checkReadiness();
       return;
     }
     throw new CremaError(
       "CREMA_NOT_READY",
-      `not ready within ${timeoutMs} ms: ${this.#running.node.notReadyReason()}`,
+      `not ready within ${timeoutMs ?? READY_TIMEOUT_MS} ms: ${this.#running.node.notReadyReason()}`,
       { retryable: true },
     );
   }
@@ -318,10 +334,12 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Joins the cluster of one of `seeds`. A node that is waiting for a cluster tries them at once. A node that is alone
-   * in its own cluster and has had no writes abandons it and joins under a new id; with `force` it also discards its
-   * data. Otherwise the nodes at `seeds` join this node's cluster, if they are waiting for one or are alone in an empty
-   * one. If neither side can move, it rejects with CREMA_CLUSTER_MISMATCH.
+   * Brings this node into one cluster with all nodes at `seeds` that respond. The list may include this node, and all nodes may call
+   * this at the same time. A node that is alone in its cluster and has had no writes abandons it, and joins under a new id. With
+   * `force`, this node also discards its data.
+   *
+   * Rejects with CREMA_CLUSTER_MISMATCH if two of the clusters have data or several members, with CREMA_TIMEOUT or CREMA_UNREACHABLE
+   * if no node responds, and with CREMA_CLOSED after `leave`. Nothing has changed then, unless the error is `ambiguous`.
    */
   async join(
     seeds: readonly (string | Address)[],
@@ -370,7 +388,8 @@ export class CremaNode extends CremaCache {
 
   /**
    * Stops gracefully. A durable node transfers its leaderships, remains a member, and resumes when it is restarted on
-   * its `dataDir`. An in-memory node leaves the cluster; after `drainTimeoutMs` it stops and logs what is lost,
+   * its `dataDir`. If other members stop too, it first hands over the votes that majorities need. An in-memory node, or one with
+   * `leaveOnStop`, leaves the cluster; after `drainTimeoutMs` it stops and logs what is lost,
    * unless a healthy member is still taking over its last copies.
    * With `backupTo`, it rejects with CREMA_STORE_UNWRITABLE if the final backup has failed. The node is closed even then.
    */

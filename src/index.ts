@@ -45,6 +45,7 @@ export type {
 } from "./cluster/rebalancing/rebalance-progress.ts";
 export type { RecoveryPlan, RecoveryStep } from "./cluster/recovery/recovery-plan.ts";
 export type { SeedProvider, SeedRequest } from "./cluster/seeds/seed-provider.ts";
+export type { DiscardedWrites } from "./cluster/settings/discard-reports.ts";
 export type { OldMember, UpgradePlan } from "./cluster/upgrade.ts";
 export {
   DEFAULT_CLUSTER_PORT,

@@ -9,6 +9,7 @@ import type {
   ChangeBatch,
   ClusterId,
   ClusterStatus,
+  DiscardedWrites,
   KeyspaceStatus,
   NodeEvent,
   Promoted,
@@ -205,6 +206,11 @@ export class ClusterHttp {
   async recover(lost: readonly string[]): Promise<RecoveryPlan> {
     const plan: RecoveryPlan = this.parse((await this.#order("/admin/recover", { lost })).toString());
     return plan;
+  }
+
+  /** Removes the reports of discarded writes from the status, and returns them. */
+  async acknowledgeDiscarded(): Promise<{ readonly acknowledged: readonly DiscardedWrites[] }> {
+    return this.parse((await this.#order("/admin/recover/acknowledge", {})).toString());
   }
 
   /** What {@link skipEntry} would do to each quarantined shard. */

@@ -2,6 +2,7 @@
  * `crema recover`: what to do when a majority is lost for good, or a shard cannot apply a log entry. Without `--force` it only tells what it would do.
  */
 import type { RecoveryPlan, SkipPlan } from "../../src/index.ts";
+import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { recoveryLines } from "./recovery-view.ts";
 import { skipLines, skippedLine } from "./skip-view.ts";
@@ -18,6 +19,11 @@ export const recoverCommand: OperatorCommand = {
         "remove unreachable members and continue with the remaining replicas; skip log entries that keep a shard quarantined",
       placeholder: null,
     },
+    {
+      name: "acknowledge",
+      meaning: "clear the reports of discarded writes, which fail 'crema status --check' for 24 hours",
+      placeholder: null,
+    },
     JSON_FLAG,
   ],
   examples: [
@@ -26,8 +32,20 @@ export const recoverCommand: OperatorCommand = {
   ],
   async run(given, context) {
     const { cluster, colours, stdout } = context;
-    const [plan, { members, shards }] = await Promise.all([cluster.recoveryPlan(), cluster.status()]);
     const isJson = given.flags.json !== undefined;
+    if (given.flags.acknowledge !== undefined) {
+      if (given.flags.force !== undefined)
+        throw new UsageError("--acknowledge cannot be combined with --force");
+      const done = await cluster.acknowledgeDiscarded();
+      const { length } = done.acknowledged;
+      stdout.write(
+        isJson
+          ? json(done)
+          : `Acknowledged ${length} ${length === 1 ? "report" : "reports"} of discarded writes.\n`,
+      );
+      return 0;
+    }
+    const [plan, { members, shards }] = await Promise.all([cluster.recoveryPlan(), cluster.status()]);
     // A skip needs a majority, so lost majorities come first.
     if (plan.steps.length === 0 && shards.some(({ quarantined }) => quarantined !== undefined)) {
       const skips = await cluster.skipPlan();

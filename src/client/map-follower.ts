@@ -10,6 +10,7 @@ import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
+import { descendsFrom, isLater, timelineOf } from "../cluster/recovery/timeline.ts";
 import { SeedPoller } from "../cluster/seeds/seed-poller.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { DEFAULT_CLUSTER_PORT } from "../config/options.ts";
@@ -200,7 +201,8 @@ export class MapFollower {
     const { value, speaks, remote } = await this.#parts.calls.callAddress(
       address,
       METHOD_FETCH,
-      this.#known,
+      // The map of a superseded timeline may have the higher version.
+      this.#map?.recoveries === undefined ? this.#known : 0,
       options,
     );
     if (speaks < SINCE.clients) throw tooOld(formatAddress(address));
@@ -226,9 +228,13 @@ export class MapFollower {
     const map = decodeMap(answer);
     if (map.clusterVersion < SINCE.clients) throw tooOld("a member of this cluster");
     // Somebody else may have the address of a node that was named.
-    if (this.#map !== null && (map.clusterId !== this.#map.clusterId || map.version <= this.#map.version))
-      return;
     const previous = this.#map;
+    if (previous !== null && !isLater(map, previous)) return;
+    // Sessions and terms of a diverged timeline mean as little as those of another cluster.
+    if (previous !== null && !descendsFrom(map, timelineOf(previous))) {
+      this.#parts.onSuccessor(map, previous);
+      return;
+    }
     this.#map = map;
     this.#parts.onMap(map, previous);
   }

@@ -11,7 +11,7 @@ import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
 import { Keyspaces } from "../eventual-api/keyspaces.ts";
 import { type ClientPorts, type ClientSettings, ClusterClient } from "./cluster-client.ts";
 
-/** The client's cluster was replaced by a new one, which has none of the old data unless a backup was restored. */
+/** The client's cluster was replaced by a new one, which has none of the old data unless a backup was restored. The ids are equal if a later recovery has superseded the client's side of the cluster. */
 export interface RejoinedEvent {
   readonly type: "rejoined";
   readonly clusterId: ClusterId;
@@ -71,7 +71,8 @@ export class RejoiningClient {
     const previous = this.#current;
     this.#current = this.#open();
     this.#current.adopt(map);
-    const message = `cluster ${previousClusterId} was replaced by cluster ${map.clusterId}`;
+    const by = map.clusterId === previousClusterId ? "a later recovery" : `cluster ${map.clusterId}`;
+    const message = `cluster ${previousClusterId} was replaced by ${by}`;
     previous.abandon(new CremaError("CREMA_NOT_READY", message, { retryable: true }));
     const event: RejoinedEvent = { type: "rejoined", clusterId: map.clusterId, previousClusterId };
     // Each listener runs by itself: one that throws disturbs neither the client nor the others.

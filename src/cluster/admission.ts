@@ -25,6 +25,7 @@ import {
 } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
+import { acceptsState } from "./recovery/timeline.ts";
 import type { SystemGroup } from "./system-group.ts";
 
 const METHOD_JOIN = "cluster.join";
@@ -61,6 +62,9 @@ export class Admission {
       const identity = reader.remaining > 0 ? withWorker(reader, plain) : plain;
       reader.expectEnd();
       this.#refuseTooOld(from, speaks);
+      const { map } = parts.store;
+      if (map !== null && from.clusterId !== null && !acceptsState(map, from.node, from.timeline))
+        throw new CremaError("CREMA_REMOVED", `a recovery has superseded the state of node ${from.node}`);
       return this.#admit(identity, formerBoots, speaks);
     });
   }

@@ -12,7 +12,7 @@ export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
 
 /** A client must not see password hashes, and refuses a map with a field or cluster version that it does not know. */
 export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
-  const { shared, raisedFrom: _, ...forClients } = map;
+  const { shared, raisedFrom: _, recoveries, ...forClients } = map;
   const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
   const ancestors = speaks >= SINCE.backupClaims ? shared?.restore.get(ANCESTORS) : undefined;
   const restore = new Map(ancestors === undefined ? [] : [[ANCESTORS, ancestors]]);
@@ -22,6 +22,7 @@ export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
       ? { shared: { ...settingsForClients(shared), restore } }
       : {}),
     ...(speaks >= SINCE.workers ? {} : { members: map.members.map(({ worker: _, ...member }) => member) }),
+    ...(recoveries !== undefined && speaks >= SINCE.timelines ? { recoveries } : {}),
     clusterVersion: Math.min(speaks, map.clusterVersion),
   };
 }

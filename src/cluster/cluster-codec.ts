@@ -22,16 +22,19 @@ import {
 import { isDoubled } from "../placement/shard-tree.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
+import { readTimeline, writeTimeline } from "../wire/handshake-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type {
   ClusterMap,
   MapMember,
   MapMemberState,
   MemberIdentity,
+  RecoveryRecord,
   ShardPlacement,
   SplitProgress,
 } from "./cluster-map.ts";
 import type { MapCommand, WantedReplicas } from "./map-command.ts";
+import { LOST_ADDRESSES_MAX, RECOVERIES_KEPT } from "./recovery/timeline.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { readChanges, readSettings, writeChanges, writeSettings } from "./settings/shared-settings.ts";
 
@@ -69,6 +72,8 @@ const WORKERS = 8;
 /** `foundingShards` follows, after the workers; and then the split in progress. */
 const HAS_SPLIT = 16;
 const SPLITTING = 32;
+/** The recoveries follow last. */
+const RECOVERED = 64;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -93,13 +98,16 @@ export function encodeMap(map: ClusterMap): Uint8Array {
     (map.raisedFrom === undefined ? 0 : RAISED) |
     (map.members.some(({ worker }) => worker !== undefined) ? WORKERS : 0) |
     (map.foundingShards === undefined ? 0 : HAS_SPLIT) |
-    (map.split === undefined ? 0 : SPLITTING);
+    (map.split === undefined ? 0 : SPLITTING) |
+    (map.recoveries === undefined ? 0 : RECOVERED);
   if (flags !== 0) writer.u8(flags);
   if (map.shared !== undefined) writeSettings(writer, map.shared);
   if (map.raisedFrom !== undefined) writer.u8(map.raisedFrom);
   if ((flags & WORKERS) !== 0) for (const member of map.members) writeWorker(writer, member);
   if (map.foundingShards !== undefined) writer.varint(map.foundingShards);
   if (map.split !== undefined) writeSplit(writer, map.split);
+  if (map.recoveries !== undefined) writer.varint(map.recoveries.length);
+  for (const record of map.recoveries ?? []) writeRecovery(writer, record);
   return writer.take();
 }
 
@@ -127,7 +135,12 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
   }
   const flags =
     reader.remaining > 0
-      ? within(reader, reader.u8(), CRC16, CRC16 | SHARED | RAISED | WORKERS | HAS_SPLIT | SPLITTING)
+      ? within(
+          reader,
+          reader.u8(),
+          CRC16,
+          CRC16 | SHARED | RAISED | WORKERS | HAS_SPLIT | SPLITTING | RECOVERED,
+        )
       : 0;
   const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
   const raised = (flags & RAISED) === 0 ? {} : { raisedFrom: readFactor(reader) };
@@ -136,6 +149,10 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
   const founding = (flags & HAS_SPLIT) === 0 ? {} : { foundingShards: readCount(reader) };
   if (!isDoubled(founding.foundingShards ?? shardCount, shardCount)) reader.fail("invalid number of shards");
   const splitting = (flags & SPLITTING) === 0 ? {} : { split: readSplit(reader) };
+  const recovered =
+    (flags & RECOVERED) === 0
+      ? {}
+      : { recoveries: Array.from({ length: reader.count(11, RECOVERIES_KEPT) }, () => readRecovery(reader)) };
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
@@ -144,6 +161,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     ...raised,
     ...founding,
     ...splitting,
+    ...recovered,
     version,
     clusterVersion,
     placementVersion,
@@ -196,6 +214,7 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writeWanted(writer, command.shards);
       writeNodes(writer, command.systemVoters);
       if (command.type === "begin-recovery") writer.varint(command.mapVersion);
+      if (command.record !== undefined) writeRecovery(writer, command.record);
       break;
     case "change-shared":
       writer.varint(command.basedOn);
@@ -237,6 +256,7 @@ export function decodeMapCommand(bytes: Uint8Array): MapCommand {
 /** The cluster version that `command` needs. */
 export function versionOf(command: MapCommand): number {
   if (command.type === "raise-cluster-version") return command.clusterVersion;
+  if ("record" in command) return SINCE.timelines;
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
@@ -298,9 +318,9 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       const lost = readNodes(reader, MEMBERS_MAX);
       const shards = readWanted(reader);
       const removal = { lost, shards, systemVoters: readNodes(reader, SYSTEM_VOTERS_MAX) };
-      return type === "remove-lost"
-        ? { type, ...removal }
-        : { type, ...removal, mapVersion: reader.varint() };
+      const command =
+        type === "remove-lost" ? { type, ...removal } : { type, ...removal, mapVersion: reader.varint() };
+      return since >= SINCE.timelines ? { ...command, record: readRecovery(reader) } : command;
     }
     case "change-shared":
       return { type, basedOn: reader.varint(), changes: readChanges(reader) };
@@ -319,6 +339,28 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
     default:
       return unreachable(type);
   }
+}
+
+function writeRecovery(writer: ByteWriter, record: RecoveryRecord): void {
+  writeTimeline(writer, record);
+  writer.varint(record.lost.length);
+  for (const address of record.lost) writeAddress(writer, address);
+  writer.varint(record.forkPoints.length);
+  for (const { lastTerm, lastIndex } of record.forkPoints) {
+    writer.varint(lastTerm);
+    writer.varint(lastIndex);
+  }
+}
+
+function readRecovery(reader: ByteReader): RecoveryRecord {
+  return {
+    ...readTimeline(reader),
+    lost: Array.from({ length: reader.count(3, LOST_ADDRESSES_MAX) }, () => readAddress(reader)),
+    forkPoints: Array.from({ length: reader.count(2, SHARDS_MAX) }, () => ({
+      lastTerm: reader.varint(),
+      lastIndex: reader.varint(),
+    })),
+  };
 }
 
 function writeSplit(writer: ByteWriter, { target, isPaused, isDoubling }: SplitProgress): void {

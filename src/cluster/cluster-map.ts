@@ -6,6 +6,7 @@
 import type { Address } from "../base/address.ts";
 import type { BootNonce, ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { PlacementMember } from "../placement/placement-member.ts";
+import type { Timeline } from "../wire/handshake-codec.ts";
 import type { SharedSettings } from "./settings/shared-settings.ts";
 
 /** `dead`: declared by the system leader after gossip and a grace. `draining`: asked to leave. Both hold no new replica. */
@@ -66,6 +67,20 @@ export interface SplitProgress {
   readonly isDoubling: boolean;
 }
 
+/** The last entry of a Raft log. */
+export interface LogPosition {
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+}
+
+/** One forced recovery. @see recovery/timeline.ts */
+export interface RecoveryRecord extends Timeline {
+  /** The machines that it gave up. Members keep looking there, so that a machine which returns learns of it. */
+  readonly lost: readonly Address[];
+  /** By shard, the end of the furthest surviving log. Empty in old records. */
+  readonly forkPoints: readonly LogPosition[];
+}
+
 export interface ClusterMap {
   /** 1, 2, 3, ...: every change has its own. */
   readonly version: number;
@@ -93,6 +108,8 @@ export interface ClusterMap {
   readonly members: readonly MapMember[];
   /** Ids that were members once, the newest last, bounded: so that one of them can be told so. */
   readonly removed: readonly NodeId[];
+  /** The latest forced recoveries, the newest last. Absent until the first. Needs `SINCE.timelines`. */
+  readonly recoveries?: readonly RecoveryRecord[];
   /** Who should vote in the system group; the first is the preferred leader. */
   readonly systemVoters: readonly NodeId[];
   /** By shard id. */

@@ -21,7 +21,13 @@ import type { Rpc } from "../transport/rpc.ts";
 import { Admission } from "./admission.ts";
 import { UsagePoll } from "./capacity/usage-poll.ts";
 import { decodeMap } from "./cluster-codec.ts";
-import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
+import {
+  type ClusterMap,
+  findMember,
+  type MapMember,
+  type MemberIdentity,
+  type WorkerIdentity,
+} from "./cluster-map.ts";
 import { type ControlOptions, gossipView } from "./control-situation.ts";
 import type { FoundingValue } from "./founding/founding.ts";
 import { foundingMap } from "./founding/initial-map.ts";
@@ -35,6 +41,7 @@ import { type RebalanceProgress, rebalanceProgress } from "./rebalancing/rebalan
 import { ReplicaCleanup } from "./rebalancing/replica-cleanup.ts";
 import { ReplicaDriver } from "./rebalancing/replica-driver.ts";
 import { Recovery, type RecoveryParts } from "./recovery/recovery.ts";
+import { descendsFrom, isSuperseded, timelineOf } from "./recovery/timeline.ts";
 import { ReportBoard } from "./report-board.ts";
 import { type GatheredReports, ReportGathering } from "./report-gathering.ts";
 import { SettingsWriter } from "./settings/settings-writer.ts";
@@ -69,6 +76,8 @@ export interface ControlPlaneParts {
   readonly onCluster: (clusterId: ClusterId, founded: boolean) => void;
   /** The map no longer lists this node although it did not leave. */
   readonly onRemoved: () => void;
+  /** The timeline of `successor` has left this node behind. The node may close in this call. */
+  readonly onSuperseded: (successor: ClusterMap) => void;
   readonly onRecovered: RecoveryParts["onRecovered"];
   readonly onReplicaClosed: (group: GroupId) => void;
   /** Why nobody may join through this node, for people; null when everybody may. */
@@ -100,6 +109,8 @@ export class ControlPlane {
   /** When this process entered its cluster, on the monotonic clock. */
   enteredAtMs = Number.NEGATIVE_INFINITY;
   #clusterId: ClusterId | null = null;
+  /** The map with which this node enters its cluster, until the store has one. */
+  #firstMap: ClusterMap | null = null;
   #removed: ReadonlySet<NodeId> = new Set();
   #listed = false;
   #leaving = false;
@@ -111,6 +122,15 @@ export class ControlPlane {
     const { groups, calls, clock } = parts;
     const self = this.#self;
     this.store = new MapStore((map, previous) => this.#mapChanged(map, previous));
+    this.store.onFork = (map, previous) => {
+      if (isSuperseded(self, previous, map)) parts.onSuperseded(map);
+      return !this.#closed && descendsFrom(map, timelineOf(previous));
+    };
+    // Leaders and map versions of a superseded timeline may be higher than those of this one, and would displace them.
+    parts.gossip.trustsRumoursOf = (sender) => {
+      const map = this.map ?? this.#firstMap;
+      return map?.recoveries === undefined || (sender !== null && findMember(map, sender) !== null);
+    };
     this.system = new SystemGroup({ self, groups, calls, clock, candidates: () => this.#systemCandidates() });
     this.driver = new ReplicaDriver({
       self,
@@ -192,7 +212,9 @@ export class ControlPlane {
       system: this.system,
       map: () => this.map,
       spread: this.#spread,
-      force: (group, ballot) => groups.force(group, () => this.#replicas.machineFor(group), ballot),
+      random: parts.random,
+      force: (group, ballot, first) =>
+        groups.force(group, () => this.#replicas.machineFor(group), ballot, first),
       settings: () => this.settings,
       onRecovered: parts.onRecovered,
       log: parts.log,
@@ -266,6 +288,7 @@ export class ControlPlane {
     refuseDamage(past.damaged, known, this.#self);
     this.#parts.groups.recall(past.tombstones);
     for (const damaged of past.damaged) this.#parts.groups.bury(damaged);
+    this.#firstMap = known;
     this.#enterCluster(clusterId, false);
     const machine = this.#replicas.reopen(past.groups, known);
     if (known !== null) this.store.offer(known);
@@ -290,6 +313,7 @@ export class ControlPlane {
     if (!this.#parts.storeVersion.has(map.clusterVersion))
       await this.#parts.storeVersion.reach(map.clusterVersion);
     if (this.#closed) return;
+    this.#firstMap = map;
     this.#enterCluster(map.clusterId, false);
     this.store.offer(map);
   }
@@ -304,6 +328,11 @@ export class ControlPlane {
       throw error;
     }
     this.driver.lookAtAll();
+  }
+
+  /** Ends the grace of `member`, which does not respond. The leader of the system group undoes it if its gossip disagrees. */
+  async declareDead({ nodeId, boot }: MapMember, timeoutMs: number): Promise<void> {
+    await this.system.propose({ type: "set-member-state", nodeId, boot, state: "dead" }, timeoutMs);
   }
 
   /** Whoever waits to be removed asks for the map now and then. */
@@ -410,9 +439,9 @@ export class ControlPlane {
     return (await this.askMembers()).reports;
   }
 
-  /** What every member holds, and who has answered. */
-  askMembers(): Promise<GatheredReports> {
-    const members = this.map?.members ?? [];
+  /** What every member holds, or `only` some, and who has answered. */
+  askMembers(only?: ReadonlySet<NodeId>): Promise<GatheredReports> {
+    const members = (this.map?.members ?? []).filter(({ nodeId }) => only?.has(nodeId) !== false);
     const others = members.filter(({ nodeId }) => nodeId !== this.#self && this.#isLiving(nodeId));
     return this.#gathering.gather(others.map(({ nodeId }) => nodeId));
   }

@@ -2,7 +2,7 @@
  * Everything that can change the cluster map. Applied deterministically by every voter of the system group.
  */
 import type { BootNonce, NodeId, ShardId } from "../base/ids.ts";
-import type { ClusterSettings, MapMemberState, MemberIdentity } from "./cluster-map.ts";
+import type { ClusterSettings, MapMemberState, MemberIdentity, RecoveryRecord } from "./cluster-map.ts";
 import type { SettingChange } from "./settings/shared-settings.ts";
 
 /**
@@ -68,6 +68,8 @@ export interface RemoveLost {
   readonly shards: readonly WantedReplicas[];
   /** Not empty. */
   readonly systemVoters: readonly NodeId[];
+  /** Begins a timeline, also if `lost` is empty. A repetition is recognised by its id. Needs `SINCE.timelines`. */
+  readonly record?: RecoveryRecord;
 }
 
 /**

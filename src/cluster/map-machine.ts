@@ -38,6 +38,7 @@ import type {
   SetSettings,
   UpdateMember,
 } from "./map-command.ts";
+import { descendsFrom, withRecovery } from "./recovery/timeline.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { entriesOf, NO_SHARED_SETTINGS, sizeRefusal, withChanges } from "./settings/shared-settings.ts";
 import { doubleShards, endDoubling, setShardTarget } from "./split-commands.ts";
@@ -238,10 +239,11 @@ function withoutFinishedRaise(map: ClusterMap): ClusterMap {
 /** Said twice it is done once: with all of them gone already nothing changes. */
 function removeLost(
   map: ClusterMap,
-  { type, lost, shards, systemVoters }: RemoveLost | BeginRecovery,
+  { type, lost, shards, systemVoters, record }: RemoveLost | BeginRecovery,
 ): Outcome {
   const gone = new Set(lost.filter((node) => findMember(map, node) !== null));
-  if (gone.size === 0 && type === "remove-lost") return map;
+  if (record === undefined ? gone.size === 0 && type === "remove-lost" : descendsFrom(map, record))
+    return map;
   const members = map.members.filter(({ nodeId }) => !gone.has(nodeId));
   const left = new Set(members.map(({ nodeId }) => nodeId));
   const named = new Map(shards.map(({ shard, wanted }) => [shard as number, wanted]));
@@ -263,6 +265,7 @@ function removeLost(
     removed: [...map.removed, ...gone].slice(-REMOVED_MEMBERS_MAX),
     shards: placements,
     systemVoters,
+    ...(record === undefined ? {} : { recoveries: withRecovery(map, record) }),
   };
 }
 

@@ -20,6 +20,7 @@ import { mapForClient, needsClientCopy } from "./client-map.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
+import { descendsFrom, timelineOf } from "./recovery/timeline.ts";
 import { isRestoring, RESTORING } from "./settings/restore-state.ts";
 
 /** The key under which gossip carries the version of the map. */
@@ -63,7 +64,11 @@ export class MapSpread {
   constructor(parts: MapSpreadParts) {
     this.#parts = parts;
     parts.calls.handle(METHOD_OFFER, (params) => {
-      parts.store.offer(decodeMap(bytesOf(params)));
+      const offered = decodeMap(bytesOf(params));
+      parts.store.offer(offered);
+      // A coordinator takes the response for a confirmation of its recovery.
+      if (parts.store.map !== null && !descendsFrom(parts.store.map, timelineOf(offered)))
+        throw new CremaError("CREMA_CLUSTER_MISMATCH", "this node is on another timeline");
       return parts.store.version;
     });
     parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {

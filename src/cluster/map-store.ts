@@ -1,12 +1,15 @@
 /**
- * The newest cluster map this node has seen. Versions only grow; two maps of one version are the same map.
+ * The newest cluster map this node has seen. Versions only grow; on one timeline, two maps of one version are the same map.
  */
 import { assert } from "../base/assert.ts";
 import type { ClusterMap } from "./cluster-map.ts";
+import { compareTimelines, isLater, timelineOf } from "./recovery/timeline.ts";
 
 export class MapStore {
   #map: ClusterMap | null = null;
   readonly #onChange: (map: ClusterMap, previous: ClusterMap | null) => void;
+  /** Called first for a map of a later timeline. Returns whether this node may take it. */
+  onFork: (map: ClusterMap, previous: ClusterMap) => boolean = () => true;
 
   constructor(onChange: (map: ClusterMap, previous: ClusterMap | null) => void) {
     this.#onChange = onChange;
@@ -28,7 +31,9 @@ export class MapStore {
         ours: previous.clusterId,
         theirs: map.clusterId,
       });
-      if (map.version <= previous.version) return false;
+      if (!isLater(map, previous)) return false;
+      if (compareTimelines(timelineOf(map), timelineOf(previous)) > 0 && !this.onFork(map, previous))
+        return false;
     }
     this.#map = map;
     this.#onChange(map, previous);

@@ -5,8 +5,10 @@
 import type { LogIndex } from "../base/ids.ts";
 import type { SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
-import { decodeMap, decodeMapCommand, encodeMap } from "./cluster-codec.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "./cluster-codec.ts";
 import type { ClusterMap } from "./cluster-map.ts";
+import type { MapCommand } from "./map-command.ts";
 import { MapMachine, type MapResult } from "./map-machine.ts";
 
 export class SystemMachine implements StateMachine<MapResult> {
@@ -73,6 +75,15 @@ export class SystemMachine implements StateMachine<MapResult> {
       },
     };
   }
+}
+
+/** The data of a log entry that holds only `command`, and leaves the machine's time as it is. */
+export function systemEntry(command: MapCommand): Uint8Array {
+  const writer = new ByteWriter(256);
+  writer.f64(0);
+  writer.varint(1);
+  writer.bytes(encodeMapCommand(command));
+  return writer.take();
 }
 
 function joined(slices: readonly Uint8Array[]): Uint8Array {

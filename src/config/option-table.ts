@@ -479,4 +479,10 @@ export const NODE_OPTIONS = Object.freeze({
     group: "process",
     meaning: "time limit for draining after SIGTERM; 0 = stop immediately",
   }),
+  /** Makes every stop of a node with `dataDir` a leave, as in memory mode. For machines that never return, such as spot instances. */
+  leaveOnStop: toggle({
+    flag: "leave-on-stop",
+    group: "process",
+    meaning: "with --data-dir: leave the cluster on SIGTERM, as in memory mode",
+  }),
 });

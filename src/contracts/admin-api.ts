@@ -8,6 +8,7 @@ import type { Address } from "../base/address.ts";
 import type { EvictionPolicy } from "../base/eviction-policy.ts";
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
+import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import type { BackupApi, BackupSink } from "./backup-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
@@ -94,6 +95,8 @@ export interface AdminApi {
   recoveryPlan(): Promise<RecoveryPlan>;
   /** Lets groups that lost their majority for good go on with what is left. @see Recovery.run */
   recover(lost: readonly NodeId[], by: string): Promise<RecoveryPlan>;
+  /** Removes the reports of discarded writes from the status, and returns them. */
+  acknowledgeDiscarded(by: string): Promise<readonly DiscardedWrites[]>;
   /** What {@link skipEntry} would do to each quarantined shard. */
   skipPlan(): Promise<readonly SkipPlan[]>;
   /** Skips what keeps a shard in quarantine. @see Quarantines.skip */

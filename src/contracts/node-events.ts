@@ -1,5 +1,6 @@
 import type { Address } from "../base/address.ts";
 import type { ClusterId, GroupId, NodeId, ShardId } from "../base/ids.ts";
+import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 
 export class NodeEvents {
   readonly #listeners = new Set<(event: NodeEvent) => void>();
@@ -134,6 +135,8 @@ export type NodeEvent =
    * 0 no replica was left, and the shard is empty.
    */
   | { readonly type: "shard-recovered"; readonly shard: ShardId; readonly lastIndex: number }
+  /** A forced recovery has superseded the state of this node, which reached further. The node rejoins under a new id. */
+  | ({ readonly type: "writes-discarded" } & DiscardedWrites)
   /** The stored data of a group was damaged, and its leader restores it. */
   | { readonly type: "store-damaged"; readonly group: GroupId; readonly reason: string }
   | {

@@ -1,6 +1,7 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { CapacityStatus } from "../cluster/capacity/capacity-status.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
+import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 import type { PlacementSuggestion } from "./placement-api.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
 import type { ReplicaStatus } from "./replica-api.ts";
@@ -110,6 +111,10 @@ export interface ClusterStatus {
   readonly shards: readonly ShardStatus[];
   /** Absent before the node has joined a cluster, from a read replica, and from releases before 0.4.0. */
   readonly capacity?: CapacityStatus;
+  /** The latest forced recovery: its id, and its time in wall-clock milliseconds. Absent if there was none at cluster version 5 or later. */
+  readonly recovery?: { readonly id: string; readonly beganAtMs: number };
+  /** What recoveries have discarded in the last 24 hours, unless it was acknowledged. Each is also among the `problems`. Absent if there is nothing. */
+  readonly discarded?: readonly DiscardedWrites[];
   /** Human-readable problems with the responding node's address, network or seeds, and with the cluster's backups and exports. Absent if there are none. */
   readonly problems?: readonly string[];
   /** Absent without `backupTo`. */

@@ -238,9 +238,10 @@ export class LocalKeyspaces implements KeyspaceApi {
   }
 
   #openForWrite(): EventualSource {
-    const source = this.#open();
-    if (source.eventual.isSealed)
+    const { isSealed, replica } = this.#source().eventual;
+    if (isSealed && !replica.isClosed)
       throw new CremaError("CREMA_CLOSED", "this node is closing", { retryable: true });
+    const source = this.#open();
     return source;
   }
 

@@ -77,6 +77,11 @@ export class Gossip {
     this.#drive(() => {});
   }
 
+  /** @see Swim.trustsRumoursOf */
+  set trustsRumoursOf(predicate: (sender: NodeId | null) => boolean) {
+    this.#swim.trustsRumoursOf = predicate;
+  }
+
   get self(): Member {
     return this.#swim.self;
   }

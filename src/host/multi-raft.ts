@@ -18,6 +18,7 @@ import type {
   StoredTombstone,
 } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
+import { FORCED_TERM_STEP } from "../raft/forced.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { RaftMessage, SnapshotMetadata } from "../raft/messages.ts";
 import type { RaftOptions } from "../raft/options.ts";
@@ -293,7 +294,7 @@ export class MultiRaft {
    * Makes this node's replica the only voter of its group, on an operator's word. One that is not here, or was never filled, begins
    * anew with `machine`. False when it leads, or stopped on a broken invariant. @see raft/forced.ts
    */
-  force(id: GroupId, machine: () => StateMachine<unknown>, stepsMin = 1): boolean {
+  force(id: GroupId, machine: () => StateMachine<unknown>, stepsMin = 1, first?: Uint8Array): boolean {
     if (this.#failed.has(id)) return false;
     const held = this.#groups.get(id);
     if (held?.isLeader === true) return false;
@@ -301,7 +302,7 @@ export class MultiRaft {
     if (held !== undefined && !isFilled) this.#drop(held);
     const group = isFilled ? held : this.open(id, machine(), { voters: [this.#self], again: true });
     this.#probe?.forced(group);
-    this.#guarded(group, () => void group.raft.forceAlone(stepsMin));
+    this.#guarded(group, () => void group.raft.forceAlone(stepsMin, first));
     this.markDirty(id);
     return this.#groups.has(id);
   }
@@ -468,7 +469,8 @@ export class MultiRaft {
   }
 
   #fail(group: RaftGroup<unknown>, error: unknown): void {
-    if (error instanceof OverruledError && this.#store.syncsLate === true) {
+    const mayLoseCommits = this.#store.syncsLate === true || group.raft.term >= FORCED_TERM_STEP;
+    if (error instanceof OverruledError && mayLoseCommits) {
       // Its leader fills it again, like any replica that was destroyed.
       this.remove(group.id);
       this.#events.onOverruled(group.id, error);

@@ -5,7 +5,6 @@
  */
 import type { Address } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
-import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import { randomBootNonce, randomNodeId } from "../base/ids.ts";
 import type { NodeOptions } from "../config/options.ts";
@@ -35,8 +34,6 @@ export interface ClusterNode extends NodeLayers {
   /** Sets the Redis and HTTP ports that the node advertises (0: closed). Call before {@link start}. */
   serversOpened(respPort: number, httpPort: number): void;
   start(): void;
-  /** Adds seeds and tries them at once. Resolves when the node belongs to a cluster. */
-  join(seeds: readonly Address[], timeoutMs: number): Promise<void>;
   /** Why the node cannot serve now; null when it can. */
   notReadyReason(): string | null;
   metrics(): NodeMetrics;
@@ -124,7 +121,7 @@ function assemble(
 }
 
 function withOperations(node: NodeLayers, ports: NodePorts): ClusterNode {
-  const { lifecycle, control, membership, shutdown } = node;
+  const { lifecycle, control, shutdown } = node;
   const metered = {
     ...node,
     notReadyReason: () => notReadyReason(node),
@@ -146,13 +143,6 @@ function withOperations(node: NodeLayers, ports: NodePorts): ClusterNode {
       node.gossip.updateMeta({ respPort, httpPort });
     },
     start: () => startNode(node, ports),
-    join: async (seeds, timeoutMs) => {
-      membership.addSeeds(seeds);
-      if (await node.waitFor(() => control.isListed || lifecycle.isClosed, timeoutMs)) return;
-      throw new CremaError("CREMA_TIMEOUT", `failed to join a cluster: ${membership.waitingFor}`, {
-        retryable: true,
-      });
-    },
     notReadyReason: metered.notReadyReason,
     metrics: () => collectMetrics(metered),
     leave: (closeServers, options) => shutdown.leave(closeServers, options),

@@ -15,6 +15,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { JournalFile, KeptCheckpoint, LogStore, StoredPast, StoreFormat } from "../ports/log-store.ts";
 import type { DataBounds, Machine, Whereabouts } from "../ports/machine.ts";
 import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
+import type { NoteFile } from "../ports/note-file.ts";
 import type { BackupStores } from "../ports/object-store.ts";
 import type { WorkerPlace } from "../ports/worker.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
@@ -52,6 +53,8 @@ export interface NodePorts {
   readonly store: LogStore;
   /** Their owner closes them. Default: none. */
   readonly backupStores?: BackupStores;
+  /** Shared by the successive instances of a node. Default: one that ends with this instance. */
+  readonly notes?: NoteFile;
   /** What `store.load()` answered: this node is the one it tells of. Absent, or without a node in it: a new node. */
   past?: StoredPast;
   /** For a node that founds a cluster alone. It removes each state when it has used it. Absent: shards begin empty. */

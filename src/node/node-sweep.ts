@@ -17,6 +17,7 @@ import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { HealthReports } from "../status/health/health-reports.ts";
 import type { ServingMember } from "../status/health/member-health.ts";
 import { notReadyReason, ReadinessWatch } from "../status/health/readiness.ts";
+import type { StartGate } from "../status/health/start-gate.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
 import { isLiving } from "../swim/member.ts";
@@ -30,6 +31,7 @@ export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
   readonly health: HealthReports;
+  readonly startGate: StartGate;
   readonly otherClusters: OtherClusters;
   readonly memberEvents: MemberEvents;
   readonly moves: ShardMoves;
@@ -86,7 +88,10 @@ export class NodeSweep {
     const { router, events } = this.#node;
     this.#node.knownLeaders.recall();
     const ready = this.#readiness.change();
-    if (this.#readiness.isReady) router.prepare();
+    if (this.#readiness.isServing) {
+      router.prepare();
+      this.#node.startGate.poll();
+    }
     if (ready === true) events.emit({ type: "ready" });
     if (ready === false)
       events.emit({ type: "not-ready", reason: notReadyReason(this.#node) ?? "for a moment" });

@@ -28,9 +28,10 @@ export type ForceResult =
 /**
  * Enters a new term, votes for itself, and appends the configuration in which it is the only voter. It leads
  * once all of that is durable. A tombstone of a former life is dropped. The term is at least `stepsMin`
- * steps, which puts a replica that starts empty ahead of earlier forced terms.
+ * steps, which puts a replica that starts empty ahead of earlier forced terms. An entry with the data `first`
+ * becomes durable together with the configuration.
  */
-export function forceAlone(state: RaftState, stepsMin: number): ForceResult {
+export function forceAlone(state: RaftState, stepsMin: number, first?: Uint8Array): ForceResult {
   if (state.role === "leader") return { type: "refused", reason: "is-leader" };
   state.tombstone = null;
   state.standByForce(Math.max(FORCED_TERM_STEP, stepsMin * FORCED_TERM_STEP - state.term));
@@ -38,6 +39,7 @@ export function forceAlone(state: RaftState, stepsMin: number): ForceResult {
   const voters: readonly NodeId[] = [self];
   const index = logIndex(log.lastIndex + 1);
   state.appendEntry({ kind: "membership", index, term, configuration: configurationOf(voters) });
+  if (first !== undefined) state.appendEntry({ kind: "data", index: logIndex(index + 1), term, data: first });
   state.ownVoteReceipt = state.persistence.receiptToAwait;
   return { type: "forced", term };
 }

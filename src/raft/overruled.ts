@@ -9,7 +9,7 @@ import { InvariantError } from "../base/assert.ts";
 import type { LogIndex, Term } from "../base/ids.ts";
 import type { RaftState } from "./state.ts";
 
-/** The group went on without something that was committed here. Only where disks may forget is this no defect. */
+/** The group went on without something that was committed here. This is a defect unless disks may forget, or the group was forced. */
 export class OverruledError extends InvariantError {
   override readonly name = "OverruledError";
 }

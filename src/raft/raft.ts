@@ -225,9 +225,9 @@ export class Raft {
    * Makes this replica the only voter, because the others are lost for good. It will lead with the log that
    * it has. This breaks Raft's guarantees and is only for disasters. @see forced.ts
    */
-  forceAlone(stepsMin = 1): ForceResult {
+  forceAlone(stepsMin = 1, first?: Uint8Array): ForceResult {
     wake(this.#state);
-    return forceAlone(this.#state, stepsMin);
+    return forceAlone(this.#state, stepsMin, first);
   }
 
   /** Ends quiescence. */

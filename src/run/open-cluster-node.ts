@@ -14,7 +14,7 @@ import { CONNECTION_LIMIT_DEFAULT } from "../net/streams.ts";
 import { SYSTEM_MACHINE } from "../net/system-machine.ts";
 import type { UserTlsAcceptor } from "../net/user-tls.ts";
 import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
-import { optionsAfterDamage } from "../node/lifecycle/node-supervisor.ts";
+import { optionsAfterDamage, optionsWithoutCluster } from "../node/lifecycle/node-supervisor.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import type { Promotion } from "./promotion.ts";
@@ -102,6 +102,7 @@ async function open(
       ...(world.worker === undefined ? {} : { worker: world.worker }),
       store,
       past,
+      notes: world.notes,
       keyHash,
       events,
       listeners,
@@ -139,12 +140,14 @@ async function openMemory(world: World, options: NodeOptions): Promise<Memory> {
   const fsync = fsyncPolicy(options.fsync);
   const disk = { fsync, checkpointsKept, minFreeDiskBytes };
   try {
-    return { options, ...(await openStore(directory, disk, log)) };
+    const opened = await openStore(directory, disk, log);
+    const hasCluster = opened.past.node?.clusterId != null;
+    return { options: hasCluster ? options : optionsWithoutCluster(options, world.notes), ...opened };
   } catch (error) {
     if (!(error instanceof CremaError) || error.code !== "CREMA_STORE_DAMAGED") throw error;
-    const next = optionsAfterDamage(options);
-    // The other workers of its machine hold no copy of its shards.
-    if (next === null || world.worker?.launch.hasSeeds === false) throw error;
+    // The seeds of a further worker are the other workers of its machine, which hold no copy of its shards.
+    const next = optionsAfterDamage(options, world.notes, world.worker?.launch.hasSeeds);
+    if (next === null) throw error;
     log("error", error.message);
     const archive = await directory.archive("damaged");
     log("warn", `the damaged store was moved to ${archive}; this node rejoins its cluster under a new id`);

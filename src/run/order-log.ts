@@ -15,6 +15,7 @@ export const ORDERS = Object.freeze({
     `join the cluster of ${seeds.map(formatAddress).join(", ")}${accepting(force)}`,
   leave: (node: NodeId, force: boolean) => `remove node ${node} from the cluster${accepting(force)}`,
   recover: (lost: readonly NodeId[]) => `recover without the nodes ${lost.join(", ")}`,
+  acknowledge: () => "acknowledge discarded writes",
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
   upgrade: () => "finalize the cluster upgrade",
   reshard: reshardText,

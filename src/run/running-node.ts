@@ -3,14 +3,20 @@
  */
 
 import { Lock } from "../api/locks/lock.ts";
-import { type Address, formatAddress } from "../base/address.ts";
+import type { Address } from "../base/address.ts";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { isHex64, type NodeId, nodeId as parseNodeId, SHARDS_MAX } from "../base/ids.ts";
 import { ChangeTap } from "../changes/change-tap.ts";
 import { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
+import {
+  ACKNOWLEDGE_DISCARDS,
+  type DiscardedWrites,
+  discardReports,
+} from "../cluster/settings/discard-reports.ts";
 import { isRestoring, RESTORING } from "../cluster/settings/restore-state.ts";
+import type { SettingChange, SharedSettings } from "../cluster/settings/shared-settings.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
@@ -30,7 +36,7 @@ import { Lifecycle } from "../node/lifecycle/lifecycle.ts";
 import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
-import { bringInOrGiveUp } from "../node/membership/cluster-switch.ts";
+import { joinNamed } from "../node/membership/join.ts";
 import { shardsOf } from "../placement/shard-map.ts";
 import { placementApi } from "../placement-rules/rule-changes.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
@@ -52,6 +58,9 @@ import { openWorld, type World, type WorldHooks } from "./world.ts";
 /** `leave` by command waits this long. */
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const JOIN_TIMEOUT_MS = 30_000;
+/** A program without a logger gets a process warning when `open` has waited this long, and again if the reason has changed. */
+const OPEN_WARNING_MS = 5_000;
+const OPEN_WARNING_REPEAT_MS = 30_000;
 /** Another node takes over the export to a collector this long after its node has died. */
 const EXPORT_LOCK_MS = 5_000;
 
@@ -156,7 +165,7 @@ export class RunningNode {
       running.#lifecycle.enter("joining");
       resources.defer(running.settings.limitWait());
       running.node.start();
-      await running.#membership(hooks.signal);
+      await running.#membership(hooks);
       if (promotion === undefined) return running;
       await promotion.commit(running.node);
       await running.#openServers();
@@ -210,6 +219,20 @@ export class RunningNode {
     return this.#orders.follow(by, ORDERS.recover(lost), () => this.node.control.recovery.run(lost));
   }
 
+  /** @see CremaNode.acknowledgeDiscarded */
+  acknowledgeDiscarded(by = BY_PROGRAM): Promise<readonly DiscardedWrites[]> {
+    const { clock, control, options } = this.node;
+    return this.#orders.follow(by, ORDERS.acknowledge(), async () => {
+      let reports = discardReports(control.map?.shared, clock.wallMs());
+      const acknowledge = (settings: SharedSettings): readonly SettingChange[] => {
+        reports = discardReports(settings, clock.wallMs());
+        return [ACKNOWLEDGE_DISCARDS];
+      };
+      if (reports.length > 0) await control.settings.change(acknowledge, options.requestTimeoutMs);
+      return reports;
+    });
+  }
+
   /** @see CremaNode.skipEntry */
   async skipEntry(order: SkipOrder, by = BY_PROGRAM): Promise<SkipPlan> {
     const { shard, index, step } = order;
@@ -241,15 +264,13 @@ export class RunningNode {
     return this.#orders.follow(by, ORDERS.rebalancing(paused), () => rebalancing.setPaused(paused));
   }
 
-  async #join(addresses: readonly Address[], timeoutMs: number, options: JoinOptions): Promise<void> {
-    await refuseLoopbackHost(this.node.options, addresses, this.#world.resolver);
-    if (this.node.clusterId === null) return this.node.join(addresses, timeoutMs);
-    const found = (await Promise.all(addresses.map((seed) => this.#world.resolver.resolve(seed)))).flat();
-    if (this.#knows(found)) return;
-    if (!(await bringInOrGiveUp(this.node, found, timeoutMs, options))) return;
-    this.#lives.succeed("this node is discarding its cluster", addresses);
-    await this.#lives.change;
-    await this.node.join([], timeoutMs);
+  async #join(seeds: readonly Address[], timeoutMs: number, { force = false }: JoinOptions): Promise<void> {
+    const { clock, resolver } = this.#world;
+    await refuseLoopbackHost(this.node.options, seeds, resolver);
+    const found = await Promise.all(seeds.map((seed) => resolver.resolve(seed)));
+    // A name that does not resolve is reported like an address that does not respond.
+    const addresses = found.flatMap((behind, at) => (behind.length > 0 ? behind : seeds.slice(at, at + 1)));
+    await joinNamed(this.#lives, clock, { seeds, addresses, timeoutMs, force });
   }
 
   /** Acknowledged only when committed: when the map no longer lists `target` or, for this node, when the drain has begun. */
@@ -301,12 +322,6 @@ export class RunningNode {
       .catch((error: unknown) => this.#world.log("error", `failed to close the node: ${String(error)}`));
   }
 
-  /** Whether one of `addresses` is a member of this node's cluster already. */
-  #knows(addresses: readonly Address[]): boolean {
-    const members = new Set(this.node.view.members().map(({ address }) => address));
-    return addresses.some((address) => members.has(formatAddress(address)));
-  }
-
   async #putAside(old: ClusterNode): Promise<void> {
     const archive = await this.#world.directory?.archive(`node-${old.nodeId}`);
     if (archive !== undefined)
@@ -349,12 +364,23 @@ export class RunningNode {
   }
 
   /** Waits for a cluster and its restore, through every life that this takes. */
-  async #membership(signal: AbortSignal | undefined): Promise<void> {
+  async #membership({ signal, onLog }: RunningNodeHooks): Promise<void> {
     const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map);
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
-    await this.node.waitFor(() => listed() || givenUp(), Number.POSITIVE_INFINITY);
+    let warned: string | null = null;
+    for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {
+      const reason = this.node.notReadyReason();
+      if (onLog === undefined && reason !== warned)
+        process.emitWarning(`CremaNode.open() has not finished: ${reason}`, { code: "CREMA_NOT_READY" });
+      warned = reason;
+      waitMs = OPEN_WARNING_REPEAT_MS;
+    }
     if (this.#failure !== null) throw this.#failure;
-    if (!listed()) throw new CremaError("CREMA_ABORTED", "aborted before joining a cluster");
+    if (!listed())
+      throw new CremaError(
+        "CREMA_ABORTED",
+        `aborted before joining a cluster: ${this.node.notReadyReason()}`,
+      );
     this.#lifecycle.joined();
   }
 
@@ -403,6 +429,7 @@ export class RunningNode {
       leave: (target, force, by) => this.#leaveByCommand(target ?? this.node.nodeId, { force }, by),
       recoveryPlan: () => this.node.control.recovery.plan(),
       recover: (lost, by) => this.recover(lost, by),
+      acknowledgeDiscarded: (by) => this.acknowledgeDiscarded(by),
       skipPlan: () => this.node.quarantines.plan(),
       skipEntry: (order, by) => this.skipEntry(order, by),
       upgradePlan: () => Promise.resolve(this.node.control.upgrade.plan()),

@@ -30,6 +30,7 @@ import { MachineWhereabouts } from "../net/machine-whereabouts.ts";
 import { SystemClock } from "../net/system-clock.ts";
 import { type KeyHash, loadKeyHash } from "../placement/key-hash.ts";
 import type { DataBounds } from "../ports/machine.ts";
+import { type NoteFile, VolatileNoteFile } from "../ports/note-file.ts";
 import type { BackupStores } from "../ports/object-store.ts";
 import { Listeners } from "../pubsub/listeners.ts";
 import { TurnWatch } from "../scheduler/turn-watch.ts";
@@ -85,6 +86,7 @@ export interface World {
   readonly processMemory: DataBounds | null;
   /** Held from `open` to `close`; null in memory mode. */
   readonly directory: DataDirectory | null;
+  readonly notes: NoteFile;
   /** null: the cluster has none. */
   readonly secret: FollowedSecret | null;
   /** undefined: the node is alone on its machine. */
@@ -161,6 +163,7 @@ export async function openWorld(
     processMemory: given.maxMemoryBytes === 0 ? null : bounds,
     worker,
     directory,
+    notes: directory?.notes ?? new VolatileNoteFile(),
     secret,
     serverCertificate,
     turns,

@@ -12,11 +12,14 @@ import { findMember, type MapMember } from "../cluster/cluster-map.ts";
 import type { GroupReport } from "../cluster/group-report.ts";
 import { workersWith } from "../cluster/machine-members.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
+import { timelineOf } from "../cluster/recovery/timeline.ts";
+import { discardReports } from "../cluster/settings/discard-reports.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../contracts/status.ts";
 import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import type { Rpc } from "../transport/rpc.ts";
+import { describeDiscard } from "./events/event-text.ts";
 import type { ExportProblems } from "./export-problems.ts";
 import type { HealthReports } from "./health/health-reports.ts";
 import { type HealthSurvey, surveyHealth, withoutTransients } from "./health/health-survey.ts";
@@ -109,11 +112,14 @@ export class ClusterView {
       ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
     }));
     const isServing = !shards.some((shard) => isDown(shard, members));
+    const discarded = discardReports(map?.shared, this.#node.clock.wallMs());
+    const recovery = timelineOf(map ?? {});
     const problems = [
       this.#node.problems(),
       backup?.problem ?? [],
       exports,
       healthProblems(survey, members, isServing),
+      discarded.map((each) => `${describeDiscard(each)}. 'crema recover --acknowledge' clears this`),
     ].flat();
     return {
       nodeId: this.#node.nodeId,
@@ -129,6 +135,8 @@ export class ClusterView {
       system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
       shards,
       ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
+      ...(recovery === undefined ? {} : { recovery }),
+      ...(discarded.length === 0 ? {} : { discarded }),
       ...(problems.length === 0 ? {} : { problems }),
       ...(backup === null ? {} : { backup }),
       ...(differences.length === 0 ? {} : { differences }),

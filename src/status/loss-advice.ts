@@ -34,6 +34,18 @@ export function lostSystemMajority(node: Member): string | null {
   );
 }
 
+const OMITTED_NAMED_MAX = 5;
+
+/** The problem of a trusted seed provider that does not list the running members at `addresses`. */
+export function omissionText(addresses: readonly string[]): string {
+  const more =
+    addresses.length > OMITTED_NAMED_MAX ? ` and ${addresses.length - OMITTED_NAMED_MAX} more` : "";
+  return (
+    `the trusted seed provider omits the running members at ${addresses.slice(0, OMITTED_NAMED_MAX).join(", ")}${more}, ` +
+    "so their loss would not be recovered automatically: make it list every machine by its advertised address"
+  );
+}
+
 function manualRemedy(durable: boolean): string {
   return durable
     ? "start or reconnect their machines, or run 'crema recover' if they are permanently lost"

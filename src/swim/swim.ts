@@ -57,6 +57,8 @@ export class Swim {
   readonly #responder: Responder;
   readonly #rumours: Rumours;
   readonly #early: EarlyRumours;
+  /** Whether broadcasts that `sender` passes on are taken in. null stands for those heard before this member had a cluster. */
+  trustsRumoursOf: (sender: NodeId | null) => boolean = () => true;
   readonly #exchanges: ExchangeSchedule;
   readonly #foreign = new EventThrottle(FOREIGN_EVENT_INTERVAL_MS);
   readonly #heard = new EventThrottle(HEARD_EVENT_INTERVAL_MS);
@@ -271,7 +273,8 @@ export class Swim {
     this.#self.update(meta);
     if (meta.clusterId === clusterId) return;
     this.#dropForeigners(nowMs);
-    for (const rumour of this.#early.take(meta.clusterId)) this.#hearRumour(rumour, meta.clusterId);
+    const early = this.#early.take(meta.clusterId);
+    if (this.trustsRumoursOf(null)) for (const rumour of early) this.#hearRumour(rumour, meta.clusterId);
   }
 
   /** The latest broadcast for `key` that this member has heard. */
@@ -338,7 +341,7 @@ export class Swim {
         this.#claims.hear(this.#nowMs, message, sender);
         break;
       case "rumour":
-        this.#hearRumour(message, clusterId);
+        if (this.trustsRumoursOf(sender)) this.#hearRumour(message, clusterId);
         break;
       case "ping":
       case "ping-request":
@@ -405,6 +408,7 @@ export class Swim {
 
   #merge(state: StateExchange): void {
     for (const record of state.members) this.#claims.merge(this.#nowMs, record, state.sender);
+    if (!this.trustsRumoursOf(state.sender)) return;
     for (const rumour of state.rumours) this.#hearRumour(rumour, state.clusterId);
   }
 

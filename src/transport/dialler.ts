@@ -23,13 +23,22 @@ import { otherProtocol } from "../wire/other-protocol.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { Channel } from "./channel.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
-import { errorOfObjection, errorOfRefusal, isForeign, judgeWelcome, sameIdentity } from "./handshake.ts";
+import {
+  errorOfObjection,
+  errorOfRefusal,
+  isForeign,
+  judgeWelcome,
+  type Objection,
+  sameIdentity,
+} from "./handshake.ts";
 
 export interface DialTarget {
   readonly to: Address;
   readonly purpose: Purpose;
   /** Who must answer; null: whoever is there. */
   readonly expected: NodeId | null;
+  /** Introduces this node as one without a cluster, so that a member of any cluster answers. Default false. */
+  readonly isAnonymous?: boolean;
 }
 
 /** What became of a dial; called once, never from within `dial`. Exactly one of the two is set. */
@@ -53,6 +62,8 @@ export interface DialEvents {
   /** Who answered runs a program that does not speak what it has to. */
   onTooOld(remote: Identity, reason: string): void;
   onDialFailed(error: CremaError): void;
+  /** May refuse a welcome that the rules allow; null: go ahead. */
+  objection(remote: Identity, purpose: Purpose): Objection | null;
   /** A connection to use instead of a direct one; null: connect directly. */
   detour(target: DialTarget): Connection | null;
 }
@@ -74,8 +85,13 @@ export class Dialler {
   /** Never throws. */
   dial(target: DialTarget, done: DialDone): Dial {
     this.#context.counters.dials++;
-    return new Attempt(this.#context, this.#streams, this.#identity, this.#events, target, done);
+    const identity = target.isAnonymous === true ? () => withoutCluster(this.#identity()) : this.#identity;
+    return new Attempt(this.#context, this.#streams, identity, this.#events, target, done);
   }
+}
+
+function withoutCluster({ node, boot, address }: Identity): Identity {
+  return { node, boot, address, clusterId: null };
 }
 
 class Attempt implements Dial {
@@ -156,7 +172,9 @@ class Attempt implements Dial {
       return;
     }
     const { purpose, expected } = this.#target;
-    const objection = judgeWelcome(welcome, this.#local, purpose, expected, this.#context.version);
+    const objection =
+      judgeWelcome(welcome, this.#local, purpose, expected, this.#context.version) ??
+      this.#events.objection(welcome.identity, purpose);
     if (objection !== null) {
       this.#context.counters.handshakesRefused++;
       if (expected !== null && welcome.identity.node !== expected) {

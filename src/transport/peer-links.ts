@@ -99,7 +99,7 @@ export class PeerLinks {
   /** Authenticates clients that log in as users; null: they are refused as too early. */
   logins: () => Logins | null = () => null;
 
-  /** A reason of the owner's to refuse who dialled, such as `CREMA_REMOVED`; null: let it in. */
+  /** Called for each handshake in either direction that the rules allow. Returns the owner's reason to refuse it, such as `CREMA_REMOVED`, or null. */
   objection: (remote: Identity, purpose: Purpose) => Objection | null = () => null;
 
   constructor(config: PeerLinksConfig) {
@@ -122,6 +122,7 @@ export class PeerLinks {
       onReplaced: (expected, found) => this.onReplaced(expected, found),
       detour: (target) => this.detour(target),
       onDialFailed: (error) => this.onDialFailed(error),
+      objection: (remote, purpose) => this.objection(remote, purpose),
       onTooOld: (remote, reason) => this.onTooOld(remote, reason),
     });
     this.#acceptor = new Acceptor(this.#context, config.identity, {

@@ -12,7 +12,7 @@ import type { Identity } from "../wire/handshake-codec.ts";
 import { readCallResult, writeCall } from "../wire/rpc-codec.ts";
 import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
-import type { Dial } from "./dialler.ts";
+import type { Dial, DialTarget } from "./dialler.ts";
 import type { PeerLinks } from "./peer-links.ts";
 import { type CallScreen, type RpcHandler, RpcServer } from "./rpc-server.ts";
 
@@ -132,10 +132,16 @@ export class Rpc {
     address: Address,
     method: string,
     params: unknown,
-    options: RpcOptions,
+    options: RpcOptions & Pick<DialTarget, "isAnonymous">,
   ): Promise<AddressedResult> {
+    const target = {
+      to: address,
+      purpose: "call",
+      expected: null,
+      isAnonymous: options.isAnonymous === true,
+    } as const;
     return this.#start(null, method, params, options, (call) => {
-      call.ownDial = this.#links.dial({ to: address, purpose: "call", expected: null }, (channel, error) => {
+      call.ownDial = this.#links.dial(target, (channel, error) => {
         call.ownDial = null;
         if (channel !== null) this.#adopt(call, channel);
         this.#sendOver(call, channel, error);

@@ -4,7 +4,7 @@
  * ignore what follows the fields that they know.
  */
 import type { Address } from "../base/address.ts";
-import type { BootNonce, ClusterId, NodeId } from "../base/ids.ts";
+import { type BootNonce, bootNonce, type ClusterId, type NodeId } from "../base/ids.ts";
 import type { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
 import { WireError } from "./wire-error.ts";
@@ -18,6 +18,7 @@ const PROOF_BYTES_MAX = 1_536;
 const CODE_BYTES_MAX = 64;
 const MESSAGE_BYTES_MAX = 1_024;
 const RELEASE_BYTES_MAX = 64;
+const TIMELINE_BYTES_MIN = 9;
 
 /**
  * What a connection is for. `link`: the permanent connection of two members; `call`: one question, perhaps
@@ -27,6 +28,14 @@ const RELEASE_BYTES_MAX = 64;
 export type Purpose = "link" | "call" | "bulk" | "client" | "relay";
 const PURPOSES: readonly Purpose[] = ["link", "call", "bulk", "client", "relay"];
 
+/** A line of a cluster's history, named by the forced recovery that began it. @see cluster/recovery/timeline.ts */
+export interface Timeline {
+  /** By the coordinator's wall clock, in whole milliseconds, and later than every earlier recovery of the same line. */
+  readonly beganAtMs: number;
+  /** 16 random hexadecimal digits. */
+  readonly id: string;
+}
+
 /** Who an end of a connection is. */
 export interface Identity {
   readonly node: NodeId;
@@ -35,6 +44,8 @@ export interface Identity {
   readonly clusterId: ClusterId | null;
   /** The address that others use to reach this node. */
   readonly address: Address;
+  /** An optional trailing field of a hello or welcome. Absent if the node knows of no forced recovery. */
+  readonly timeline?: Timeline;
 }
 
 /** How a side authenticates. Scheme 0: not in this frame. Scheme 1: as a user, see `login-codec.ts`. */
@@ -91,6 +102,7 @@ export function writeHello(writer: ByteWriter, hello: Hello): void {
   writer.bool(hello.expected !== null);
   if (hello.expected !== null) writer.nodeId(hello.expected);
   writer.latin1(hello.release.slice(0, RELEASE_BYTES_MAX));
+  if (hello.identity.timeline !== undefined) writeTimeline(writer, hello.identity.timeline);
 }
 
 /** Throws {@link WireError} for anything that is not a hello. */
@@ -100,7 +112,7 @@ export function readHello(reader: ByteReader): Hello {
   const protocolMax = reader.u16();
   const purpose = PURPOSES[reader.u8()];
   if (purpose === undefined) throw new WireError("unknown purpose", reader.offset - 1);
-  return {
+  return withTimeline(reader, {
     protocolMin,
     protocolMax,
     purpose,
@@ -108,7 +120,7 @@ export function readHello(reader: ByteReader): Hello {
     proof: readProof(reader),
     expected: reader.bool() ? reader.nodeId() : null,
     release: readRelease(reader),
-  };
+  });
 }
 
 export function writeWelcome(writer: ByteWriter, welcome: Welcome): void {
@@ -117,17 +129,18 @@ export function writeWelcome(writer: ByteWriter, welcome: Welcome): void {
   writeIdentity(writer, welcome.identity);
   writeProof(writer, welcome.proof);
   writer.latin1(welcome.release.slice(0, RELEASE_BYTES_MAX));
+  if (welcome.identity.timeline !== undefined) writeTimeline(writer, welcome.identity.timeline);
 }
 
 /** Throws {@link WireError} for anything that is not a welcome. */
 export function readWelcome(reader: ByteReader): Welcome {
   readMagic(reader);
-  return {
+  return withTimeline(reader, {
     protocol: reader.u16(),
     identity: readIdentity(reader),
     proof: readProof(reader),
     release: readRelease(reader),
-  };
+  });
 }
 
 export function writeRefusal(writer: ByteWriter, refusal: Refusal): void {
@@ -145,6 +158,20 @@ export function readRefusal(reader: ByteReader): Refusal {
     message: reader.utf8(MESSAGE_BYTES_MAX),
     identity: readIdentity(reader),
   };
+}
+
+export function writeTimeline(writer: ByteWriter, { beganAtMs, id }: Timeline): void {
+  writer.varint(beganAtMs);
+  writer.hex64(bootNonce(id));
+}
+
+export function readTimeline(reader: ByteReader): Timeline {
+  return { beganAtMs: reader.varint(), id: reader.bootNonce() };
+}
+
+function withTimeline<Frame extends Hello | Welcome>(reader: ByteReader, frame: Frame): Frame {
+  if (reader.remaining < TIMELINE_BYTES_MIN) return frame;
+  return { ...frame, identity: { ...frame.identity, timeline: readTimeline(reader) } };
 }
 
 function writeIdentity(writer: ByteWriter, identity: Identity): void {

@@ -397,6 +397,13 @@ describe("recover", () => {
     expect(seen.at(-1)).toEqual({ line: "POST /admin/recover", body: JSON.stringify({ lost: [NODE_B] }) });
   });
 
+  it("with --acknowledge clears the reports of discarded writes, and refuses --force beside it", async () => {
+    answerWith({ acknowledged: [{}, {}] });
+    expect((await run(["recover", "--acknowledge"])).output).toContain("Acknowledged 2 reports");
+    await expect(run(["recover", "--acknowledge", "--force"])).rejects.toThrow("cannot be combined");
+    expect(seen.map(({ line }) => line)).toEqual(["POST /admin/recover/acknowledge"]);
+  });
+
   it("says why it cannot be done yet", async () => {
     answerWith({ ...plan, obstacle: "node x still considers node y alive" });
     expect((await run(["recover"])).output).toContain(

@@ -44,6 +44,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "POST /admin/leave",
       "GET /admin/recover",
       "POST /admin/recover",
+      "POST /admin/recover/acknowledge",
       "GET /admin/skip",
       "POST /admin/skip",
       "GET /admin/upgrade",

@@ -77,6 +77,7 @@ test("a member that is down is not taken for a new program, whatever it ran befo
   await restart(cluster, 1, NEW);
   expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
   const back = await restart(cluster, 1, OLD);
+  expect(await cluster.until(() => back.node.clusterId !== null, 5_000)).toBe(true);
   // At once: the map may still list the life that ran the new program.
   await expect(upgrade(cluster, at(cluster, 1))).rejects.toMatchObject({ code: "CREMA_UPGRADE_REFUSED" });
   expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 30_000)).toBe(true);

@@ -194,6 +194,8 @@ async function recoverFromUnsplitParent(seed) {
   await cluster.run(1_000);
   for (const member of holders(0)) if (member !== late) cluster.kill(member);
   const childReplicas = holders(2).length;
+  const { voters } = late.node.shards.group(0).raft.configuration;
+  const listsFormerVoter = cluster.living.some((each) => each !== late && voters.includes(each.node.nodeId));
   const split = vi.spyOn(late.node.shards, "split");
   cluster.network.heal();
   await cluster.run(20_000);
@@ -213,20 +215,20 @@ async function recoverFromUnsplitParent(seed) {
   const child = holders(2)
     .find((each) => each.node.shards.group(2).isLeader)
     .node.shards.machine(2).cache;
-  return { childReplicas, ofChild, values, child };
+  return { childReplicas, listsFormerVoter, ofChild, values, child };
 }
 
-// With seed 5, the parent's last replica lists a voter that has left since.
-test.each([2, 5])(
+// With seed 16, the parent's last replica lists a voter that has left since.
+test.each([1, 16])(
   "a parent that is recovered from before its split leaves a surviving child its keys (seed %i)",
   async (seed) => {
-    const { childReplicas, ofChild, values } = await recoverFromUnsplitParent(seed);
-    expect([childReplicas, values]).toEqual([1, ofChild.map(() => "new")]);
+    const { childReplicas, listsFormerVoter, ofChild, values } = await recoverFromUnsplitParent(seed);
+    expect([childReplicas, listsFormerVoter, values]).toEqual([1, seed === 16, ofChild.map(() => "new")]);
   },
 );
 
 test("a parent that is recovered from before its split replaces a lost child, which reuses no session id", async () => {
-  const { childReplicas, ofChild, values, child } = await recoverFromUnsplitParent(1);
+  const { childReplicas, ofChild, values, child } = await recoverFromUnsplitParent(2);
   expect([childReplicas, values]).toEqual([0, ofChild]);
   // The lost child's ids were indexes of its log.
   const formerIds = Array.from({ length: 1_000 }, (_, id) => id);

@@ -50,6 +50,14 @@ describe("handshake frames", () => {
     expect(readRefusal(new ByteReader(bytesOf((writer) => writeRefusal(writer, refusal))))).toEqual(refusal);
   });
 
+  test("a hello and a welcome carry the timeline", () => {
+    const identity = { ...IDENTITY, timeline: { beganAtMs: 1_800_000_000_000, id: "00000000000000f1" } };
+    const hello = { ...HELLO, identity };
+    expect(readHello(new ByteReader(bytesOf((writer) => writeHello(writer, hello))))).toEqual(hello);
+    const welcome = { protocol: 5, identity, proof: NO_PROOF, release: "0.5.0" };
+    expect(readWelcome(new ByteReader(bytesOf((writer) => writeWelcome(writer, welcome))))).toEqual(welcome);
+  });
+
   test("fields that a later version adds at the end are ignored", () => {
     const longer = Buffer.concat([bytesOf((writer) => writeHello(writer, HELLO)), Buffer.from("later")]);
     expect(readHello(new ByteReader(longer))).toEqual(HELLO);

@@ -76,6 +76,8 @@ export interface JoiningParts {
   /** Addresses behind the seeds, for gossip. */
   readonly onSeedsResolved: (addresses: readonly Address[]) => void;
   readonly onReport: (report: JoiningReport) => void;
+  /** Rejects if this node must not join through `address`. */
+  readonly checkCluster: (address: Address) => Promise<void>;
   /**
    * The cluster at `address` took this node in, gave it up before it heard of that, and takes nobody in twice: under
    * this id there is no way in any more.
@@ -200,12 +202,19 @@ export class Joining {
     if (this.#founding !== null) this.#poller?.setPace("slow");
   }
 
-  /** More seeds, given while running: tried at once, unless this node belongs to a cluster already. */
-  addSeeds(seeds: readonly Address[]): void {
+  /** More seeds, given while running: tried at once, unless this node belongs to a cluster already. Returns a function that withdraws them. */
+  addSeeds(seeds: readonly Address[]): () => void {
     const news = seeds.filter((seed) => !this.#seeds.some((known) => sameAddress(known, seed)));
-    if (news.length === 0 || this.#closed) return;
-    this.#fixedSeeds = [...this.#fixedSeeds, ...news];
-    this.#seeds = [...this.#seeds, ...news];
+    if (news.length === 0) return () => {};
+    this.#setFixedSeeds([...this.#fixedSeeds, ...news]);
+    return () => this.#setFixedSeeds(this.#fixedSeeds.filter((seed) => !news.includes(seed)));
+  }
+
+  #setFixedSeeds(seeds: readonly Address[]): void {
+    if (this.#closed) return;
+    this.#fixedSeeds = seeds;
+    this.#seeds = [...seeds, ...(this.#poller?.addresses ?? [])];
+    this.#listings++;
     this.#resolveForEver();
     if (this.#parts.control.clusterId !== null || this.#founding === null) return;
     this.#founding = this.#newFounding();
@@ -381,6 +390,7 @@ export class Joining {
     if (this.#joining || this.#closed) return;
     this.#joining = true;
     try {
+      await this.#parts.checkCluster(address);
       await this.#parts.control.join(address);
     } catch (error) {
       if (error instanceof CremaError && error.code === "CREMA_REMOVED")
@@ -405,6 +415,7 @@ export class Joining {
     const address = members[this.#membersTried++ % Math.max(1, members.length)];
     if (address === undefined || this.#closed || this.#parts.control.clusterId !== null) return;
     try {
+      await this.#parts.checkCluster(address);
       await this.#parts.control.join(address);
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);

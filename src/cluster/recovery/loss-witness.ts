@@ -2,15 +2,16 @@
  * A node's vote on a recovery of the system group: whether its own seed providers confirm that the lost machines are gone. A node
  * that waits to join votes too. @see docs/decisions/0066-trusted-seed-provider.md
  */
-import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
+import { type Address, formatAddress, parseAddress, sameAddress } from "../../base/address.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Resolver } from "../../ports/network.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
-import type { ClusterMap } from "../cluster-map.ts";
+import { type ClusterMap, findMember, type MapMember } from "../cluster-map.ts";
 import { isIpAddress } from "../founding/seed-list.ts";
+import { machineAddress } from "../machine-members.ts";
 import type { SeedPoller } from "../seeds/seed-poller.ts";
 
 const METHOD_VOTE = "cluster.recovery-vote";
@@ -46,6 +47,8 @@ export interface LossWitnessDeps {
   readonly resolver: Resolver;
   readonly calls: Pick<Rpc, "handle" | "callAddress">;
   readonly map: () => ClusterMap | null;
+  /** Whether this node's provider is known to list `member` while it runs. */
+  readonly hasListed: (member: MapMember) => boolean;
 }
 
 /** Both ends of the call for a vote. */
@@ -93,6 +96,9 @@ export class LossWitness {
     if (poller === null) return "the node runs without --trust-seed-provider or without a seed provider";
     if (map !== null && (map.clusterId !== clusterId || map.version > mapVersion))
       return "the node has a newer cluster map, or belongs to another cluster";
+    const unknownTo = map && this.#neverListed(map, coordinator, lost);
+    if (unknownTo != null)
+      return `the seed provider was not seen to list ${formatAddress(unknownTo)} while it ran, so its absence is no evidence: see 'crema recover'`;
     const period = `the last ${periodMs / 1_000} s`;
     const current = poller.addresses;
     const recent = poller.listedWithin(periodMs);
@@ -121,6 +127,14 @@ export class LossWitness {
     return unknown === undefined
       ? null
       : `${unknown} does not resolve, so a lost machine may still be listed`;
+  }
+
+  /** Only the coordinator's machine judges this: other voters may have started after the loss. */
+  #neverListed(map: ClusterMap, coordinator: Address, lost: readonly Address[]): Address | undefined {
+    const own = findMember(map, this.#deps.self);
+    if (own === null || !sameAddress(machineAddress(map, own), coordinator)) return undefined;
+    const isLost = ({ address }: MapMember): boolean => lost.some((each) => sameAddress(each, address));
+    return map.members.find((member) => isLost(member) && !this.#deps.hasListed(member))?.address;
   }
 
   /** The addresses behind the names among `addresses`; none for a failed lookup. */

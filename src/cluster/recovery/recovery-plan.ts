@@ -13,9 +13,11 @@ import {
 } from "../../base/ids.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { countAtBirth, parentOf } from "../../placement/shard-tree.ts";
-import type { ClusterMap } from "../cluster-map.ts";
+import type { Timeline } from "../../wire/handshake-codec.ts";
+import type { ClusterMap, RecoveryRecord } from "../cluster-map.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
 import { isDestroyed, type RecoveryFacts, type ReplicaFacts } from "./recovery-facts.ts";
+import { LOST_ADDRESSES_MAX } from "./timeline.ts";
 
 /** How a group that has lost its majority will be recovered. */
 export interface RecoveryStep {
@@ -81,6 +83,24 @@ export function removalOf(
   const system = steps.get(SYSTEM_GROUP);
   const systemVoters = system !== undefined ? [system.node] : voters;
   return { type: "remove-lost", lost: plan.lost, shards, systemVoters };
+}
+
+/** What the cluster map keeps of the recovery of `plan`, which begins `timeline`. */
+export function recordOf(
+  map: ClusterMap,
+  plan: RecoveryPlan,
+  answers: ReadonlyMap<NodeId, RecoveryFacts>,
+  timeline: Timeline,
+): RecoveryRecord {
+  const groups = replicasByGroup(map, answers);
+  const gone = map.members.filter(({ nodeId }) => plan.lost.includes(nodeId));
+  // Further workers ask the first worker of their machine.
+  const lost = gone.filter(({ worker }) => (worker?.number ?? 1) === 1).map(({ address }) => address);
+  const forkPoints = shardsOf(map).groups.map((group) => {
+    const { lastTerm = 0, lastIndex = 0 } = furthestOf(groups.get(group) ?? []) ?? {};
+    return { lastTerm, lastIndex };
+  });
+  return { ...timeline, lost: lost.slice(0, LOST_ADDRESSES_MAX), forkPoints };
 }
 
 /** The descendants that the shards of `steps` will still split off. */

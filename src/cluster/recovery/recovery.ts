@@ -15,18 +15,22 @@ import {
   type GroupId,
   groupId,
   type NodeId,
+  randomBootNonce,
   SHARDS_MAX,
   type ShardId,
   SYSTEM_GROUP,
   shardOfGroup,
 } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { WireError } from "../../wire/wire-error.ts";
+import { decodeMapCommand, encodeMapCommand } from "../cluster-codec.ts";
 import type { ClusterMap } from "../cluster-map.ts";
+import type { MapCommand, RemoveLost } from "../map-command.ts";
 import { RECOVERY_VERSION_STEP } from "../map-machine.ts";
 import type { MapSpread } from "../map-spread.ts";
 import { sameSet } from "../rebalancing/replica-lists.ts";
@@ -34,12 +38,14 @@ import { repairChange, repairStateOf, withRecovered } from "../settings/repair-s
 import { OBSTACLE } from "../settings/restore-state.ts";
 import type { SettingsWriter } from "../settings/settings-writer.ts";
 import type { SystemGroup } from "../system-group.ts";
+import { systemEntry } from "../system-machine.ts";
 import { decodeFacts, encodeFacts, type RecoveryFacts, replicasIn } from "./recovery-facts.ts";
 import {
   childrenToCome,
   planRecovery,
   type RecoveryPlan,
   type RecoveryStep,
+  recordOf,
   removalOf,
   survivingIndexes,
 } from "./recovery-plan.ts";
@@ -55,6 +61,7 @@ const LOOK_EVERY_MS = 100;
 export interface RecoveryParts {
   readonly self: NodeId;
   readonly clock: Clock;
+  readonly random: Random;
   readonly calls: Rpc;
   readonly groups: MultiRaft;
   readonly gossip: Gossip;
@@ -62,8 +69,11 @@ export interface RecoveryParts {
   readonly map: () => ClusterMap | null;
   readonly spread: Pick<MapSpread, "deliver">;
   readonly settings: () => Pick<SettingsWriter, "change">;
-  /** Makes this node's replica of `group` its only voter, in a term of at least `ballot` steps. False when it leads, or cannot be used. */
-  readonly force: (group: GroupId, ballot: number) => boolean;
+  /**
+   * Makes this node's replica of `group` its only voter, in a term of at least `ballot` steps, and appends the entry `first` in the same
+   * write. False when it leads, or cannot be used.
+   */
+  readonly force: (group: GroupId, ballot: number, first?: Uint8Array) => boolean;
   /** A shard continues from this node's replica, whose log ends at `lastIndex`; 0: it had none. */
   readonly onRecovered: (shard: ShardId, lastIndex: number) => void;
   readonly log: (text: string) => void;
@@ -89,10 +99,16 @@ export class Recovery {
     this.#parts = parts;
     parts.calls.handle(METHOD_FACTS, () => encodeFacts(this.#facts()));
     parts.calls.handle(METHOD_FORCE, (params) => {
-      const [group, lastIndex, lastTerm, ballot] = Array.isArray(params) ? params : [];
+      const [group, lastIndex, lastTerm, ballot, command] = Array.isArray(params) ? params : [];
       if (!isNatural(group) || group > SHARDS_MAX || !isNatural(lastIndex) || !isNatural(lastTerm))
         throw new WireError("malformed recovery request: expected a group and its last log entry", 0);
-      this.#forceHere({ group: groupId(group), lastIndex, lastTerm }, isNatural(ballot) ? ballot : null);
+      const removal =
+        group === SYSTEM_GROUP && command instanceof Uint8Array ? decodeMapCommand(command) : undefined;
+      this.#forceHere(
+        { group: groupId(group), lastIndex, lastTerm },
+        isNatural(ballot) ? ballot : null,
+        removal,
+      );
       return null;
     });
   }
@@ -120,7 +136,7 @@ export class Recovery {
     const { system } = this.#parts;
     return this.#exclusively(async () => {
       if (plan.steps[0]?.group === SYSTEM_GROUP) throw refused("the system group has no majority");
-      const removal = removalOf(map, plan, answers);
+      const removal = this.#removalOf({ map, plan, answers });
       const result = await system.proposeHere({
         ...removal,
         type: "begin-recovery",
@@ -141,14 +157,22 @@ export class Recovery {
     return this.#exclusively(async () => {
       const [step] = plan.steps;
       if (step?.group !== SYSTEM_GROUP) throw refused("the system group has a majority");
-      this.#forceHere(step, ballotOf(map.version));
-      const removal = { ...removalOf(map, plan, answers), systemVoters: [self] };
+      const removal = { ...this.#removalOf({ map, plan, answers }), systemVoters: [self] };
+      this.#forceHere(step, ballotOf(map.version), removal);
       const result = await this.#retried(() => system.proposeHere(removal));
       if (result.type === "refused") throw new CremaError("CREMA_BUSY", result.message, { retryable: true });
       const ballot = ballotOf(result.version);
       // Waiting nodes join at this moment, and are listed before they have the map.
       await this.#recoverShards(await this.#retried(() => this.#fence(ballot)), ballot);
     });
+  }
+
+  #removalOf({ map, plan, answers }: Survey): RemoveLost {
+    const removal = removalOf(map, plan, answers);
+    if (map.clusterVersion < SINCE.timelines) return removal;
+    const { clock, random } = this.#parts;
+    const timeline = { beganAtMs: Math.max(0, Math.floor(clock.wallMs())), id: randomBootNonce(random) };
+    return { ...removal, record: recordOf(map, plan, answers, timeline) };
   }
 
   /** A survey in which every member has `ballot`. */
@@ -202,8 +226,9 @@ export class Recovery {
     log(`recovery: forcing ${plan.steps.length} groups and removing ${listText(lost)}`);
     const [first, ...others] = plan.steps;
     const shards = first?.group === SYSTEM_GROUP ? others : plan.steps;
-    if (first?.group === SYSTEM_GROUP) await this.#force(first, null);
-    const result = await system.propose(removalOf(map, plan, answers), SETTLE_MS);
+    const removal = this.#removalOf({ map, plan, answers });
+    if (first?.group === SYSTEM_GROUP) await this.#force(first, null, removal);
+    const result = await system.propose(removal, SETTLE_MS);
     if (result.type === "refused")
       throw new CremaError(
         "CREMA_BUSY",
@@ -302,7 +327,8 @@ export class Recovery {
         }
       }),
     );
-    return answers;
+    // Of equal logs a plan takes the first, so two coordinators must use one order.
+    return new Map([...answers].sort(([left], [right]) => (left < right ? -1 : 1)));
   }
 
   #facts(): RecoveryFacts {
@@ -318,18 +344,24 @@ export class Recovery {
     };
   }
 
-  async #force({ group, node, lastIndex, lastTerm }: RecoveryStep, ballot: number | null): Promise<void> {
-    if (node === this.#parts.self) this.#forceHere({ group, lastIndex, lastTerm }, ballot);
+  async #force(step: RecoveryStep, ballot: number | null, removal?: RemoveLost): Promise<void> {
+    const { group, node, lastIndex, lastTerm } = step;
+    const command = removal?.record === undefined ? [] : [encodeMapCommand(removal)];
+    if (node === this.#parts.self) this.#forceHere(step, ballot, removal);
     else
-      await this.#parts.calls.call(node, METHOD_FORCE, [group, lastIndex, lastTerm, ballot], {
+      await this.#parts.calls.call(node, METHOD_FORCE, [group, lastIndex, lastTerm, ballot, ...command], {
         timeoutMs: CALL_TIMEOUT_MS,
       });
   }
 
-  /** Only if nothing has changed since it was planned: another replica might reach further by now. */
+  /**
+   * Only if nothing has changed since it was planned: another replica might reach further by now. The system group gets its `removal`
+   * in the same write, so that no crash leaves a fork without a timeline.
+   */
   #forceHere(
     { group, lastIndex, lastTerm }: Pick<RecoveryStep, "group" | "lastIndex" | "lastTerm">,
     ballot: number | null,
+    removal?: MapCommand,
   ): void {
     const { groups, force, log, onRecovered } = this.#parts;
     const ownBallot = ballotOf(this.#parts.map()?.version ?? 0);
@@ -338,7 +370,8 @@ export class Recovery {
       lastIndex === 0
         ? status === undefined || status.configuration.voters.length === 0
         : status?.lastIndex === lastIndex && status.lastTerm === lastTerm;
-    if (!isAsPlanned || (ballot ?? ownBallot) !== ownBallot || !force(group, ownBallot))
+    const first = removal !== undefined && "record" in removal ? systemEntry(removal) : undefined;
+    if (!isAsPlanned || (ballot ?? ownBallot) !== ownBallot || !force(group, ownBallot, first))
       throw new CremaError("CREMA_BUSY", `group ${group} has changed since the recovery was planned`, {
         retryable: true,
       });

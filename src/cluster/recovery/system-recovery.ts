@@ -14,7 +14,6 @@ import { machineAddress, machineCount } from "../machine-members.ts";
 import type { LossClaim, LossVote, LossWitness } from "./loss-witness.ts";
 import type { Survey } from "./recovery.ts";
 import { RecoveryLoop } from "./recovery-loop.ts";
-import { planRecovery } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** Votes and the survey after them take up to 6 s. A longer round was interrupted, and its votes are outdated. */
@@ -97,10 +96,7 @@ export class SystemRecovery {
   }
 
   /** Identifies the loss that `survey` shows; null if there is none, or another node must coordinate. */
-  #lossIn({ map, answers }: Survey): string | null {
-    // Of equal logs the plan takes the first, so all survivors must use one order.
-    const byId = new Map([...answers].sort(([left], [right]) => (left < right ? -1 : 1)));
-    const { steps, lost, obstacle } = planRecovery(map, byId);
+  #lossIn({ plan: { steps, lost, obstacle } }: Survey): string | null {
     const [step] = steps;
     if (step?.group !== SYSTEM_GROUP || step.node !== this.#deps.self) return null;
     return obstacle === null && lost.length > 0 ? `${step.lastTerm} ${step.lastIndex} ${lost.join()}` : null;

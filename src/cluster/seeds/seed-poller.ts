@@ -76,6 +76,11 @@ export class SeedPoller {
     return this.#polled.every(({ answer }) => answer !== null);
   }
 
+  /** Some provider has not answered its latest call, or has had none. */
+  get isFailing(): boolean {
+    return this.#polled.some(({ answer, failure }) => answer === null || failure !== null);
+  }
+
   /** The providers that fail, or have no address to offer, described for people. */
   get problems(): readonly string[] {
     return this.#polled.flatMap(({ provider: { name }, answer, failure }) => {

@@ -37,6 +37,9 @@ export function adminRoutes({ admin }: HttpServices): readonly Route[] {
       run: async () => ({ body: await admin.recoveryPlan() }),
     },
     order("/admin/recover", (given, by) => admin.recover(lostIn(given), by)),
+    order("/admin/recover/acknowledge", async (_given, by) => ({
+      acknowledged: await admin.acknowledgeDiscarded(by),
+    })),
     // The plan names keys, so reading it takes the same right as carrying it out.
     {
       method: "GET",

@@ -18,7 +18,7 @@ import { TurnWatch } from "../../scheduler/turn-watch.ts";
 import { Bulk } from "../../transport/bulk.ts";
 import { PeerLinks } from "../../transport/peer-links.ts";
 import { Rpc } from "../../transport/rpc.ts";
-import type { Identity } from "../../wire/handshake-codec.ts";
+import type { Identity, Timeline } from "../../wire/handshake-codec.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import { NodeStanding } from "../lifecycle/standing.ts";
 import { advertisedAddress, OwnAddress } from "../membership/own-address.ts";
@@ -76,6 +76,7 @@ export interface BaseLayer {
 
 export interface BaseListener {
   clusterId(): ClusterId | null;
+  timeline(): Timeline | undefined;
   addressChanged(previous: Address): void;
   standingChanged(standing: Standing): void;
 }
@@ -118,12 +119,11 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     }),
   );
   const serverPorts = { respPort: 0, httpPort: 0 };
-  const linkIdentity = (): Identity => ({
-    node: nodeId,
-    boot,
-    clusterId: above.listener.clusterId(),
-    address: ownAddress.value,
-  });
+  const linkIdentity = (): Identity => {
+    const identity = { node: nodeId, boot, clusterId: above.listener.clusterId(), address: ownAddress.value };
+    const timeline = above.listener.timeline();
+    return timeline === undefined ? identity : { ...identity, timeline };
+  };
 
   const links = resources.add(
     new PeerLinks({

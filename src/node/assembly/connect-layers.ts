@@ -5,6 +5,7 @@
 
 import { formatAddress } from "../../base/address.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { timelineOf } from "../../cluster/recovery/timeline.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -42,6 +43,7 @@ export function connectLayers(node: NodeLayers, slots: ListenerSlots, initial: I
 function baseListener(node: NodeLayers): BaseListener {
   return {
     clusterId: () => node.control.clusterId,
+    timeline: () => timelineOf(node.control.map ?? {}),
     // Gossip moves the peers' links, and the map follows once it has a leader. If all members moved, only seed names help.
     addressChanged: (previous) => {
       const { address, name } = node.identity();
@@ -109,6 +111,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     },
     onCluster: (clusterId, founded) => membership.entered(clusterId, founded),
     onRemoved: () => membership.outcast((control.map?.members ?? []).map(({ address }) => address)),
+    onSuperseded: (successor) => membership.timelines.superseded(successor),
     onReplicaClosed: (group) => {
       if (group === SYSTEM_GROUP) return;
       node.watches.onReplicaChanged(shardOfGroup(group));

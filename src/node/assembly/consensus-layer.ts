@@ -51,6 +51,7 @@ export interface ConsensusListener {
     | "onMap"
     | "onCluster"
     | "onRemoved"
+    | "onSuperseded"
     | "onReplicaClosed"
     | "refusesMembers"
     | "lostMajority"
@@ -105,6 +106,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       onMap: (map, previous) => above.listener.control.onMap(map, previous),
       onCluster: (clusterId, founded) => above.listener.control.onCluster(clusterId, founded),
       onRemoved: () => above.listener.control.onRemoved(),
+      onSuperseded: (successor) => above.listener.control.onSuperseded(successor),
       onRecovered: (shard, lastIndex) => base.events.emit({ type: "shard-recovered", shard, lastIndex }),
       onReplicaClosed: (group) => above.listener.control.onReplicaClosed(group),
       refusesMembers: () => above.listener.control.refusesMembers(),
@@ -185,7 +187,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps): Multi
       onOverruled: (group, error) =>
         base.log(
           "warn",
-          `group ${group} lost writes when other machines lost power; this replica will be restored from its leader: ${error.message}`,
+          `group ${group} lost writes in a power loss or a forced recovery; this replica will be restored from its leader: ${error.message}`,
         ),
       onCheckpoint: (taken) => base.events.emit({ type: "checkpoint-taken", ...taken }),
       onCheckpointFailed: (group, error) =>

@@ -19,6 +19,7 @@ import { CacheCounters } from "../../status/cache-counters.ts";
 import { ClusterView } from "../../status/cluster-view.ts";
 import { ExportProblems } from "../../status/export-problems.ts";
 import { HealthReports } from "../../status/health/health-reports.ts";
+import { StartGate } from "../../status/health/start-gate.ts";
 import { MemberClients } from "../../status/member-clients.ts";
 import { MemberMetrics } from "../../status/member-metrics.ts";
 import { MemberReleases } from "../../status/member-releases.ts";
@@ -35,7 +36,6 @@ import { LostWorkers } from "../membership/lost-workers.ts";
 import { MemberAddresses } from "../membership/member-addresses.ts";
 import { MemberEvents } from "../membership/member-events.ts";
 import { Membership } from "../membership/membership.ts";
-import { Neighbours } from "../membership/neighbours.ts";
 import { OtherClusters } from "../membership/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
 import { SentinelDirectory } from "../membership/sentinel-directory.ts";
@@ -54,7 +54,6 @@ export interface MembershipLayer {
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly lostWorkers: LostWorkers;
-  readonly neighbours: Neighbours;
   readonly invitations: Invitations;
   readonly sentinels: SentinelDirectory;
   readonly portWatch: PortWatch;
@@ -68,6 +67,7 @@ export interface MembershipLayer {
   readonly moves: ShardMoves;
   readonly outages: OutageWatch;
   readonly health: HealthReports;
+  readonly startGate: StartGate;
   readonly view: ClusterView;
   readonly rebalancing: Rebalancing;
   readonly resharding: Resharding;
@@ -174,6 +174,7 @@ export function createMembershipLayer({
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
   const health = new HealthReports({ ...serving, relays, portWatch }, calls);
+  const startGate = new StartGate(node);
   const view = new ClusterView(
     { ...serving, releases, settings, suggestions, problems, health, exportProblems },
     calls,
@@ -190,8 +191,7 @@ export function createMembershipLayer({
     loneStarts,
     otherClusters,
     lostWorkers: new LostWorkers(node),
-    neighbours: new Neighbours(calls, nodeId),
-    invitations: new Invitations(node, calls, (member) => membership.invited(member)),
+    invitations: new Invitations({ ...node, membership, otherClusters }),
     sentinels: new SentinelDirectory(node, calls),
     portWatch,
     relays,
@@ -203,6 +203,7 @@ export function createMembershipLayer({
     moves,
     outages,
     health,
+    startGate,
     view,
     placement: new RuleChanges(node),
     rebalancing: new Rebalancing(node, calls),
@@ -211,7 +212,17 @@ export function createMembershipLayer({
     splitWatch,
     oldClients,
     sweep: resources.add(
-      new NodeSweep({ ...serving, health, memberEvents, moves, outages, splits, autoSplit, oldClients }),
+      new NodeSweep({
+        ...serving,
+        health,
+        startGate,
+        memberEvents,
+        moves,
+        outages,
+        splits,
+        autoSplit,
+        oldClients,
+      }),
     ),
     repairs: resources.add(new Repairs({ ...node, usages }, stores)),
     usages,

@@ -40,7 +40,7 @@ const RECHECK_MS = 10_000;
 /** If no member can take over, a node that accepts loss waits this long for one to return or join. */
 const NO_SUCCESSOR_MS_MAX = 5_000;
 /** The node gives up its votes this long before its timeout: enough for a transfer of leadership, its retry and a change of voters. */
-const EXIT_NOTICE_MS = 5_000;
+export const EXIT_NOTICE_MS = 5_000;
 const EXIT_NOTICE_REPEAT_MS = 250;
 /** Limit of the time beyond the timeout in which last copies are still handed over. */
 const OVERTIME_MS_MAX = 300_000;
@@ -186,9 +186,7 @@ export class Drain {
   }
 
   #isFree(): boolean {
-    const { router, control } = this.#node;
-    if (router.outstanding > 0) return false;
-    return !control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));
+    return !this.#node.control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));
   }
 }
 

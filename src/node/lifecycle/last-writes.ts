@@ -15,7 +15,7 @@ import type { Router } from "../../routing/router.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 
 /** The result is the member's {@link STEPS step}, or null if it is not ending. */
-const CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });
+export const STOP_STEP_CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });
 const STEPS = Object.freeze({ serving: 0, sealed: 1, delivered: 2 });
 const POLL_MS = 20;
 /** Time for all this even if the drain has used up the budget. */
@@ -45,7 +45,7 @@ export class LastWrites {
 
   constructor(node: LastWritesDeps) {
     this.#node = node;
-    node.calls.handle(CALL.method, () => (node.lifecycle.isEnding ? this.#step : null));
+    node.calls.handle(STOP_STEP_CALL.method, () => (node.lifecycle.isEnding ? this.#step : null));
   }
 
   /** Call this first. `untilMs` ends the budget of the stop. */
@@ -62,6 +62,15 @@ export class LastWrites {
     return this.#streamsEnded;
   }
 
+  /** Refuses further requests of this node's program, which cannot be ambiguous, and waits for the responses to the accepted ones. */
+  async finishRequests(): Promise<void> {
+    const node = this.#node;
+    const { clock, options, router } = node;
+    router.refusal ??= "this node is shutting down";
+    const limitMs = Math.min(options.requestTimeoutMs, this.#deadlineMs - clock.nowMs());
+    await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, limitMs);
+  }
+
   /** Resolves with the reason if the final backup has failed. */
   async backUp(): Promise<string | null> {
     const { automaticBackups, control, durable, eventual, log, options } = this.#node;
@@ -75,7 +84,7 @@ export class LastWrites {
       log("warn", `the final backup was not confirmed: ${failure}; the data stays on this node's disk`);
       failure = null;
     }
-    await this.#reach(STEPS.delivered, this.#deadlineMs);
+    await this.#reach(STEPS.delivered, this.#isFinal ? this.#deadlineMs : 0);
     if (isNeeded && this.#isFinal && !durable && failure === null) await automaticBackups.release();
     return failure;
   }
@@ -85,7 +94,7 @@ export class LastWrites {
     const { clock, router } = node;
     const halfMs = (this.#deadlineMs - clock.nowMs()) / 2;
     const untilMs = clock.nowMs() + (this.#isFinal ? halfMs : Math.min(halfMs, SHORT_WAIT_MS));
-    if (this.#isFinal) {
+    if (this.isClusterStopping) {
       router.refusal ??= "the cluster is stopping";
       await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, Math.min(halfMs, SHORT_WAIT_MS));
     }
@@ -101,8 +110,8 @@ export class LastWrites {
   async #reach(step: number, untilMs: number): Promise<void> {
     const node = this.#node;
     this.#step = step;
-    while (this.#isFinal && !this.#isCutOff && node.clock.nowMs() < untilMs) {
-      const steps = await askMembers(node, node.calls, CALL);
+    while (this.isClusterStopping && !this.#isCutOff && node.clock.nowMs() < untilMs) {
+      const steps = await askMembers(node, node.calls, STOP_STEP_CALL);
       if (steps.every(([, other]) => typeof other !== "number" || other >= step)) return;
       await node.waitFor(() => false, POLL_MS);
     }

@@ -9,7 +9,9 @@
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { LogLevel } from "../../contracts/node-events.ts";
+import type { NoteFile } from "../../ports/note-file.ts";
 import type { ClusterNode } from "../cluster-node.ts";
+import { parseNotes } from "../membership/member-notes.ts";
 
 /** What a machine does for the node on it. */
 export interface SupervisorDeps {
@@ -50,15 +52,24 @@ export class NodeSupervisor {
 
   /** Ends this life, to join the cluster of `members` in the next one. */
   succeed(why: string, members: readonly Address[]): void {
+    const where = members.map(formatAddress).join(", ");
+    this.#replace(`${why}: joining the cluster of ${where} under a new id`, nextOptions(this.#node, members));
+  }
+
+  /** Ends this life, and begins the next with the `options` of an earlier one. */
+  restart(why: string, options: NodeOptions): void {
+    this.#replace(`${why}: starting again under a new id`, { ...options, port: this.#node.boundPort });
+  }
+
+  #replace(message: string, options: NodeOptions): void {
     if (this.#change !== null || !this.#support.mayGoOn()) return;
     const old = this.#node;
     // From here on it takes no write: what was empty stays empty.
     const closed = old.close();
-    const where = members.map(formatAddress).join(", ");
-    this.#support.log("warn", `${why}: joining the cluster of ${where} under a new id`);
+    this.#support.log("warn", message);
     this.#support.ending(old);
     this.#change = closed
-      .then(() => this.#begin(old, members))
+      .then(() => this.#begin(old, options))
       .catch((error: unknown) => this.#support.failed(error))
       .finally(() => {
         this.#change = null;
@@ -66,9 +77,9 @@ export class NodeSupervisor {
     old.router.locks.succession = this.#change;
   }
 
-  async #begin(old: ClusterNode, members: readonly Address[]): Promise<void> {
+  async #begin(old: ClusterNode, options: NodeOptions): Promise<void> {
     await this.#support.putAside(old);
-    const node = await this.#support.open(nextOptions(old, members));
+    const node = await this.#support.open(options);
     this.#node = node;
     this.#adopt(node);
     this.#support.begins(node);
@@ -92,9 +103,25 @@ function nextOptions(old: ClusterNode, members: readonly Address[]): NodeOptions
 }
 
 /**
- * What a node is started with on an empty store because its own was damaged. What it had promised is lost with its id, and a founding is a
- * promise, too: it only joins. null: it was told of nobody to join.
+ * What a node is started with on a store that belongs to no cluster. If its machine had peers in one, it only joins: a damaged or
+ * archived store must not lead to a second cluster.
  */
-export function optionsAfterDamage(options: NodeOptions): NodeOptions | null {
-  return options.seeds.length === 0 ? null : { ...options, bootstrap: "never" };
+export function optionsWithoutCluster(options: NodeOptions, notes: NoteFile): NodeOptions {
+  const { peers = [] } = parseNotes(notes.text) ?? {};
+  if (peers.length === 0 || options.bootstrap === "force") return options;
+  return { ...options, seeds: [...new Set([...options.seeds, ...peers])], bootstrap: "never" };
+}
+
+/**
+ * What a node is started with on an empty store because its own was damaged. What it had promised is lost with its id, and a founding is a
+ * promise, too: it only joins. null: no other machine can repair it. `hasSeeds` decides that if the notes do not.
+ */
+export function optionsAfterDamage(
+  options: NodeOptions,
+  notes: NoteFile,
+  hasSeeds = options.seeds.length > 0,
+): NodeOptions | null {
+  const { peers } = parseNotes(notes.text) ?? {};
+  if (peers === undefined ? !hasSeeds : peers.length === 0) return null;
+  return optionsWithoutCluster({ ...options, bootstrap: "never" }, notes);
 }

@@ -58,7 +58,7 @@ export class ShutdownRequests {
     }
   }
 
-  /** A durable node stops and stays a member. A node in memory has nothing to come back with, so it leaves. */
+  /** A durable node stops and stays a member, unless it has `leaveOnStop`. A node in memory has nothing to come back with, so it leaves. */
   stop(): Promise<void> {
     this.#acceptLoss("until-timeout");
     this.#procedure ??= this.#stop();
@@ -101,8 +101,9 @@ export class ShutdownRequests {
   #stop(): Promise<void> {
     const { lifecycle, current, closeServers } = this.#deps;
     const node = current();
-    lifecycle.enter(node.durable ? "stopping" : "draining");
-    return (node.durable ? node.stop(closeServers) : node.leave(closeServers)).finally(() =>
+    const staysMember = node.durable && !node.options.leaveOnStop;
+    lifecycle.enter(staysMember ? "stopping" : "draining");
+    return (staysMember ? node.stop(closeServers) : node.leave(closeServers)).finally(() =>
       lifecycle.close(),
     );
   }

@@ -21,6 +21,7 @@ import { handOverEventual } from "./eventual-hand-over.ts";
 import { LastWrites, type LastWritesDeps } from "./last-writes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
+import { handOverVotes } from "./vote-hand-over.ts";
 import { isWholeStop, otherMembers } from "./whole-stop.ts";
 
 /** The operator who ordered a drain accepts the loss of data. */
@@ -42,7 +43,7 @@ export interface ShutdownDeps extends DrainingMember {
   readonly standing: NodeStanding;
   readonly calls: Rpc;
   readonly background: Pick<Background, "hurry">;
-  readonly membership: Pick<Membership, "leaves">;
+  readonly membership: Pick<Membership, "leaves" | "timelines">;
   readonly watches: Pick<Watches, "finish">;
   readonly messageApi: Pick<MessageApi, "finish">;
 }
@@ -56,6 +57,8 @@ export class Shutdown {
   /** The longest wait that a drain may still use. */
   #policyLimit: DrainPolicy = "until-safe";
   #drain: Drain | null = null;
+  /** Members that have responded that they are ending too. */
+  readonly #ending = new Set<NodeId>();
 
   constructor(node: ShutdownDeps & LastWritesDeps) {
     this.#lastWrites = new LastWrites(node);
@@ -75,11 +78,14 @@ export class Shutdown {
     node.background.hurry();
     node.membership.leaves();
     node.events.emit({ type: "leaving" });
+    // A node that has not opened its state yet does not know that it is a member.
+    const hasOpened = (): boolean => node.membership.timelines.waitingFor === null || node.standing.isRemoved;
+    if (!hasOpened()) await node.waitFor(hasOpened, node.options.drainTimeoutMs);
     await this.#drain.run((untilMs) => this.#releaseClients(closeServers, untilMs));
     await this.#close();
   }
 
-  /** Hands over the node's leaderships and closes it. Does nothing if it is ending already. */
+  /** Hands over the node's leaderships, and the votes that majorities need, and closes it. Does nothing if it is ending already. */
   async stop(closeServers: CloseServers): Promise<void> {
     const node = this.#node;
     if (!node.lifecycle.enter("stopping")) return;
@@ -87,7 +93,14 @@ export class Shutdown {
     node.standing.update();
     const budgetMs = Math.min(HAND_OVER_MS_MAX, node.options.drainTimeoutMs);
     const untilMs = node.clock.nowMs() + node.options.drainTimeoutMs;
-    if (budgetMs > 0) await node.waitFor(() => !isNeeded(node) || !hasSuccessor(node), budgetMs);
+    if (budgetMs > 0) {
+      const stopping = { ...node, ending: this.#ending };
+      await handOverVotes(stopping, untilMs);
+      const hadLeaderships = isNeeded(node);
+      await node.waitFor(() => !isNeeded(node) || !hasSuccessor(node, this.#ending), budgetMs);
+      // A successor may have begun to stop meanwhile.
+      if (hadLeaderships) await handOverVotes(stopping, untilMs);
+    }
     await this.#releaseClients(closeServers, untilMs);
     if (budgetMs > 0) {
       await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
@@ -131,7 +144,7 @@ export class Shutdown {
     const node = this.#node;
     const { options, router, worker, lifecycle } = node;
     this.#lastWrites.begin(
-      isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node)),
+      isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node, this.#ending)),
       untilMs,
     );
     const released = router.locks.releaseAll();
@@ -145,6 +158,7 @@ export class Shutdown {
 
   /** Watches and subscriptions end without an error, unlike in an abrupt close. */
   async #close(): Promise<void> {
+    await this.#lastWrites.finishRequests();
     this.#node.watches.finish();
     this.#node.messageApi.finish();
     await this.#node.lifecycle.close();
@@ -163,9 +177,9 @@ function isNeeded({ groups, nodeId }: Member): boolean {
 }
 
 /** Whether another member is alive and not stopping. Members that all stop together do not wait for each other. */
-function hasSuccessor(node: Member): boolean {
+function hasSuccessor(node: Member, ending: ReadonlySet<NodeId>): boolean {
   return otherMembers(node).some(({ nodeId }) => {
     const member = node.gossip.member(nodeId);
-    return member?.state === "alive" && !member.meta.reluctant;
+    return member?.state === "alive" && !member.meta.reluctant && !ending.has(nodeId);
   });
 }

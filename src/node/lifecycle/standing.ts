@@ -14,6 +14,7 @@ export class NodeStanding implements StandingView {
   diskStalled = false;
   storeFailure: Error | null = null;
   isRemoved = false;
+  #isMovingVotes = false;
   readonly #lifecycle: Lifecycle;
   readonly #take: (standing: Standing) => void;
   readonly #emit: (event: NodeEvent) => void;
@@ -42,9 +43,16 @@ export class NodeStanding implements StandingView {
     else this.#emit({ type: "disk-recovered", reason: "disk writes have resumed" });
   }
 
+  /** While a stopping node moves its votes it may lead, because the other voters of a group may all be stopping too. */
+  movingVotes(isMoving: boolean): void {
+    if (isMoving === this.#isMovingVotes) return;
+    this.#isMovingVotes = isMoving;
+    this.update();
+  }
+
   /** Applies the standing that follows from the lifecycle state and the disk. */
   update(): void {
-    if (this.#lifecycle.hasEntered("stopping")) this.#take("hands-over");
+    if (this.#lifecycle.hasEntered("stopping") && !this.#isMovingVotes) this.#take("hands-over");
     else if (this.diskFull !== null) this.#take(this.takesRemovals ? "short-of-space" : "read-only");
     else this.#take(this.diskStalled ? "hands-over" : "leads");
   }

@@ -2,6 +2,7 @@
 
 import type { Member } from "../../contracts/member.ts";
 import type { PortWatch } from "../../status/port-watch.ts";
+import { hearFrom } from "../membership/gossip-listener.ts";
 import type { MemberAddresses } from "../membership/member-addresses.ts";
 import type { Membership } from "../membership/membership.ts";
 import type { OtherClusters } from "../membership/other-clusters.ts";
@@ -21,9 +22,9 @@ export interface StartupDeps extends Member {
   readonly sweep: { start(): void };
 }
 
-/** Starts `node`, unless another process runs under its id. */
+/** Starts `node`, unless another process runs under its id, or its cluster has gone on without it. */
 export function startNode(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): void {
-  node.membership.checkFormerSelf(() => restore(node, ports));
+  node.membership.checkFormerSelf(() => node.membership.timelines.checkAtStart(() => restore(node, ports)));
 }
 
 /** Restores the stored state, and starts Raft ticks, gossip and the sweep. */
@@ -44,6 +45,9 @@ function restore(node: StartupDeps, ports: Pick<NodePorts, "past" | "store">): v
     node.events.emit({ type: "store-damaged", group, reason: what });
   const isReturning = control.clusterId !== null;
   if (isReturning) node.otherClusters.returns();
+  // Gossip does not repeat what it has reported before the node knew its cluster.
+  for (const member of node.gossip.members())
+    if (member.id !== node.nodeId && member.state === "alive") hearFrom(node, member);
   node.groups.start();
   if (isReturning) node.gossip.join(node.memberAddresses.all());
   // The boot nonce must be on disk before a peer learns it, or after a restart it would look like a duplicate of this node.

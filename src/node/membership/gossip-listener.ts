@@ -87,7 +87,11 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
   }
 }
 
-function hearFrom(node: ListeningMember, { id, address, meta }: GossipMember): void {
+/** Gossip has news from a member that runs. */
+export function hearFrom(
+  node: Member & Pick<ListeningMember, "otherClusters">,
+  { id, address, meta }: GossipMember,
+): void {
   node.control.heardFrom(id, address, meta.clusterId);
   if (meta.clusterId !== null && meta.clusterId === node.control.clusterId) node.otherClusters.companyMet(id);
 }

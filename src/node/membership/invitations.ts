@@ -1,86 +1,166 @@
 /**
- * `crema join` on the side of the cluster: a member brings in the node at an address. The invited node decides, and never loses data. It
- * comes if it is waiting for a cluster, or if it is alone in an empty one.
+ * The calls behind `join`: a node asks what runs at an address, holds the cluster that it is about to join, and invites others into its
+ * own. The invited node decides, and never loses data: it comes if it is waiting for a cluster, or is alone in an empty one.
+ *
+ * The calls are anonymous, so they pass between clusters and change nothing by themselves. @see join.ts
  */
-import { type Address, formatAddress, parseAddress, sameAddress } from "../../base/address.ts";
+import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
+import type { ClusterId, NodeId } from "../../base/ids.ts";
 import type { Member } from "../../contracts/member.ts";
+import { lostSystemMajority } from "../../status/loss-advice.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { METHOD_WHO } from "./neighbours.ts";
+import type { NodeHooks } from "../assembly/base-layer.ts";
+import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
 import type { OwnAddress } from "./own-address.ts";
 
+/** Asks which node runs at an address. Every release answers it. */
+export const METHOD_WHO = "node.who";
+const METHOD_STATE = "cluster.join-state";
 const METHOD_INVITE = "cluster.invite";
-const CALL_TIMEOUT_MS = 2_000;
-const PING_MS = 250;
-/** A lone node leaves its empty cluster at its second meeting with another cluster, and gossip reports a meeting every 5 s. */
-const SWITCH_WAIT_MS = 8_000;
+const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
+/** A held node keeps its cluster for this long, in which the holder has given up its own. */
+const HOLD_MS = 2_000;
+/** Errors that show a node, or another program, at the address. */
+const BLOCKED: readonly string[] = ["CREMA_SECRET_MISMATCH", "CREMA_PROTOCOL", "CREMA_ID_CONFLICT"];
 
-/** What answered at an address. `waiting`: a node without a cluster, which has accepted. `foreign`: a member of another cluster. */
-export type Invitee =
-  | { readonly state: "member" | "waiting"; readonly address: Address; readonly nodeId: NodeId }
-  | { readonly state: "foreign" | "unavailable"; readonly address: Address };
+/** A node that responded at `address`. */
+export interface NamedNode {
+  readonly address: Address;
+  readonly nodeId: NodeId;
+  /** null: it is waiting for one. */
+  readonly clusterId: ClusterId | null;
+  /** Whether an invitation makes it give up its cluster. null: it does not know yet whether that is empty. */
+  readonly followsInvitation: boolean | null;
+  /** Why it cannot admit a member now; else null. */
+  readonly obstacle: string | null;
+  /** Its release cannot be asked these things. */
+  readonly isOlder: boolean;
+}
+
+/** An address at which no node could be asked. */
+export interface SilentAddress {
+  readonly address: Address;
+  readonly nodeId: null;
+  readonly reason: string;
+  /** A node runs there, and cannot be in one cluster with this one. */
+  readonly isBlocked: boolean;
+}
+
+export interface InvitationsDeps extends Member {
+  readonly calls: Rpc;
+  readonly ownAddress: OwnAddress;
+  readonly hooks: Pick<NodeHooks, "onGiveUp">;
+  readonly membership: { invited(member: Address): boolean };
+  readonly otherClusters: { readonly refusal: string | null };
+}
 
 export class Invitations {
-  readonly #node: Member & { readonly ownAddress: OwnAddress };
-  readonly #calls: Rpc;
+  readonly #node: InvitationsDeps;
+  #heldUntilMs = Number.NEGATIVE_INFINITY;
+  /** Requests of this node to hold another. */
+  #holding = 0;
 
-  /** `accept` makes this node seek the cluster of the given member, unless it knows of a cluster already. */
-  constructor(
-    node: Member & { readonly ownAddress: OwnAddress },
-    calls: Rpc,
-    accept: (member: Address) => boolean,
-  ) {
+  constructor(node: InvitationsDeps) {
     this.#node = node;
-    this.#calls = calls;
-    calls.handle(METHOD_INVITE, (params) => {
+    node.calls.handle(METHOD_WHO, () => node.nodeId);
+    node.calls.handle(METHOD_STATE, (hold, from) => {
+      const obstacle = this.obstacle ?? (hold === true ? this.#holdFor(from.node) : null);
+      return [this.followsInvitation, obstacle];
+    });
+    node.calls.handle(METHOD_INVITE, (params) => {
       const member = typeof params === "string" ? parseAddress(params) : null;
-      return member !== null && accept(member);
+      if (member === null || node.control.clusterId === null)
+        return member !== null && node.membership.invited(member);
+      const mayFollow = (): boolean => this.followsInvitation === true && !this.isHeld;
+      // After the response, because giving up closes the connection.
+      node.clock.setTimer(0, () => mayFollow() && node.hooks.onGiveUp(member));
+      return mayFollow();
     });
   }
 
-  /** Invites the node at `address` if it has no cluster. */
-  async invite(address: Address): Promise<Invitee> {
-    const options = { timeoutMs: CALL_TIMEOUT_MS };
+  /** Another node is about to join this one's cluster, so this one must not give it up. */
+  get isHeld(): boolean {
+    return this.#node.clock.nowMs() < this.#heldUntilMs;
+  }
+
+  /** @see NamedNode.followsInvitation */
+  get followsInvitation(): boolean | null {
+    const node = this.#node;
+    if (node.options.seeds.length > 0 || node.options.bootstrap === "force" || node.lifecycle.isEnding)
+      return false;
+    return wasAlwaysAlone(node) && isWritten(node) === null ? null : isLoneAndEmpty(node);
+  }
+
+  /** @see NamedNode.obstacle */
+  get obstacle(): string | null {
+    const node = this.#node;
+    if (node.lifecycle.isEnding) return "it is shutting down";
+    return node.control.isListed
+      ? (node.otherClusters.refusal ?? lostSystemMajority(node))
+      : "it is not a member yet";
+  }
+
+  /** What runs at `address`. */
+  ask(address: Address): Promise<NamedNode | SilentAddress> {
+    return this.#ask(address, false);
+  }
+
+  /** As {@link ask}. Unless the result has an obstacle, that node keeps its cluster until this one has given up its own. */
+  async hold(address: Address): Promise<NamedNode | SilentAddress> {
+    this.#holding++;
     try {
-      const { remote, speaks, self } = await this.#calls.callAddress(address, METHOD_WHO, null, options);
-      if (self) return { state: "unavailable", address };
-      if (remote.clusterId !== null) return { state: "member", address, nodeId: remote.node };
-      if (speaks < SINCE.invitations) return { state: "unavailable", address };
-      const own = formatAddress(this.#node.ownAddress.value);
-      const { value } = await this.#calls.callAddress(address, METHOD_INVITE, own, options);
-      return value === true
-        ? { state: "waiting", address, nodeId: remote.node }
-        : { state: "unavailable", address };
+      return await this.#ask(address, true);
+    } finally {
+      this.#holding--;
+    }
+  }
+
+  /** Asks `named` to join this node's cluster. The caller finds out whether it does. */
+  async invite({ address, clusterId, isOlder }: NamedNode): Promise<void> {
+    const { calls, gossip, log, nodeId, ownAddress } = this.#node;
+    // A node of an earlier release leaves its empty cluster when it meets another by gossip. A ping for this node's id claims no address.
+    if (isOlder && clusterId !== null) return gossip.look(address, nodeId);
+    try {
+      await calls.callAddress(address, METHOD_INVITE, formatAddress(ownAddress.value), {
+        ...CALL,
+        needs: SINCE.invitations,
+      });
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      return { state: error.code === "CREMA_CLUSTER_MISMATCH" ? "foreign" : "unavailable", address };
+      log("debug", `failed to invite ${formatAddress(address)}: ${error.message}`);
     }
   }
 
-  /** Resolves with whether all `invitees` that can come have become members, and at least one has. */
-  async admitted(invitees: readonly Invitee[], timeoutMs: number): Promise<boolean> {
-    const { clock, gossip, nodeId, waitFor } = this.#node;
-    const startMs = clock.nowMs();
-    const missing = (state: Invitee["state"]): readonly Invitee[] =>
-      invitees.filter((each) => each.state === state && !this.#isMember(each));
-    const isSettled = (): boolean =>
-      missing("waiting").length === 0 &&
-      (missing("foreign").length === 0 || clock.nowMs() - startMs >= SWITCH_WAIT_MS);
-    while (!isSettled() && clock.nowMs() - startMs < timeoutMs && this.#node.control.isListed) {
-      // Links between clusters are refused, but gossip is heard. A ping for this node's own id claims nobody's address.
-      for (const { address } of missing("foreign")) gossip.look(address, nodeId);
-      await waitFor(isSettled, PING_MS);
-    }
-    return missing("waiting").length === 0 && invitees.some((each) => this.#isMember(each));
+  /** Of two nodes that want to join each other, the one with the lower id stays. */
+  #holdFor(holder: NodeId): string | null {
+    if (this.#holding > 0 && holder < this.#node.nodeId) return "it is about to join another cluster";
+    this.#heldUntilMs = this.#node.clock.nowMs() + HOLD_MS;
+    return null;
   }
 
-  #isMember(invitee: Invitee): boolean {
-    const members = this.#node.control.map?.members ?? [];
-    if ("nodeId" in invitee) return members.some(({ nodeId }) => nodeId === invitee.nodeId);
-    return (
-      invitee.state === "foreign" && members.some(({ address }) => sameAddress(address, invitee.address))
-    );
+  async #ask(address: Address, hold: boolean): Promise<NamedNode | SilentAddress> {
+    const { calls } = this.#node;
+    try {
+      const { remote, speaks, value } = await calls
+        .callAddress(address, METHOD_STATE, hold, { ...CALL, needs: SINCE.checkedJoins })
+        .catch((error: unknown) => {
+          if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
+          return calls.callAddress(address, METHOD_WHO, null, CALL);
+        });
+      const [follows = false, obstacle] = Array.isArray(value) ? value : [];
+      return {
+        address,
+        nodeId: remote.node,
+        clusterId: remote.clusterId,
+        followsInvitation: follows === null ? null : follows === true,
+        obstacle: typeof obstacle === "string" ? obstacle : null,
+        isOlder: speaks < SINCE.checkedJoins,
+      };
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return { address, nodeId: null, reason: error.message, isBlocked: BLOCKED.includes(error.code) };
+    }
   }
 }

@@ -2,6 +2,8 @@
  * Where other members may be, and where somebody may be started who belongs to them.
  */
 import { type Address, formatAddress } from "../../base/address.ts";
+import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { lostAddresses } from "../../cluster/recovery/timeline.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { ClusterProbe } from "./cluster-probe.ts";
 import type { OtherClusters } from "./other-clusters.ts";
@@ -21,6 +23,8 @@ export class MemberAddresses {
   readonly #node: SeekingMember;
   /** Addresses behind the configured seeds, as last resolved. */
   #seeds: readonly Address[] = [];
+  /** Of machines that recoveries have given up. */
+  #lost: readonly Address[] = [];
 
   constructor(node: SeekingMember) {
     this.#node = node;
@@ -33,9 +37,20 @@ export class MemberAddresses {
     this.#node.gossip.join(!this.#node.isBack ? this.#seeds : this.all());
   }
 
-  /** Where somebody may be started again who does not know of this cluster. */
+  mapChanged(map: ClusterMap): void {
+    const lost = lostAddresses(map);
+    if (lost.map(formatAddress).join() === this.#lost.map(formatAddress).join()) return;
+    this.#lost = lost;
+    this.watch();
+  }
+
+  /** Where a node may be started that does not know of this cluster, or of its latest recovery. */
   watch(): void {
-    this.#node.lookout.watch([...this.#node.otherClusters.seeds, ...this.#node.loneStarts.addresses]);
+    this.#node.lookout.watch([
+      ...this.#node.otherClusters.seeds,
+      ...this.#node.loneStarts.addresses,
+      ...this.#lost,
+    ]);
   }
 
   /** Whom gossip has met alive, and who belongs to a cluster. */

@@ -18,6 +18,7 @@ import { DEFAULT_SHARDS } from "../../config/shard-options.ts";
 import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
+import { VolatileNoteFile } from "../../ports/note-file.ts";
 import type { Router } from "../../routing/router.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
@@ -29,9 +30,12 @@ import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import { CloneWatch } from "./clone-watch.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import { ignoredFoundingOptions } from "./founding-options.ts";
+import { ListedMembers } from "./listed-members.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
+import { MemberNotes } from "./member-notes.ts";
 import type { Encounter } from "./other-clusters.ts";
 import { SeedWatch } from "./seed-watch.ts";
+import { Timelines } from "./timelines.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {
@@ -58,6 +62,9 @@ export interface MembershipDeps {
 
 export class Membership {
   readonly witness: LossWitness;
+  readonly timelines: Timelines;
+  /** null: this node trusts no seed provider. */
+  readonly #listed: ListedMembers | null;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
   readonly #joining: Joining;
@@ -75,6 +82,8 @@ export class Membership {
     const identity = (): MemberIdentity => node.identity();
     this.#parts = parts;
     this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
+    const notes = new MemberNotes(ports.notes ?? new VolatileNoteFile(), (text) => node.log("warn", text));
+    this.timelines = new Timelines({ ...parts, notes, onRemoved: (members) => this.outcast(members) });
     this.#joining = new Joining({
       identity,
       seeds: fixedSeeds(options),
@@ -95,12 +104,16 @@ export class Membership {
       members: () => places.met(),
       onSeedsResolved: (addresses) => places.seedsResolved(addresses),
       onReport: (report) => this.#reported(report),
+      checkCluster: (address) => this.timelines.refuseSuperseded(address),
       onRefusedForEver: (address) => this.outcast([address]),
     });
+    const poller = options.trustSeedProvider ? this.#joining.poller : null;
+    this.#listed = poller && new ListedMembers({ node, poller, resolver: ports.resolver, notes });
     this.witness = new LossWitness({
       self: node.nodeId,
       periodMs: options.autoRecoverMs,
-      poller: options.trustSeedProvider ? this.#joining.poller : null,
+      poller,
+      hasListed: (member) => this.#listed?.has(member) === true,
       resolver: ports.resolver,
       calls,
       map: () => control.map,
@@ -121,14 +134,19 @@ export class Membership {
       clock,
       random: random.fork(),
       addresses: () => places.all(),
-      onRemoved: (address) => this.outcast(address === null ? places.all() : [address]),
+      onRemoved: (address) => void this.#refusedAt(address),
       onReport: (level, message) => node.log(level, message),
     });
   }
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
-    return this.#joining.waitingFor;
+    return this.timelines.waitingFor ?? this.#joining.waitingFor;
+  }
+
+  /** @see ListedMembers.omitted */
+  get omittedMembers(): readonly string[] {
+    return this.#listed?.omitted ?? [];
   }
 
   /** Why new nodes with this node's seeds could not join its cluster; null if they could. */
@@ -177,8 +195,9 @@ export class Membership {
     this.#cloneWatch.start();
   }
 
-  addSeeds(seeds: readonly Address[]): void {
-    this.#joining.addSeeds(seeds);
+  /** @see Joining.addSeeds */
+  addSeeds(seeds: readonly Address[]): () => void {
+    return this.#joining.addSeeds(seeds);
   }
 
   /** The member at `address` invites this node. Returns false if the node has a cluster, or has found one. */
@@ -240,6 +259,8 @@ export class Membership {
       );
       return;
     }
+    if (listed !== null) this.timelines.listedIn(map);
+    if (map.recoveries !== undefined) this.#parts.places.mapChanged(map);
     if (this.#entered && listed !== null && listed.boot !== node.boot) this.#returning.start();
     this.#relocation.look();
     // Of an earlier life of this node it was asked in vain: whoever started it again wants it to stay.
@@ -268,10 +289,17 @@ export class Membership {
 
   close(): void {
     this.#joining.close();
+    this.#listed?.close();
     this.#seedWatch.close();
     this.#cloneWatch.close();
     this.#returning.close();
     this.#relocation.close();
+  }
+
+  /** The member at `address` has refused this node's return. Its map shows whether a recovery has discarded anything. */
+  async #refusedAt(address: Address | null): Promise<void> {
+    if (address !== null) await this.timelines.compare(address);
+    this.outcast(address === null ? this.#parts.places.all() : [address]);
   }
 
   /** Whether `boot` is this life or an earlier one. */

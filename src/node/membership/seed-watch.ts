@@ -7,7 +7,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import { METHOD_WHO } from "./neighbours.ts";
+import { METHOD_WHO } from "./invitations.ts";
 import type { OtherClusters } from "./other-clusters.ts";
 import type { OwnAddress } from "./own-address.ts";
 

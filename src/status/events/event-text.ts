@@ -2,6 +2,7 @@
  * Node events in the words of a log line. The daemon's log, `crema events` and the simulator's trace speak this way.
  */
 import { formatAddress } from "../../base/address.ts";
+import type { DiscardedWrites } from "../../cluster/settings/discard-reports.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import { describeOutage } from "./outage-text.ts";
 
@@ -77,6 +78,8 @@ export function describeEvent(event: NodeEvent): string {
       return event.lastIndex === 0
         ? `shard ${event.shard} was recovered empty, because no replica survived: all its data is lost`
         : `shard ${event.shard} was recovered from one replica at log entry ${event.lastIndex}: writes acknowledged after that entry are lost`;
+    case "writes-discarded":
+      return describeDiscard(event);
     case "checkpoint-taken": {
       const { index, bytes, durationMs } = event;
       return `checkpoint of ${groupText(event.group)} written at index ${index}: ${bytes} bytes in ${Math.round(durationMs)} ms`;
@@ -104,6 +107,13 @@ export function describeEvent(event: NodeEvent): string {
       // A node of a later release may send what this one has no words for.
       return JSON.stringify(event satisfies never);
   }
+}
+
+/** Describes what a recovery has discarded on one node. */
+export function describeDiscard({ nodeId, address, recoveryId, shards, archived }: DiscardedWrites): string {
+  const named = shards.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join(", ");
+  const rest = archived ? "its data is in archive/ of its data directory" : "it had no disk to keep them on";
+  return `recovery ${recoveryId} discarded writes to ${/^\d+$/.test(named) ? "shard" : "shards"} ${named} that node ${nodeId} at ${address} may have acknowledged; ${rest}`;
 }
 
 type MemberEvent = Extract<NodeEvent, { readonly type: `member-${string}` }>;

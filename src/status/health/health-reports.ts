@@ -9,7 +9,7 @@ import type { Relays } from "../../transport/relay/relays.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import type { PortWatch } from "../port-watch.ts";
 import type { ServingMember } from "./member-health.ts";
-import { notReadyReason, type ReadinessView } from "./readiness.ts";
+import { type ReadinessView, servingObstacle } from "./readiness.ts";
 import { WriteProbe, type WriteProbeDeps } from "./write-probe.ts";
 
 const CALL = Object.freeze({ method: "node.health", needs: SINCE.relays });
@@ -17,18 +17,21 @@ const POLL_MS = 1_000;
 
 /** What a member reports of itself. */
 export interface HealthReport {
-  /** The reason that its `/readyz` gives; null if it is ready, or stopping. */
+  /** Why it cannot serve; null if it can, or is stopping. */
   readonly unready: string | null;
   /** Why none of its replicas can acknowledge a write; else null. */
   readonly unwritable: string | null;
   readonly linkProblems: readonly string[];
   /** The ids of the members that relay its links. */
   readonly relays: readonly string[];
+  /** The addresses of running members that its trusted seed provider omits. */
+  readonly omitted: readonly string[];
 }
 
 /** A member that watches its links. */
 export interface LinkWatchingMember extends ServingMember {
-  readonly membership: ServingMember["membership"] & WriteProbeDeps["membership"];
+  readonly membership: ServingMember["membership"] &
+    WriteProbeDeps["membership"] & { readonly omittedMembers: readonly string[] };
   readonly relays: Relays;
   readonly portWatch: PortWatch;
 }
@@ -81,20 +84,22 @@ export class HealthReports {
     const { lifecycle, portWatch, relays } = this.#node;
     return {
       unwritable: await this.#probe.obstacle(),
-      unready: lifecycle.isEnding ? null : notReadyReason(this.#node),
+      unready: lifecycle.isEnding ? null : servingObstacle(this.#node),
       linkProblems: [...portWatch.problems(), ...relays.problems()],
       relays: relays.inUse,
+      omitted: this.#node.membership.omittedMembers,
     };
   }
 }
 
 function reportIn(response: unknown): HealthReport {
-  const { unready, unwritable, linkProblems, relays } = (response ?? {}) as Record<string, unknown>;
+  const { unready, unwritable, linkProblems, relays, omitted } = (response ?? {}) as Record<string, unknown>;
   return {
     unready: typeof unready === "string" ? unready : null,
     unwritable: typeof unwritable === "string" ? unwritable : null,
     linkProblems: stringsIn(linkProblems),
     relays: stringsIn(relays),
+    omitted: stringsIn(omitted),
   };
 }
 

@@ -5,6 +5,7 @@
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
 import type { MemberStatus, MemberTroubleKind } from "../../contracts/status.ts";
+import { omissionText } from "../loss-advice.ts";
 import { machinesIn } from "../machine-status.ts";
 import type { HealthSurvey } from "./health-survey.ts";
 
@@ -48,7 +49,8 @@ export function healthProblems(
   members: readonly MemberStatus[],
   isServing: boolean,
 ): readonly string[] {
-  return machinesIn(members).flatMap(({ first: { address }, workers }) => {
+  const omitted = [...new Set([...health.values()].flatMap((report) => report.omitted))].sort();
+  const ofMachines = machinesIn(members).flatMap(({ first: { address }, workers }) => {
     const linksOf = ({ nodeId }: MemberStatus) => health.get(nodeId)?.linkProblems ?? [];
     const affected = workers.filter((worker) => linksOf(worker).length > 0);
     // The status has the responding node's own link problems already.
@@ -63,6 +65,7 @@ export function healthProblems(
       (text) => `${address} ${text}`,
     );
   });
+  return omitted.length === 0 ? ofMachines : [...ofMachines, omissionText(omitted)];
 }
 
 /** Why the members `stopping` are needed although the leaders find their groups complete; null if they are not. */

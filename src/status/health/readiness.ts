@@ -7,6 +7,7 @@ import { shardsOf } from "../../placement/shard-map.ts";
 import { quorumLoss, quorumLossWithout } from "../../routing/group-quorum.ts";
 import { wayBack } from "../loss-advice.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
+import type { StartGate } from "./start-gate.ts";
 
 /** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
 const SHARDS_AT_ONCE = 64;
@@ -19,29 +20,41 @@ export interface ReadinessView extends ServingMember {
 /** `electing` and `unreachable`: no leader, with and without a majority. `unwritable`: disk problems leave no majority. */
 type ShardVerdict = "serving" | "replaying" | "electing" | "unreachable" | "unwritable";
 
+/** A member that also knows whether its start is complete. */
+export interface StartedView extends ReadinessView {
+  readonly startGate: StartGate;
+}
+
 /** null when `node` is a member of its cluster, and every shard can commit a write. */
-export function notReadyReason(node: ReadinessView): string | null {
+export function servingObstacle(node: ReadinessView): string | null {
   return reasonOfNode(node) ?? reasonOfShards(node);
+}
+
+/** null when `node` can serve, and its start has made it safe to stop another node. */
+export function notReadyReason(node: StartedView): string | null {
+  return servingObstacle(node) ?? node.startGate.reason;
 }
 
 /** Notices that a node has become ready, or is not any more. It is asked ten times a second on every node, and looks no further than it must. */
 export class ReadinessWatch {
-  readonly #node: ReadinessView;
+  readonly #node: StartedView;
+  #wasServing = false;
   #wasReady = false;
   #nextShard = 0;
 
-  constructor(node: ReadinessView) {
+  constructor(node: StartedView) {
     this.#node = node;
   }
 
-  /** As it was found last. */
-  get isReady(): boolean {
-    return this.#wasReady;
+  /** Whether the node could serve when it was last asked. */
+  get isServing(): boolean {
+    return this.#wasServing;
   }
 
   /** Whether the node is ready, if that has changed since it was last asked; else null. A thousand shards take it 1.6 s. */
   change(): boolean | null {
-    const ready = reasonOfNode(this.#node) === null && this.#shardsServe();
+    this.#wasServing = reasonOfNode(this.#node) === null && this.#shardsServe();
+    const ready = this.#wasServing && this.#node.startGate.reason === null;
     if (ready === this.#wasReady) return null;
     this.#wasReady = ready;
     return ready;
@@ -50,7 +63,7 @@ export class ReadinessWatch {
   /** Of every shard, to become ready; of the next few, to stay so. */
   #shardsServe(): boolean {
     const { groups } = shardsOf(this.#node.control.map);
-    const count = this.#wasReady ? Math.min(SHARDS_AT_ONCE, groups.length) : groups.length;
+    const count = this.#wasServing ? Math.min(SHARDS_AT_ONCE, groups.length) : groups.length;
     for (let rest = count; rest > 0; rest--) {
       // Where one is missing it is looked at first the next time.
       if (this.#nextShard >= groups.length) this.#nextShard = 0;

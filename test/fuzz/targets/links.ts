@@ -94,6 +94,7 @@ const hello: fc.Arbitrary<Hello> = fc.domain().map((host) => ({
     boot: bootNonce("fedcba9876543210"),
     clusterId: CLUSTER,
     address: { host, port: 7946 },
+    ...(host.length % 2 === 0 ? {} : { timeline: { beganAtMs: 1_800_000_000_000, id: "00000000000000f1" } }),
   },
   proof: NO_PROOF,
   expected: TO,

@@ -15,6 +15,7 @@ test.each([2, 3, 4, 5, 6, 7])(
     const { node } = world.start(3, [1, 2], options);
     expect(await world.until(() => node.clusterId !== null, 20_000)).toBe(true);
     await world.run(10_000);
+    await world.until(() => node.notReadyReason() === null, 20_000);
     const home = founders.find((founder) => founder.node.clusterId === node.clusterId).node;
     expect([node.notReadyReason(), node.leaderOf(groupOfShard(0))]).toEqual([null, home.nodeId]);
   },

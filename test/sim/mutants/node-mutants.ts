@@ -212,8 +212,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/node/lifecycle/drain.ts",
-        find: '    return !control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));\n',
-        replace: "    return control !== null;\n",
+        find: '    return !this.#node.control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));\n',
+        replace: "    return true;\n",
       },
     ],
     world: "moves",

@@ -15,6 +15,7 @@ function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
     knownLeaders: { isOnlyDoubted: () => false },
     health: { unwritable: new Set() },
     otherClusters: { refusal: null },
+    startGate: { reason: null },
     control: { map: { shardCount }, isListed: true },
     groups: { failedGroups: new Set(), get: () => ({ raft: { leader: SOMEBODY } }) },
     leaderOf: (group: number) => {

@@ -1,0 +1,69 @@
+/**
+ * Reports of members whose state a recovery has superseded although it reached further than the surviving one. They are one shared
+ * setting, so that the status of any member shows them, until an operator acknowledges them or they expire.
+ */
+import { restoreSetting } from "./restore-state.ts";
+import type { SettingChange, SharedSettings } from "./shared-settings.ts";
+
+const NAME = "discarded";
+const REPORTS_MAX = 16;
+const EXPIRES_AFTER_MS = 86_400_000;
+
+/** Writes that a node may have acknowledged, and that the cluster lacks after a forced recovery. */
+export interface DiscardedWrites {
+  /** The id under which the node held them. */
+  readonly nodeId: string;
+  /** host:port of that node. */
+  readonly address: string;
+  /** The id of the recovery that forked from the node's history. */
+  readonly recoveryId: string;
+  /** When the node learned of that recovery, in wall-clock milliseconds. */
+  readonly discardedAtMs: number;
+  /** The shards whose logs reached further on that node, as inclusive ranges. */
+  readonly shards: readonly (readonly [first: number, last: number])[];
+  /** Whether the node has kept its data in `archive/`. A node in memory mode cannot. */
+  readonly archived: boolean;
+}
+
+/** The reports that are neither acknowledged nor expired at the time `wallMs`. */
+export function discardReports(
+  settings: SharedSettings | undefined,
+  wallMs: number,
+): readonly DiscardedWrites[] {
+  const all: readonly DiscardedWrites[] = JSON.parse(settings?.restore.get(NAME) ?? "[]");
+  return all.filter(({ discardedAtMs }) => wallMs - discardedAtMs < EXPIRES_AFTER_MS);
+}
+
+/** Adds `report`, unless `settings` have it. Beyond the limit, the oldest report goes and its shards join the next. */
+export function addDiscardReport(
+  settings: SharedSettings,
+  report: DiscardedWrites,
+  wallMs: number,
+): SettingChange {
+  const all = [...discardReports(settings, wallMs).filter(({ nodeId }) => nodeId !== report.nodeId), report];
+  const [oldest, next, ...rest] = all;
+  if (all.length <= REPORTS_MAX || oldest === undefined || next === undefined)
+    return restoreSetting(NAME, JSON.stringify(all));
+  const shards = rangesOf([...shardsIn(oldest), ...shardsIn(next)]);
+  return restoreSetting(NAME, JSON.stringify([{ ...next, shards }, ...rest]));
+}
+
+export const ACKNOWLEDGE_DISCARDS: SettingChange = restoreSetting(NAME, null);
+
+/** Of scattered shards in a large cluster, the last range covers all that remain. */
+const RANGES_MAX = 32;
+
+/** `shards` as ascending, inclusive ranges. */
+export function rangesOf(shards: readonly number[]): DiscardedWrites["shards"] {
+  const ranges: [number, number][] = [];
+  for (const shard of shards.toSorted((left, right) => left - right)) {
+    const last = ranges.at(-1);
+    if (last !== undefined && (shard <= last[1] + 1 || ranges.length === RANGES_MAX)) last[1] = shard;
+    else ranges.push([shard, shard]);
+  }
+  return ranges;
+}
+
+export function shardsIn({ shards }: Pick<DiscardedWrites, "shards">): readonly number[] {
+  return shards.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, at) => first + at));
+}

@@ -33,6 +33,11 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "overlap",
   ...FEATURES,
   "late-timers",
+  "power-cut",
+  "lost-log-end",
+  "turnover",
+  "recoveries",
+  "joining-programs",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -41,6 +46,10 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   workers: 2,
   backups: 2,
   "auto-recovery": 3,
+  "power-cut": 2,
+  turnover: 3,
+  recoveries: 2,
+  "joining-programs": 3,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

@@ -89,6 +89,13 @@ export const FAULT_KINDS = [
   ...FEATURES,
   // Timers fire a little late, as real ones do.
   "late-timers",
+  // Any machines lose their power together; a log loses its end while its machine is off. Only where there are disks.
+  "power-cut",
+  "lost-log-end",
+  // After the storm: all machines are replaced; majorities are lost, recovered, and return; programs join and leave.
+  "turnover",
+  "recoveries",
+  "joining-programs",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -19,11 +19,14 @@ import { createClusterNode } from "../node/cluster-node.ts";
 import {
   NodeSupervisor,
   optionsAfterDamage,
+  optionsWithoutCluster,
   type SupervisorDeps,
 } from "../node/lifecycle/node-supervisor.ts";
 import type { DrainOptions } from "../node/lifecycle/shutdown.ts";
+import { joinNamed } from "../node/membership/join.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
+import { VolatileNoteFile } from "../ports/note-file.ts";
 import { describeEvent } from "../status/events/event-text.ts";
 import { NameCache, type NameDone } from "../transport/name-cache.ts";
 import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
@@ -67,6 +70,8 @@ export class Fleet {
   bucket: VirtualBucket | null = null;
   readonly #parts: FleetParts;
   readonly #byProcess = new Map<number, FleetLife>();
+  /** Of the latest process of each machine. */
+  readonly #supervisors = new Map<Machine, NodeSupervisor>();
   #addresses = 0;
   /** The first cluster that was founded while no other lived. */
   #clusterId: ClusterId | null = null;
@@ -114,6 +119,7 @@ export class Fleet {
       lives: 0,
       lost: false,
       disk,
+      notes: new VolatileNoteFile(),
       format: 1,
       speaks: undefined,
       clocks,
@@ -149,6 +155,11 @@ export class Fleet {
 
   /** Somebody puts an empty disk into `machine`, if it has one at all. */
   replaceDisk(machine: Machine): void {
+    machine.notes = new VolatileNoteFile();
+    this.#archive(machine);
+  }
+
+  #archive(machine: Machine): void {
     machine.disk = this.#newDisk();
     machine.format = 1;
   }
@@ -188,6 +199,7 @@ export class Fleet {
     { speaks, provider, worker, ...options }: BootOptions = {},
   ): FleetLife {
     if (machine.life !== null) throw new Error(`machine ${machine.number} runs a process already`);
+    if (machine.disk === null) machine.notes = new VolatileNoteFile();
     machine.speaks = speaks;
     machine.worker = worker ?? this.#parts.workerAt?.(machine);
     machine.seedProviders = provider === undefined ? [] : [provider];
@@ -199,7 +211,7 @@ export class Fleet {
       ...(this.#parts.advertisesNames === true ? { advertise: `m${machine.number}.test` } : {}),
     });
     const life = this.#open(machine, resolved);
-    new NodeSupervisor(life.node, this.#supportOn(machine));
+    this.#supervisors.set(machine, new NodeSupervisor(life.node, this.#supportOn(machine)));
     this.#begins(life);
     life.node.start();
     return life;
@@ -229,6 +241,7 @@ export class Fleet {
         seedProviders: machine.seedProviders ?? [],
         ...(machine.worker === undefined ? {} : { worker: machine.worker }),
         ...memory,
+        notes: machine.notes,
         ...releaseOn(machine),
         ...(this.replicaFor === null ? {} : { replica: this.replicaFor(machine, isSuccessor) }),
         ...(this.bucket === null ? {} : { backupStores: this.bucket.storesFor(process, options) }),
@@ -281,7 +294,7 @@ export class Fleet {
       putAside: async () => {
         if (life === null || machine.life !== life) throw new Error("its process was killed meanwhile");
         this.#end(life);
-        this.replaceDisk(machine);
+        this.#archive(machine);
       },
       open: async (options) => {
         life = this.#open(machine, options, true);
@@ -333,6 +346,18 @@ export class Fleet {
     this.trace.say(this.nowMs, life.name, "is asked to stop");
     await life.node.stop(closeServers);
     if (life.host.life === life) this.#end(life);
+  }
+
+  /** The program on `machine` calls `join`. */
+  join(machine: Machine, addresses: readonly Address[], timeoutMs: number): Promise<void> {
+    const supervisor = this.#supervisors.get(machine);
+    if (supervisor === undefined) throw new Error(`machine ${machine.number} has never run a process`);
+    this.trace.say(
+      this.nowMs,
+      `m${machine.number}`,
+      `is asked to join ${addresses.map(formatAddress).join(", ")}`,
+    );
+    return joinNamed(supervisor, this.clock, { seeds: addresses, addresses, timeoutMs, force: false });
   }
 
   /** Nothing of the process runs for so long. */
@@ -427,12 +452,14 @@ export class Fleet {
       const fsync = parseFsync(options.fsync) ?? { type: "always" };
       const disk = { rewriteBytesMin: REWRITE_BYTES_MIN, fsync };
       const store = new VirtualLogStore(machine.disk, process, disk, process);
-      return { options, store, past: store.past(), journal: machine.disk.journal.open() };
+      const past = store.past();
+      const started = past.node?.clusterId != null ? options : optionsWithoutCluster(options, machine.notes);
+      return { options: started, store, past, journal: machine.disk.journal.open() };
     } catch (error) {
       if (!(error instanceof CremaError) || error.code !== "CREMA_STORE_DAMAGED") throw error;
       this.trace.say(this.nowMs, name, `${error.message}: it gets a new disk`);
       machine.disk = this.#newDisk();
-      return this.#memoryOf(machine, process, name, optionsAfterDamage(options) ?? options);
+      return this.#memoryOf(machine, process, name, optionsAfterDamage(options, machine.notes) ?? options);
     }
   }
 

@@ -26,8 +26,12 @@ const WITHOUT_HISTORY = [
   "crash",
 ];
 
+/** The checks that hold although the fleet has several clusters, or several timelines of one. */
+const WITH_FORKS = ["one-history", "group-alive", "liveness", "crash"];
+
 export class Judge {
-  #hasLostHistory = false;
+  /** null: all checks count. */
+  #counted: readonly string[] | null = null;
   readonly #fleet: Fleet;
   /** Who tells what is done to the fleet, in the trace. */
   readonly #teller: string;
@@ -70,7 +74,12 @@ export class Judge {
 
   /** A forced recovery begins. From now on, checks that rely on one unbroken history are ignored. */
   allowLostHistory(): void {
-    this.#hasLostHistory = true;
+    this.#counted ??= WITHOUT_HISTORY;
+  }
+
+  /** From now on, checks that rely on one cluster with one timeline are ignored. */
+  allowForks(): void {
+    this.#counted = WITH_FORKS;
   }
 
   /** What is left to compare when nothing moves any more. */
@@ -103,7 +112,7 @@ export class Judge {
 
   /** `lives`: names of those concerned; their last events are kept. Only the first failure counts. */
   fail(checker: string, message: string, details: string, lives: readonly string[]): void {
-    if (this.#hasLostHistory && !WITHOUT_HISTORY.includes(checker)) return;
+    if (this.#counted?.includes(checker) === false) return;
     const { trace, nowMs } = this.#fleet;
     const lastEvents = trace.lastLines([this.#teller, ...lives], LAST_EVENTS);
     this.failure ??= { checker, message, details, atMs: nowMs, lastEvents };

@@ -7,6 +7,7 @@ import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { NodePorts } from "../node/node-ports.ts";
 import type { StoreFormat } from "../ports/log-store.ts";
 import type { Whereabouts } from "../ports/machine.ts";
+import type { NoteFile } from "../ports/note-file.ts";
 import type { WorkerPlace } from "../ports/worker.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";
@@ -34,6 +35,8 @@ export interface Machine {
   lost: boolean;
   /** null in a world without disks. Outlives every process; replaced when what is on it is worth nothing any more. */
   disk: VirtualDisk | null;
+  /** Lasts as long as the disk, or without one as long as the process. */
+  notes: NoteFile;
   /** The cluster version that a program must speak to open the disk. */
   format: number;
   /** What the program there speaks; undefined: that of the program at hand. */

@@ -45,6 +45,7 @@ import { TransactionBooks, transactionFaults } from "./faults/transaction-faults
 import { WaitingBooks, waitingFaults } from "./faults/waiting-faults.ts";
 import { WAY_FAULTS } from "./faults/way-faults.ts";
 import { Fleet } from "./fleet.ts";
+import { playEpisodes } from "./history/episodes.ts";
 import { describeThrown, Judge } from "./judge.ts";
 import { becomesWhole, holdsKeys, keepsLimits, servesEverywhere } from "./liveness.ts";
 import type { FleetLife, Machine } from "./machine.ts";
@@ -250,6 +251,18 @@ class Run {
     if (this.#judge.failure !== null) return;
     this.#judge.judgeHistory(this.#workload.history, this.#drifts ? EXPIRY_TOLERANCE_MS : 0);
     if (this.#judge.failure === null && this.#enabled.includes("auto-recovery")) await this.#recover();
+    if (this.#judge.failure === null && this.#limits === null) await this.#playEpisodes();
+  }
+
+  #playEpisodes(): Promise<void> {
+    const fleet = this.#fleet;
+    const inject = (kind: FaultKind, what: string): void => {
+      this.#storm.count(kind, 1);
+      fleet.trace.say(fleet.nowMs, "storm", `${kind}: ${what}`);
+    };
+    this.#storm.stopSupervising();
+    const deps = { fleet, judge: this.#judge, random: this.#random, durable: this.#durable, inject };
+    return playEpisodes(deps, this.#enabled);
   }
 
   async #recover(): Promise<void> {

@@ -101,6 +101,20 @@ const bitFlip: Fault = {
   },
 };
 
+const lostLogEnd: Fault = {
+  kind: "lost-log-end",
+  final: true,
+  inject(tools) {
+    const life = drawLife(tools);
+    const disk = life?.host.disk ?? null;
+    if (life === null || disk === null) return null;
+    tools.fleet.kill(life, "killed");
+    const kept = tools.random.nextBelow(Math.max(1, disk.recordCount));
+    disk.cut(kept);
+    return `that of ${life.name} keeps ${kept} records, ${bootLater(tools, life.host)}`;
+  },
+};
+
 const lostWrites: Fault = {
   kind: "lost-writes",
   inject: (tools) => losePowerBehind(tools, { loses: true, tears: false }),
@@ -112,5 +126,5 @@ const tornWrite: Fault = {
 };
 
 export function diskFaults(durable: boolean): readonly Fault[] {
-  return durable ? [slow, full, broken, bitFlip, lostWrites, tornWrite, shortage] : [];
+  return durable ? [slow, full, broken, bitFlip, lostWrites, tornWrite, shortage, lostLogEnd] : [];
 }

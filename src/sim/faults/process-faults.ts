@@ -5,7 +5,7 @@
 import type { FleetLife, Machine } from "../machine.ts";
 import type { CrashDamage } from "../virtual-disk.ts";
 import type { CrashManner } from "../virtual-network.ts";
-import { drawDurationMs, drawLife, type Fault, type FaultTools } from "./fault.ts";
+import { drawDurationMs, drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 
 const DOWN_TYPICAL_MS = 1_500;
 const DOWN_LONGEST_MS = 10_000;
@@ -100,6 +100,17 @@ const machineLoss: Fault = {
   },
 };
 
+const powerCut: Fault = {
+  kind: "power-cut",
+  inject(tools) {
+    const lives = tools.random.shuffle(tools.fleet.lives.filter(isUp));
+    const cut = lives.slice(0, tools.random.nextBelow(lives.length + 1));
+    return (
+      cut.map((life) => kill(tools, life, "power-lost", { loses: true, tears: true })).join(", ") || null
+    );
+  },
+};
+
 const pause: Fault = {
   kind: "pause",
   inject(tools) {
@@ -113,5 +124,5 @@ const pause: Fault = {
 
 export function processFaults(durable: boolean): readonly Fault[] {
   const dying = [crash("crash", durable), crash("power-loss", durable), machineLoss];
-  return durable ? [...dying, crashLoop, pause] : [...dying, pause];
+  return durable ? [...dying, crashLoop, pause, powerCut] : [...dying, pause];
 }

@@ -5,6 +5,7 @@
  */
 import type { Address } from "../../base/address.ts";
 import type { Random } from "../../base/random.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { losable } from "../calm.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { Fleet } from "../fleet.ts";
@@ -44,6 +45,7 @@ export class Storm {
   readonly #final: readonly Fault[];
   readonly #pauseMs: number;
   #over = true;
+  #supervision: Timer | null = null;
   #lull = false;
   #waiting: Fault | null = null;
   /** While a final fault happens: whom it may hit. */
@@ -95,6 +97,11 @@ export class Storm {
     this.count("heavy-tail", tail);
   }
 
+  /** Nothing is started again from now on. */
+  stopSupervising(): void {
+    this.#supervision?.cancel();
+  }
+
   #next(): void {
     const pauseMs = -Math.log(1 - this.#parts.random.nextFloat()) * this.#pauseMs;
     this.later(pauseMs, () => {
@@ -119,7 +126,9 @@ export class Storm {
       if (machine.life === null && !machine.lost) fleet.boot(machine, seedsFor(machine));
     }
     if (durationMs > 0)
-      fleet.clock.setTimer(SUPERVISE_MS, () => this.#superviseFor(durationMs - SUPERVISE_MS));
+      this.#supervision = fleet.clock.setTimer(SUPERVISE_MS, () =>
+        this.#superviseFor(durationMs - SUPERVISE_MS),
+      );
   }
 
   #happen(): void {

@@ -16,6 +16,7 @@ import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
 import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
+import { HISTORY_MUTANTS } from "./history-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
@@ -39,6 +40,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...DISCOVERY_MUTANTS,
   ...RELAY_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...HISTORY_MUTANTS,
   ...BACKUP_MUTANTS,
   ...CACHE_MUTANTS,
   ...TRANSACTION_MUTANTS,

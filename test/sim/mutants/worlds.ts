@@ -25,6 +25,8 @@ const SMALL: WorldOptions = {
   swarm: false,
 };
 
+const EPISODE: WorldOptions = { ...SMALL, nodes: 3, shards: 2, clients: 1, chaosMs: 1_000, storage: "disk" };
+
 export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Ways break, messages are late and processes stand still; nobody comes or goes. */
   partitions: {
@@ -449,6 +451,12 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["crash", "join", "leave", "partition", "pause"],
     },
   },
+  /** After a short calm, majorities are lost, recovered, and return. */
+  recoveries: { patience: 1, options: { ...EPISODE, faults: ["recoveries"] } },
+  /** After a short calm, machines are replaced or stopped, or one loses the end of its log. */
+  turnover: { patience: 1, options: { ...EPISODE, faults: ["turnover"] } },
+  /** After a short calm, programs join each other and leave. */
+  "joining-programs": { patience: 1, options: { ...EPISODE, nodes: 1, faults: ["joining-programs"] } },
   /** Nodes live at their limits, and leaders change. Machines come, so that nodes hold different shares. */
   limits: {
     patience: 1,

@@ -1,0 +1,27 @@
+/** What the episodes after the storm work with. Each begins and ends with a healthy fleet. */
+import type { Address } from "../../base/address.ts";
+import type { Random } from "../../base/random.ts";
+import type { FaultKind } from "../fault-kind.ts";
+import type { Fleet } from "../fleet.ts";
+import type { Judge } from "../judge.ts";
+import type { Machine } from "../machine.ts";
+import type { OneHistory } from "./one-history.ts";
+
+export interface Episode {
+  readonly fleet: Fleet;
+  readonly judge: Judge;
+  readonly random: Random;
+  readonly history: OneHistory;
+  readonly durable: boolean;
+  /** Counts an injection of `kind`, and says in the trace what happens. */
+  inject(kind: FaultKind, what: string): void;
+}
+
+/** The names of the other machines that run members. */
+export function runningSeeds({ fleet }: Episode, machine: Machine): readonly Address[] {
+  return fleet.members.filter(({ host }) => host !== machine).map(({ host }) => host.name);
+}
+
+export function namesOf(machines: readonly Machine[]): string {
+  return machines.map(({ number }) => `m${number}`).join(", ") || "none";
+}

@@ -1,0 +1,26 @@
+/** Plays the episodes that a seed has enabled. They come last in a run, because they discard writes and found further clusters. */
+import type { FaultKind } from "../fault-kind.ts";
+import type { Episode } from "./episode.ts";
+import { playJoiningPrograms } from "./joining-programs.ts";
+import { OneHistory, RunOver } from "./one-history.ts";
+import { playRecoveries } from "./recoveries.ts";
+import { playTurnover } from "./turnover.ts";
+
+const EPISODES = [
+  ["turnover", playTurnover],
+  ["recoveries", playRecoveries],
+  ["joining-programs", playJoiningPrograms],
+] as const;
+
+/** The fleet must be healthy, and must evict nothing. */
+export async function playEpisodes(
+  deps: Omit<Episode, "history">,
+  enabled: readonly FaultKind[],
+): Promise<void> {
+  const episode = { ...deps, history: new OneHistory(deps.fleet, deps.judge, deps.random) };
+  try {
+    for (const [kind, play] of EPISODES) if (enabled.includes(kind)) await play(episode);
+  } catch (error) {
+    if (!(error instanceof RunOver)) throw error;
+  }
+}

@@ -38,6 +38,8 @@ write_files:
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
       CREMA_DRAIN_TIMEOUT=60s
+      # A machine that the group stops does not return. If you add CREMA_DATA_DIR, its node still leaves the cluster.
+      CREMA_LEAVE_ON_STOP=true
       # One process per core: allow TCP and UDP 7946-7977 between the machines.
       CREMA_WORKERS=auto
       CREMA_MAX_MEMORY=1gb

@@ -87,8 +87,8 @@ spec:
       # A Service called crema would put CREMA_PORT=tcp://... into the environment, which is no port.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      # The wait of the preStop hook (90 s), the hand-over after it (5 s), and some patience.
-      terminationGracePeriodSeconds: 120
+      # The wait of the preStop hook (90 s), the hand-over after it (up to 25 s), and some patience.
+      terminationGracePeriodSeconds: 130
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000

@@ -80,9 +80,6 @@ const FIELDS: Labels = {
   "metadata.labels['topology.kubernetes.io/zone']": "",
 };
 
-/** A durable node hands its leaderships over in so long when it is stopped. */
-const HAND_OVER_MS = 5_000;
-
 function environmentOf({ env }: Container): Labels {
   const found: Record<string, string> = {};
   for (const { name, value, valueFrom } of env) {
@@ -190,7 +187,7 @@ describe.each([
     const { command, given } = await readCommandLine(argv);
     expect([command.name, given.flags["safe-to-stop"]]).toEqual(["health", "true"]);
     const waitMs = parseDurationMs(given.flags.wait ?? "") ?? Number.NaN;
-    const stopMs = node.dataDir === null ? (node.drainTimeoutMs ?? Number.NaN) : HAND_OVER_MS;
+    const stopMs = node.drainTimeoutMs ?? Number.NaN;
     expect(pod.terminationGracePeriodSeconds * 1_000).toBeGreaterThanOrEqual(waitMs + stopMs + 10_000);
   });
 

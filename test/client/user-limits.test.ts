@@ -49,7 +49,8 @@ const REFUSED_QUERIES = words(`
   session-owner try-calls ttl type-of versions
 `);
 const REFUSED_METHODS = words(`
-  cluster.counts-replica cluster.exits cluster.founding cluster.invite cluster.join cluster.map-offer cluster.movesMax
+  cluster.counts-replica cluster.exits cluster.founding cluster.history cluster.invite cluster.join cluster.join-state
+  cluster.map-offer cluster.movesMax
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
   keys-used make-room node.accept-loss node.backup node.backup-age node.backup-collections node.backup-records
   node.backup-shard node.clocks node.cross-shard-prefixes

@@ -37,6 +37,8 @@ export interface NamedNode {
   readonly obstacle: string | null;
   /** Its release cannot be asked these things. */
   readonly isOlder: boolean;
+  /** false: it waits for a cluster, and its release tries only its own seeds. */
+  readonly isInvitable: boolean;
 }
 
 /** An address at which no node could be asked. */
@@ -157,6 +159,7 @@ export class Invitations {
         followsInvitation: follows === null ? null : follows === true,
         obstacle: typeof obstacle === "string" ? obstacle : null,
         isOlder: speaks < SINCE.checkedJoins,
+        isInvitable: speaks >= SINCE.invitations || remote.clusterId !== null,
       };
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;

@@ -160,6 +160,13 @@ class Join {
   }
 
   async #invite(node: ClusterNode, missing: readonly NamedNode[]): Promise<false> {
+    const old = missing.find(({ isInvitable }) => !isInvitable);
+    if (old !== undefined) {
+      const reason = "its release accepts no invitation: run 'crema join' there";
+      // Its own seeds may still lead it here.
+      if (this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS) return this.#wait(old.address, reason);
+      throw this.#error("CREMA_CLUSTER_MISMATCH", `${formatAddress(old.address)}: ${reason}`);
+    }
     const { obstacle } = node.invitations;
     const addresses = missing.map(({ address }) => formatAddress(address)).join(", ");
     this.#waitingFor = obstacle ?? `not all of ${addresses} have joined yet; they keep trying`;

@@ -40,7 +40,7 @@ export class OneHistory {
   readonly #fleet: Fleet;
   readonly #judge: Judge;
   readonly #random: Random;
-  #ledger: Write[] = [];
+  readonly #ledger: Write[] = [];
   #writes = 0;
   readonly #recovered: { readonly shard: number; readonly atMs: number; readonly map: ClusterMap }[] = [];
   readonly #discards: { readonly report: DiscardedWrites; readonly atMs: number }[] = [];
@@ -125,10 +125,29 @@ export class OneHistory {
     );
     const [reader] = fleet.lives;
     if (reader === undefined) return;
-    const ledger = this.#ledger;
-    this.#ledger = [];
-    const reads = Promise.all(ledger.map(({ key }) => reader.node.cache.consistentGet(key)));
-    this.demand(await fleet.settle(reads, READS_LIMIT_MS), "the ledger can be read");
+    await this.#checkLedger(after, reader, this.#ledger.splice(0), (key) =>
+      reader.node.cache.consistentGet(key),
+    );
+    await this.#auditStatus(reader);
+  }
+
+  /** While machines are missing, a read through `reader` may fail, but must not miss a write. */
+  async auditDegraded(after: string, reader: FleetLife): Promise<void> {
+    const read = (key: string): Promise<unknown> =>
+      reader.node.cache.consistentGet(key, REQUEST).catch((error: unknown) => {
+        if (!(error instanceof CremaError)) throw error;
+      });
+    await this.#checkLedger(after, reader, [...this.#ledger], read);
+  }
+
+  async #checkLedger(
+    after: string,
+    reader: FleetLife,
+    ledger: readonly Write[],
+    read: (key: string) => Promise<unknown>,
+  ): Promise<void> {
+    const reads = Promise.all(ledger.map(({ key }) => read(key)));
+    this.demand(await this.#fleet.settle(reads, READS_LIMIT_MS), "the ledger can be read");
     const values = await reads;
     const lost = ledger.find(
       (write, at) => values[at] === null && !this.#isReported(write, reader.node.router.shardOf(write.key)),
@@ -136,7 +155,6 @@ export class OneHistory {
     this.demand(lost === undefined, `every write that was lost in ${after} was reported`, () =>
       JSON.stringify(lost),
     );
-    await this.#auditStatus(reader);
   }
 
   /** A report from before the last recovery may have been superseded with its map. */

@@ -84,6 +84,7 @@ async function loseLogEnd(episode: Episode): Promise<void> {
   const seeds = machines.map(({ name }) => name);
   for (const machine of machines) if (machine !== intact.host) fleet.boot(machine, seeds);
   await history.pass(LATE_MS);
+  if (behind.host.life !== null) await history.auditDegraded("the damage of one log", behind.host.life);
   fleet.boot(intact.host, seeds);
   await history.audit("the damage of one log");
 }

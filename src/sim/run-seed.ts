@@ -126,6 +126,7 @@ class Run {
   /** Keys that a leader has chosen for removal, ever. */
   readonly #evicted = new Set<string>();
   readonly #evictions = { memory: 0, idle: 0 };
+  #strays: StrayClusters | null = null;
 
   constructor(options: RunOptions, hooks: RunHooks) {
     this.#options = options;
@@ -261,6 +262,8 @@ class Run {
       fleet.trace.say(fleet.nowMs, "storm", `${kind}: ${what}`);
     };
     this.#storm.stopSupervising();
+    // It writes to every second cluster, which could then not join another.
+    this.#strays?.stop();
     const deps = { fleet, judge: this.#judge, random: this.#random, durable: this.#durable, inject };
     return playEpisodes(deps, this.#enabled);
   }
@@ -465,9 +468,10 @@ class Run {
     // A founder that is cut off founds a second cluster; from that nobody may be answered.
     const expectOne = !this.#enabled.includes("founder-restart");
     if (!expectOne) {
-      new StrayClusters(this.#fleet, (message, details, life) =>
+      this.#strays = new StrayClusters(this.#fleet, (message, details, life) =>
         this.#judge.fail("one-answer", message, details, [life.name]),
-      ).start();
+      );
+      this.#strays.start();
     }
     const options = {
       expectOne,

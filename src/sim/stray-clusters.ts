@@ -7,6 +7,7 @@
  */
 import { formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
+import type { Timer } from "../ports/clock.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 import { ENTRY } from "./virtual-process.ts";
@@ -31,18 +32,22 @@ export class StrayClusters {
   readonly #fleet: Fleet;
   readonly #fail: (message: string, details: string, life: FleetLife) => void;
   readonly #reach = new Map<FleetLife, Reach>();
+  #timer: Timer | null = null;
 
   constructor(fleet: Fleet, fail: (message: string, details: string, life: FleetLife) => void) {
     this.#fleet = fleet;
     this.#fail = fail;
   }
 
-  /** For as long as the world lasts. */
   start(): void {
-    this.#fleet.clock.setTimer(LOOK_EVERY_MS, () => {
+    this.#timer = this.#fleet.clock.setTimer(LOOK_EVERY_MS, () => {
       this.start();
       this.#look();
     });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
   }
 
   #look(): void {

@@ -262,6 +262,7 @@ export class CremaNode extends CremaCache {
   /**
    * Splits the shards, changes the replication factor, or both. Resolves when every new shard serves and, after a change
    * of the factor, every shard has its replicas. A split cannot be undone; the present number of shards cancels its rest.
+   * `{ shards: "auto" }` leaves the number to the cluster, until a call names one.
    * Rejects with CREMA_RESHARD_REFUSED if `reshardPlan` lists obstacles, or if another call replaces the target during the
    * wait. Once committed, the change continues after CREMA_TIMEOUT, CREMA_ABORTED or CREMA_CLOSED; repeat the call to
    * wait again.

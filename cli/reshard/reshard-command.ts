@@ -21,7 +21,7 @@ export const reshardCommand: OperatorCommand = {
   flags: [
     {
       name: "shards",
-      meaning: `the present number times 2, 4, 8, ..., up to ${SHARDS_MAX}; the present number cancels a split`,
+      meaning: `auto, or the present number times 1, 2, 4, ..., up to ${SHARDS_MAX}; a number ends automatic splits, and the present one cancels a split`,
       placeholder: "n",
     },
     {
@@ -110,8 +110,6 @@ function refuseBeside({ flags }: CommandArguments, name: string, others: readonl
 
 /** null if the flags name no change. */
 function targetOf({ flags }: CommandArguments): ReshardTarget | null {
-  if (flags.shards === "auto")
-    throw new UsageError("--shards auto is an option of the nodes: start crema-node with it");
   const field = (key: keyof ReshardTarget, flag: string, most: number): ReshardTarget => {
     const text = flags[flag];
     if (text === undefined) return {};
@@ -120,7 +118,7 @@ function targetOf({ flags }: CommandArguments): ReshardTarget | null {
     throw new UsageError(`--${flag}: '${text}' is not an integer 1 .. ${most}`);
   };
   const target = {
-    ...field("shards", "shards", SHARDS_MAX),
+    ...(flags.shards === "auto" ? { shards: "auto" as const } : field("shards", "shards", SHARDS_MAX)),
     ...field("replicationFactor", "replication-factor", REPLICATION_FACTOR_MAX),
   };
   return Object.keys(target).length === 0 ? null : target;

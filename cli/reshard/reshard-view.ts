@@ -4,12 +4,14 @@ import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from ".
 import { bytesText } from "../backup/transfer-view.ts";
 import { counted } from "../sim/figures.ts";
 
+const AUTOMATIC = "Shards split automatically, until 'crema reshard --shards' is given a number.";
+
 export function planLines(target: ReshardTarget, plan: ReshardPlan): readonly string[] {
   const { from, to, add, remove, paused } = plan;
   const amount = ({ replicas, bytes }: ReplicaAmount) =>
     `${counted(replicas, "replica")} (${bytesText(bytes)})`;
   const factors = `${from.replicationFactor} to ${to.replicationFactor}`;
-  const shards = `Shards ${from.shards} to ${to.shards}`;
+  const shards = `Shards ${from.shards} to ${target.shards === "auto" ? "auto" : to.shards}`;
   const change =
     target.shards === undefined
       ? `Replication factor ${factors}`
@@ -26,6 +28,7 @@ export function planLines(target: ReshardTarget, plan: ReshardPlan): readonly st
 export function stateLines(status: ReshardStatus): readonly string[] {
   const { shardCount, replicationFactor, shardsDone, eligibleMembers, split } = status;
   const lines = [`${counted(shardCount, "shard")}, replication factor ${replicationFactor}.`];
+  if (status.autoShards === true) lines.push(AUTOMATIC);
   if (split !== null) lines.push(`Split: ${splitText(shardCount, split)}.`);
   if (split?.phase === "paused") lines.push("'crema reshard --resume' continues it.");
   if (eligibleMembers < replicationFactor)
@@ -38,6 +41,7 @@ export function stateLines(status: ReshardStatus): readonly string[] {
 export function resultLines(target: ReshardTarget, status: ReshardStatus): readonly string[] {
   return [
     ...(target.shards === undefined ? [] : [`The cluster has ${counted(status.shardCount, "shard")}.`]),
+    ...(target.shards === "auto" ? [AUTOMATIC] : []),
     ...(target.replicationFactor === undefined
       ? []
       : [`Every shard has ${counted(status.replicationFactor, "replica")}.`]),

@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
 export const SHARD_OPTIONS = Object.freeze({
   /**
    * Number of shards when the cluster is founded; `reshard` adds more later. With `"auto"` the cluster begins with 16, and
-   * splits them as members or data grow, provided that all members have this value.
+   * splits them as members or data grow. That belongs to the cluster, so nodes that join need no value.
    */
   shards: integerOrAuto(DEFAULT_SHARDS, [1, SHARDS_MAX], {
     flag: "shards",

@@ -9,7 +9,12 @@ export interface ClusterShape {
 }
 
 /** What {@link CremaNode.reshard} changes: one of the two, or both. */
-export type ReshardTarget = Partial<ClusterShape>;
+export interface ReshardTarget {
+  /** A number as in {@link ClusterShape}, which also ends automatic splits; or `"auto"`, which starts them. */
+  readonly shards?: number | "auto";
+  /** Replicas per shard, 1 to 7. */
+  readonly replicationFactor?: number;
+}
 
 /** Options of {@link CremaNode.reshard}. */
 export interface ReshardOptions {
@@ -59,6 +64,8 @@ export interface SplitStatus {
 export interface ReshardStatus {
   readonly replicationFactor: number;
   readonly shardCount: number;
+  /** Whether the cluster splits its shards by itself. Absent before cluster version 5, where the members' flags decide. */
+  readonly autoShards?: boolean;
   /** null unless a split is in progress. */
   readonly split: SplitStatus | null;
   /** Shards that have exactly their planned replicas. A change of the factor is complete when this equals `shardCount`. */

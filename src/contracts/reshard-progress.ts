@@ -11,7 +11,9 @@ export interface ReshardProgress {
 /** Such as "split into 64 shards". */
 export function reshardText({ shards, replicationFactor }: ReshardTarget): string {
   const parts = [
-    ...(shards === undefined ? [] : [`split into ${shards} shards`]),
+    ...(shards === undefined
+      ? []
+      : [shards === "auto" ? "split shards automatically" : `split into ${shards} shards`]),
     ...(replicationFactor === undefined ? [] : [`change the replication factor to ${replicationFactor}`]),
   ];
   return parts.join(" and ");
@@ -28,14 +30,14 @@ export function reshardProgress(
       state: "replaced",
       text: `another request has changed the replication factor to ${status.replicationFactor}`,
     };
-  if (shards !== undefined && (split?.target ?? shardCount) < shards)
+  if (typeof shards === "number" && (split?.target ?? shardCount) < shards)
     return {
       state: "replaced",
       text: `another request has limited the split to ${split?.target ?? shardCount} shards`,
     };
   // A later request may split further.
   if (
-    shards !== undefined &&
+    typeof shards === "number" &&
     split !== null &&
     (shardCount < shards || (shardCount === shards && split.phase !== "dividing" && split.phase !== "paused"))
   )

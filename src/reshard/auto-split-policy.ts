@@ -5,6 +5,7 @@
 import type { NodeId } from "../base/ids.ts";
 import { sizeText } from "../cluster/loss.ts";
 import type { NodeOptions } from "../config/options.ts";
+import { SHARD_OPTIONS } from "../config/shard-options.ts";
 
 /** With two or more, no member needs to lead more than 1.5 times as many shards as another. */
 export const SHARDS_PER_MEMBER_MIN = 2;
@@ -28,12 +29,23 @@ export interface SplitNeed {
   readonly reason: string;
 }
 
+/** What one member has set. */
+export interface MemberLimits extends AutoSplitLimits {
+  /** It has `--shards auto`. Otherwise only its values that differ from the defaults count. */
+  readonly hasFlag: boolean;
+}
+
 /** The limits that split latest and least. */
-export function mostCautious(all: readonly AutoSplitLimits[]): AutoSplitLimits {
+export function mostCautious(all: readonly MemberLimits[]): AutoSplitLimits {
+  const given = (name: keyof AutoSplitLimits): readonly number[] => {
+    const standard = SHARD_OPTIONS[name].default;
+    const values = all.flatMap((member) => (member.hasFlag || member[name] !== standard ? member[name] : []));
+    return values.length > 0 ? values : [standard];
+  };
   return {
-    shardsMax: Math.min(...all.map(({ shardsMax }) => shardsMax)),
-    splitSizeBytes: Math.max(...all.map(({ splitSizeBytes }) => splitSizeBytes)),
-    splitAfterMs: Math.max(...all.map(({ splitAfterMs }) => splitAfterMs)),
+    shardsMax: Math.min(...given("shardsMax")),
+    splitSizeBytes: Math.max(...given("splitSizeBytes")),
+    splitAfterMs: Math.max(...given("splitAfterMs")),
   };
 }
 

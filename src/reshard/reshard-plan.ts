@@ -28,7 +28,8 @@ export interface ReshardSituation {
 
 export function planReshard(situation: ReshardSituation, target: ReshardTarget): ReshardPlan {
   const { map, status } = situation;
-  const { replicationFactor = map.replicationFactor, shards = splitOf(map).target } = target;
+  const { replicationFactor = map.replicationFactor } = target;
+  const shards = typeof target.shards === "number" ? target.shards : splitOf(map).target;
   const shardCount = isDoubled(map.shardCount, shards) ? shards : map.shardCount;
   const parentOf = <Item>(items: readonly Item[], shard: number): Item =>
     items[shard % map.shardCount] as Item;
@@ -65,7 +66,7 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
   // A split can be waited for or cancelled in any state of the cluster.
   const startsNothing = target.replicationFactor === undefined && shards <= splitOf(map).target;
   const obstacles =
-    map.clusterVersion < SINCE.replicationFactorChanges
+    map.clusterVersion < (target.shards === "auto" ? SINCE.shardMode : SINCE.replicationFactorChanges)
       ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
       : [
           ...impossibleCount(map, shards),

@@ -2,6 +2,7 @@
  * `crema reshard`: checks that the cluster can take more shards or another replication factor, commits that to the cluster map, and
  * follows the progress. The leaders of the system group and of the shards do the work, so the change does not depend on this node.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { groupOfShard, type NodeId, SHARDS_MAX, shardId } from "../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../base/limits.ts";
@@ -10,6 +11,7 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import type { MapCommand } from "../cluster/map-command.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
 import { sameSet } from "../cluster/rebalancing/replica-lists.ts";
+import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
 import type { Member } from "../contracts/member.ts";
 import type {
   ReshardOptions,
@@ -45,7 +47,7 @@ export function checkedTarget(target: ReshardTarget): ReshardTarget {
     throw new RangeError(`${name} must be an integer from 1 to ${most}`);
   };
   return {
-    ...within("shards", shards, SHARDS_MAX),
+    ...(shards === "auto" ? { shards } : within("shards", shards, SHARDS_MAX)),
     ...within("replicationFactor", replicationFactor, REPLICATION_FACTOR_MAX),
   };
 }
@@ -100,6 +102,7 @@ export class Resharding {
     return {
       replicationFactor: map.replicationFactor,
       shardCount: map.shardCount,
+      ...(map.clusterVersion < SINCE.shardMode ? {} : { autoShards: shardModeOf(map) === "auto" }),
       split: await this.#splitStatus(map),
       shardsDone: done.length,
       eligibleMembers: eligibleCount(map),
@@ -143,13 +146,21 @@ export class Resharding {
       );
     };
     let mapVersion = 0;
+    if (shards === "auto" || (shards !== undefined && shardModeOf(this.#map()) === "auto")) {
+      await checkedVersion();
+      // First, so that no automatic split replaces the target.
+      const change = shardModeChange(shards === "auto" ? shards : "pinned");
+      const { control, options } = this.#node;
+      await this.#whileOpen(control.settings.change(() => [change], options.requestTimeoutMs));
+      mapVersion = this.#map().version;
+    }
     if (replicationFactor !== undefined)
       mapVersion = await this.#propose(async () => ({
         type: "set-replication-factor",
         replicationFactor,
         mapVersion: await checkedVersion(),
       }));
-    if (shards !== undefined)
+    if (typeof shards === "number")
       mapVersion = await this.#propose(async () => {
         // The factor has been committed, and its moves must not count against the rest of the request.
         const version = replicationFactor === undefined ? await checkedVersion() : this.#map().version;

@@ -2,6 +2,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import { type ShardMode, shardModeOf } from "../cluster/settings/shard-mode.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { Member } from "../contracts/member.ts";
 import type { SettingDifference } from "../contracts/status.ts";
@@ -53,9 +54,14 @@ export class SettingDifferences {
 
   #own(): OwnSettings {
     const { values, localUsers } = this.ofProcess();
-    const version = String(this.#node.control.map?.shared?.version ?? 0);
+    const { control, options } = this.#node;
+    const version = String(control.map?.shared?.version ?? 0);
     return {
-      values: [...optionValues(this.#node.options), ["cluster settings version", version], ...values],
+      values: [
+        ...optionValues(options, shardModeOf(control.map)),
+        ["cluster settings version", version],
+        ...values,
+      ],
       localUsers,
     };
   }
@@ -107,7 +113,7 @@ export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readon
 }
 
 /** Options that cannot change while a node runs, and that make a cluster behave differently depending on the node. */
-function optionValues(options: NodeOptions): Pairs {
+function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): Pairs {
   return [
     ["--auto-recover", `${options.autoRecoverMs} ms`],
     ["--dead-grace", `${options.deadGraceMs} ms`],
@@ -118,7 +124,9 @@ function optionValues(options: NodeOptions): Pairs {
     ["--pipeline-order", options.pipelineOrder],
     ["--rebalance-moves", String(options.rebalanceMovesMax)],
     ["--trust-seed-provider", options.trustSeedProvider ? "on" : "off"],
-    ["--shards auto", options.shards === "auto" ? "on" : "off"],
+    ...(shardMode === undefined
+      ? ([["--shards auto", options.shards === "auto" ? "on" : "off"]] as const)
+      : []),
     ...(options.shards === "auto"
       ? ([
           ["--shards-max", String(options.shardsMax)],

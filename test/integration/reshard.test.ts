@@ -106,7 +106,6 @@ test("a split is previewed, paused, cancelled and resumed, and the command outla
   expect(await reshard()).toMatchObject({ code: 0, stdout: "2 shards, replication factor 3.\n" });
   for (const [code, text, ...words] of [
     [2, "not an integer 1 .. 4096", "--shards", "many"],
-    [2, "option of the nodes", "--shards", "auto"],
     [2, "cannot be combined with --shards", "--pause", "--shards", "4"],
     [2, "--dry-run needs --shards", "--dry-run"],
     [1, "can only be doubled", "--shards", "6"],
@@ -114,6 +113,11 @@ test("a split is previewed, paused, cancelled and resumed, and the command outla
     [1, "no split is in progress", "--pause"],
   ])
     expect(await reshard(...words)).toMatchObject({ code, stderr: expect.stringContaining(text) });
+  const automatic = expect.stringContaining("Shards split automatically");
+  expect(await reshard("--shards", "auto")).toMatchObject({ code: 0, stdout: automatic });
+  expect(await reshard()).toMatchObject({ code: 0, stdout: automatic });
+  expect(await reshard("--shards", "2")).toMatchObject({ code: 0 });
+  expect(await reshard()).toMatchObject({ code: 0, stdout: "2 shards, replication factor 3.\n" });
   expect(await reshard("--shards", "4", "--dry-run")).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^Shards 2 to 4: add 0 replicas/),

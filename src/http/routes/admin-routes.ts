@@ -136,7 +136,7 @@ function targetIn({ shards, replicationFactor, ...others }: Order): ReshardTarge
     throw badRequest(`${name} must be an integer from 1 to ${most}`);
   };
   return {
-    ...field("shards", shards, SHARDS_MAX),
+    ...(shards === "auto" ? { shards } : field("shards", shards, SHARDS_MAX)),
     ...field("replicationFactor", replicationFactor, REPLICATION_FACTOR_MAX),
   };
 }

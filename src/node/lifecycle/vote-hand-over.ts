@@ -1,6 +1,9 @@
 /**
  * A node with a disk keeps its votes when it stops, because it is expected back. If other voters are down or stop too, that would take
- * a majority away. The node then drains until the members that stay hold every majority, provided the fleet has machines to spare.
+ * a majority away. The node then drains until the members that stay hold every majority.
+ *
+ * The exception is a fleet without machines to spare in which a member is down already. That is how a fleet looks that is being stopped
+ * one machine at a time, and a hand-over would leave its data on a single disk.
  *
  * Every node enters `stopping` before it asks the others, so of two that stop together at least one sees the other.
  */
@@ -129,7 +132,10 @@ function groupsAtRisk(
   });
 }
 
-/** Whether a healthy member stays, the cluster map can change, and, to begin, the fleet has more machines than a group of `sizes` needs. */
+/**
+ * Whether a healthy member stays, and the cluster map can change. To begin, all members must run, or the fleet must have more machines
+ * than a group of `sizes` needs.
+ */
 function canMove(
   { control, gossip, nodeId: self }: Member,
   { running, staying }: Presence,
@@ -140,7 +146,8 @@ function canMove(
   const present = voters.filter((node) => node === self || running.has(node)).length;
   if (present * 2 < voters.length) return false;
   if (![...staying].some((node) => gossip.member(node)?.meta.reluctant === false)) return false;
-  return sizes?.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX)) ?? true;
+  if (sizes === null || members.every(({ nodeId }) => nodeId === self || running.has(nodeId))) return true;
+  return sizes.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX));
 }
 
 /** Has the cluster map say that this node drains, and that absent members are dead, so that no replica is planned for them. */

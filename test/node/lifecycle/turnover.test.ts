@@ -24,6 +24,26 @@ test("machines with disks that stop together hand their votes to those that stay
   expect(await read(added[0])).toEqual(KEYS);
 });
 
+test("two of three machines that stop together hand over to the third, and can return", async () => {
+  const { fleet, machines, read, stop } = await filled(3, { durable: true });
+  await stop(machines.slice(0, 2));
+  expect(await read(machines[2])).toEqual(KEYS);
+  for (const machine of machines.slice(0, 2)) fleet.start(machine, machines);
+  await fleet.healthy();
+  expect(await read(machines[0])).toEqual(KEYS);
+});
+
+test("three machines that are stopped one at a time keep their replicas, so any two can start again", async () => {
+  const { fleet, machines, read, stop } = await filled(3, { durable: true });
+  for (const machine of machines) {
+    await stop([machine]);
+    await fleet.clock.runFor(2_000);
+  }
+  for (const machine of machines.slice(0, 2)) fleet.start(machine, machines);
+  await fleet.until(() => isReady(...machines.slice(0, 2)));
+  expect(await read(machines[0])).toEqual(KEYS);
+});
+
 test("a stop beside a dead voter hands over its votes", async () => {
   const { fleet, machines, read, stop } = await filled(5, { durable: true, deadGraceMs: 600_000 });
   fleet.powerOff(machines[0]);

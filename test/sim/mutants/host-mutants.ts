@@ -160,7 +160,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       },
     ],
     world: "load",
-    options: { faults: ["large-values", "join", "leave", "stream-stall"] },
+    options: { faults: ["large-values", "overload", "bulk-reads", "stream-stall"] },
     caughtBy: ["liveness", "log-matching"],
   },
   {

@@ -115,7 +115,9 @@ function targetOf({ flags }: CommandArguments): ReshardTarget | null {
     if (text === undefined) return {};
     const value = /^\d+$/.test(text) ? Number(text) : 0;
     if (value >= 1 && value <= most) return { [key]: value };
-    throw new UsageError(`--${flag}: '${text}' is not an integer 1 .. ${most}`);
+    throw new UsageError(
+      `--${flag}: '${text}' is not an integer 1 .. ${most}${key === "shards" ? ", or auto" : ""}`,
+    );
   };
   const target = {
     ...(flags.shards === "auto" ? { shards: "auto" as const } : field("shards", "shards", SHARDS_MAX)),

@@ -205,7 +205,7 @@ export class Timelines {
     const { node, notes } = this.#deps;
     const earlier = notes.value.removal?.discarded;
     const fork = forkOf(this.#map ?? {}, successor);
-    const shards = fork === undefined ? [] : shardsBeyond(fork, this.#logEnds());
+    const shards = fork === undefined ? [] : shardsBeyond(fork, this.#lastWrites());
     if (fork === undefined || shards.length === 0) return earlier;
     return {
       nodeId: node.nodeId,
@@ -217,15 +217,20 @@ export class Timelines {
     };
   }
 
-  #logEnds(): ReadonlyMap<ShardId, LogPosition> {
+  /** By shard, the last entry that may hold a write. Elections and changes of members add entries that hold none. */
+  #lastWrites(): ReadonlyMap<ShardId, LogPosition> {
     const { node, ports } = this.#deps;
-    const stored = (ports.past?.groups ?? []).map(({ group, base, entries }) => {
-      const { term, index } = entries.at(-1) ?? base;
-      return [group, { lastTerm: term, lastIndex: index }] as const;
+    const open = [...node.groups.groups()].map(({ id, raft }) => {
+      const base = { index: raft.firstIndex - 1, term: raft.termAt(0) ?? 0 };
+      return { group: id, base, entries: raft.entriesAfter(0) };
     });
-    const open = [...node.groups.groups()].map(({ id, raft }) => [id, raft.status()] as const);
-    const ofShards = [...stored, ...open].filter(([group]) => group !== SYSTEM_GROUP);
-    return new Map(ofShards.map(([group, end]) => [shardOfGroup(group), end]));
+    const logs = [...(ports.past?.groups ?? []), ...open].filter(({ group }) => group !== SYSTEM_GROUP);
+    return new Map(
+      logs.map(({ group, base, entries }) => {
+        const { term, index } = entries.findLast(({ kind }) => kind === "data") ?? base;
+        return [shardOfGroup(group), { lastTerm: term, lastIndex: index }];
+      }),
+    );
   }
 
   async #report(discarded: DiscardedWrites): Promise<void> {

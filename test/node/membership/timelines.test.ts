@@ -60,6 +60,19 @@ test("the later of two recoveries goes on, and the other side reports its writes
   expect(problems.join()).toContain(`that node ${nodeId}`);
 });
 
+test("machines that have only held elections since the fork report nothing", async () => {
+  const fleet = new SimulatedFleet({ durable: true, shards: 4 });
+  const [a, b, c] = await fleet.add(3);
+  fleet.powerOff(c);
+  await fleet.clock.runFor(4_000);
+  fleet.powerOff(a, b);
+  fleet.start(c, [a, b, c]);
+  await recover(fleet, c);
+  for (const machine of [a, b]) fleet.start(machine, [a, b, c]);
+  await fleet.healthy();
+  expect(fleet.events.filter(({ type }) => type === "writes-discarded")).toEqual([]);
+});
+
 test("two sides that serve in memory become one when the network heals", async () => {
   const fleet = new SimulatedFleet();
   const [a, b, c] = await fleet.add(3);

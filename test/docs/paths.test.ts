@@ -19,6 +19,7 @@ const OTHER_FILES: readonly string[] = [
   "use-cache-handler.mjs",
   "next.config.mjs",
   "crema.json",
+  "members.json",
   "README.txt",
   "missing.txt",
 ];

@@ -150,7 +150,7 @@ test.each([
   "",
   '{"shards":0}',
   '{"shards":8192}',
-  '{"shards":"auto"}',
+  '{"shards":"many"}',
   '{"shards":64,"replicationFactor":null}',
   '{"replicationFactor":0}',
   '{"replicationFactor":8}',

@@ -144,6 +144,11 @@ export class Gossip {
     if (!this.#closed && !this.#leaving) this.#drive(() => this.#swim.catchUp(this.#clock.nowMs()));
   }
 
+  /** @see Swim.exchangeWith */
+  exchangeWith(id: NodeId): void {
+    if (!this.#closed && !this.#leaving) this.#drive(() => this.#swim.exchangeWith(this.#clock.nowMs(), id));
+  }
+
   /** The link to `id` broke: find out soon whether it lives. */
   probeNow(id: NodeId): void {
     if (!this.#closed) this.#drive(() => this.#swim.probeNow(this.#clock.nowMs(), id));

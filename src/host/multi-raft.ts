@@ -172,6 +172,17 @@ export class MultiRaft {
     return this.#groups.values();
   }
 
+  /** The other nodes that have a replica of one of this node's groups. */
+  coReplicas(): readonly NodeId[] {
+    const nodes = new Set<NodeId>();
+    for (const { raft } of this.#groups.values()) {
+      const { voters, votersOutgoing, learners } = raft.configuration;
+      for (const node of [...voters, ...votersOutgoing, ...learners])
+        if (node !== this.#self) nodes.add(node);
+    }
+    return [...nodes];
+  }
+
   /** Groups that stopped on this node because an invariant broke. */
   get failedGroups(): ReadonlySet<GroupId> {
     return this.#failed;

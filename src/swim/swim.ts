@@ -14,7 +14,7 @@ import { EarlyRumours } from "./early-rumours.ts";
 import { EventThrottle } from "./event-throttle.ts";
 import { ExchangeSchedule } from "./exchange-schedule.ts";
 import { LocalHealth } from "./local-health.ts";
-import type { Member, MemberMeta } from "./member.ts";
+import { isLiving, type Member, type MemberMeta } from "./member.ts";
 import { MemberTable } from "./member-table.ts";
 import { messageBytes, PACKET_BODY_BYTES_MAX } from "./message-size.ts";
 import type { MemberRecord, Rumour, StateExchange, SwimMessage, SwimPacket } from "./messages.ts";
@@ -256,6 +256,13 @@ export class Swim {
   catchUp(nowMs: number): void {
     this.#enter(nowMs);
     this.#exchanges.hurry(nowMs);
+  }
+
+  /** Exchanges state with the living member `id` now. Unlike gossip, which may miss a member, this is acknowledged. */
+  exchangeWith(nowMs: number, id: NodeId): void {
+    this.#enter(nowMs);
+    const member = this.#table.get(id);
+    if (member !== undefined && isLiving(member)) this.#dial(member.address);
   }
 
   /** Announces that this member leaves. Keep it running until `leave-completed`. */

@@ -58,6 +58,8 @@ function baseListener(node: NodeLayers): BaseListener {
     standingChanged: (standing) => {
       node.groups.setStanding(standing);
       node.gossip.updateMeta({ reluctant: standing !== "leads" });
+      // A leader that gossip missed would keep this node as a voter, and try to hand leadership back to it.
+      for (const peer of node.groups.coReplicas()) node.gossip.exchangeWith(peer);
       // In a cluster of two, leadership is handed over by a change of voters.
       node.control.driver.lookAtAll();
     },

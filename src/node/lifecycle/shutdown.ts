@@ -6,8 +6,9 @@
 
 import type { MessageApi } from "../../api/message-api.ts";
 import { CremaError } from "../../base/errors.ts";
-import type { NodeId } from "../../base/ids.ts";
+import { type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { Watches } from "../../changes/watches.ts";
+import { isPair } from "../../cluster/rebalancing/electorate.ts";
 import { StopNotice } from "../../cluster/stop-notice.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { Background } from "../../scheduler/background.ts";
@@ -18,6 +19,7 @@ import { Drain } from "./drain.ts";
 import type { DrainPolicy } from "./drain-policy.ts";
 import { shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
+import { goingWith } from "./going-together.ts";
 import { LastWrites, type LastWritesDeps } from "./last-writes.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
@@ -105,6 +107,7 @@ export class Shutdown {
     if (budgetMs > 0) {
       await handOverEventual(node, { keepsDisk: true, untilMs: () => untilMs });
       await this.#stopNotice.give();
+      await node.waitFor(() => !sharesDecision(node, this.#ending), untilMs - node.clock.nowMs());
     }
     await this.#close();
   }
@@ -176,10 +179,28 @@ function isNeeded({ groups, nodeId }: Member): boolean {
   return false;
 }
 
+/**
+ * Whether the node is one of two voters of a pair, and the other stays. The vote is then being handed over, in either direction, and the
+ * other voter cannot finish that alone.
+ */
+function sharesDecision(node: Member, ending: ReadonlySet<NodeId>): boolean {
+  const { control, groups, nodeId: self } = node;
+  const going = goingWith(node);
+  return [...groups.groups()].some(({ id, raft }) => {
+    const { voters } = raft.configuration;
+    const wanted =
+      id === SYSTEM_GROUP ? control.map?.systemVoters : control.map?.shards[shardOfGroup(id)]?.wanted;
+    if (voters.length !== 2 || !voters.includes(self) || !isPair(wanted ?? [])) return false;
+    return voters.some((voter) => !going.includes(voter) && stays(node, voter, ending));
+  });
+}
+
 /** Whether another member is alive and not stopping. Members that all stop together do not wait for each other. */
 function hasSuccessor(node: Member, ending: ReadonlySet<NodeId>): boolean {
-  return otherMembers(node).some(({ nodeId }) => {
-    const member = node.gossip.member(nodeId);
-    return member?.state === "alive" && !member.meta.reluctant && !ending.has(nodeId);
-  });
+  return otherMembers(node).some(({ nodeId }) => stays(node, nodeId, ending));
+}
+
+function stays({ gossip }: Member, other: NodeId, ending: ReadonlySet<NodeId>): boolean {
+  const member = gossip.member(other);
+  return member?.state === "alive" && !member.meta.reluctant && !ending.has(other);
 }

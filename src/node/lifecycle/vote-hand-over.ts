@@ -43,7 +43,7 @@ interface Presence {
 
 /** Resolves when the stop of `node` takes no majority that could be saved, or at `untilMs`. */
 export async function handOverVotes(node: StoppingMember, untilMs: number): Promise<void> {
-  if (groupsAtRisk(node, await presenceOf(node, coReplicas(node))).length === 0) return;
+  if (groupsAtRisk(node, await presenceOf(node, node.groups.coReplicas())).length === 0) return;
   await drainVotes(node, untilMs);
   if (!node.lifecycle.isClosed) node.standing.movingVotes(false);
 }
@@ -77,13 +77,6 @@ async function drainVotes(node: StoppingMember, untilMs: number): Promise<void> 
     }
     await node.waitFor(() => lifecycle.isClosed, POLL_MS);
   }
-}
-
-function coReplicas({ groups }: Member): readonly NodeId[] {
-  const configurations = [...groups.groups()].map(({ raft }) => raft.configuration);
-  return [
-    ...new Set(configurations.flatMap((each) => [...each.voters, ...each.votersOutgoing, ...each.learners])),
-  ];
 }
 
 async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promise<Presence> {

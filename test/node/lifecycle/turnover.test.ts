@@ -95,3 +95,11 @@ test("a new node without memory for a copy becomes ready", async () => {
   fleet.start(added, machines, { maxMemoryBytes: 1 << 20, evictionPolicy: "none" });
   await fleet.until(() => isReady(added), 30_000);
 });
+
+test("the deciding one of two machines hands over although gossip does not report its stop", async () => {
+  const { fleet, machines, read, stop } = await filled(2, { durable: true });
+  const [deciding, standby] = machines.toSorted((left) => (left.life.node.control.system.isLeader ? -1 : 1));
+  fleet.network.muteDatagrams(deciding.address, standby.address, true);
+  expect(await stop([deciding])).toBeLessThan(2_000);
+  expect(await read(standby)).toEqual(KEYS);
+});

@@ -3,6 +3,7 @@
  */
 import type { ClusterStatus, ShardStatus } from "../../src/index.ts";
 import { holds } from "../operator/status-view.ts";
+import { counted } from "../sim/figures.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 import type { ChildState, ReadyAddresses } from "./child-node.ts";
@@ -32,7 +33,7 @@ export function progressText(nodes: readonly LocalNode[], status: ClusterStatus 
   const led = status.shards.filter((shard) => shard.leader !== null).length;
   const copies = Math.min(status.replicationFactor, nodes.length);
   const full = status.shards.filter((shard) => isFull(shard, copies)).length;
-  return `${alive} of ${nodes.length} nodes joined, ${led} of ${status.shardCount} leaders elected, ${full} of ${status.shardCount} shards on ${copies} nodes`;
+  return `${alive} of ${nodes.length} nodes joined, ${led} of ${counted(status.shardCount, "leader")} elected, ${full} of ${counted(status.shardCount, "shard")} on ${counted(copies, "node")}`;
 }
 
 /** Whether everything that `crema local` set out to start is there. */

@@ -139,11 +139,13 @@ function differenceLines(status: ClusterStatus): readonly string[] {
   });
 }
 
-function suggestionLines({ suggestedRules = [] }: ClusterStatus): readonly string[] {
-  return suggestedRules.map(({ pattern, operations }) => {
+function suggestionLines({ suggestedRules = [], suggestedSplit }: ClusterStatus): readonly string[] {
+  const rules = suggestedRules.map(({ pattern, operations }) => {
     const quoted = `'${pattern.replaceAll("'", "'\\''")}'`;
     return `note: ${operations} recent operations crossed shards; to keep their keys together: crema placement add ${quoted}`;
   });
+  if (suggestedSplit === undefined) return rules;
+  return [...rules, `note: ${suggestedSplit}; to use it: crema reshard --shards auto`];
 }
 
 /** A problem with the backups is among the warnings. */

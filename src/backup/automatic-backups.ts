@@ -13,8 +13,8 @@ import { quorumLoss } from "../routing/group-quorum.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Archiver } from "./archive/archiver.ts";
 import type { BackupHealth } from "./archive/backup-health.ts";
-import type { RestoringNode } from "./eventual-restore.ts";
-import { FoundingRestore } from "./founding-restore.ts";
+
+import { type FoundingNode, FoundingRestore } from "./founding-restore.ts";
 import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
 
 const TICK_MS = 100;
@@ -29,7 +29,7 @@ const STALE_MS = 15_000;
 
 export class AutomaticBackups {
   failures = 0;
-  readonly #node: RestoringNode;
+  readonly #node: FoundingNode;
   readonly #writer: WriterCalls;
   readonly #stores: BackupStores;
   #timer: Timer | null = null;
@@ -45,7 +45,7 @@ export class AutomaticBackups {
   #retryMs = RETRY_MS_MIN;
   #restoreFailure: string | null = null;
 
-  constructor(node: RestoringNode, calls: Rpc, stores: BackupStores) {
+  constructor(node: FoundingNode, calls: Rpc, stores: BackupStores) {
     this.#node = node;
     this.#writer = new WriterCalls(node, calls, () => this.#archiver);
     this.#stores = stores;

@@ -1,22 +1,30 @@
 /** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0056-backups.md */
+import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { repairChange, repairStateOf } from "../cluster/settings/repair-state.ts";
 import { PENDING } from "../cluster/settings/restore-state.ts";
 import { entriesOf } from "../cluster/settings/shared-settings.ts";
+import { isSplitting, mayDouble } from "../cluster/split-commands.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ArchivedState } from "./archive/archive-reader.ts";
 import { findChosenState } from "./archive/chosen-state.ts";
 import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
 import { Attempt, COMPLETED } from "./restore/attempt.ts";
 import { FencedShards, nextLimit } from "./restore/fenced-shards.ts";
-import { StateLoad } from "./restore/state-load.ts";
+import { ShardsChanged, type SplitFor, StateLoad } from "./restore/state-load.ts";
+
+const POLL_MS = 50;
+
+export interface FoundingNode extends RestoringNode {
+  readonly splitFor: SplitFor;
+}
 
 export class FoundingRestore {
-  readonly #node: RestoringNode;
+  readonly #node: FoundingNode;
   readonly #store: ObjectStore;
   readonly #attempt: Attempt;
   #limit = 0;
 
-  constructor(node: RestoringNode, store: ObjectStore) {
+  constructor(node: FoundingNode, store: ObjectStore) {
     this.#node = node;
     this.#store = store;
     this.#attempt = new Attempt(node);
@@ -24,7 +32,7 @@ export class FoundingRestore {
 
   /** Resolves when the cluster serves. */
   async run(): Promise<void> {
-    const { log, router, control, events } = this.#node;
+    const { log, control, events } = this.#node;
     const state = await findChosenState(this.#store, this.#node.options, () => this.#attempt.pause());
     if (state === null) {
       await this.#attempt.change(({ restore }) => {
@@ -40,13 +48,8 @@ export class FoundingRestore {
     for (const damage of damages) log("error", `${damage}; restoring the last complete state before it`);
     log("info", `restoring ${what}`);
     const repair = repairStateOf(control.map?.shared);
-    await this.#reserve(state);
-    const shards = new FencedShards(this.#attempt, router.shardMap.ids, this.#limit);
-    const load = new StateLoad(shards, state);
-    await shards.begin(point.asOfMs);
-    const summary = await load.run((records) => restoreEventual(this.#node, records));
-    await shards.replaceLibraries(load.libraries);
-    await shards.end();
+    let summary: string | null = null;
+    while (summary === null) summary = await this.#load(state);
     await this.#attempt.change((settings) => {
       if (settings.restore.get(PENDING) !== String(this.#limit))
         throw new Error("another node has taken the restore over");
@@ -65,6 +68,27 @@ export class FoundingRestore {
 
   close(): void {
     this.#attempt.isClosed = true;
+  }
+
+  /** Resolves with a summary for the log; with null if the shards have split meanwhile, so that keys may be missing. */
+  async #load(state: ArchivedState): Promise<string | null> {
+    const { control, router, splitFor } = this.#node;
+    const isUnsettled = (map: ClusterMap): boolean =>
+      map.split?.isDoubling === true || (isSplitting(map) && mayDouble(map));
+    while (isUnsettled(control.map as ClusterMap)) await this.#attempt.pause(POLL_MS);
+    await this.#reserve(state);
+    const shards = new FencedShards(this.#attempt, router.shardMap.ids, this.#limit);
+    const load = new StateLoad(shards, state, splitFor);
+    try {
+      await shards.begin(state.point.asOfMs);
+      const summary = await load.run((records) => restoreEventual(this.#node, records));
+      await shards.replaceLibraries(load.libraries);
+      await shards.end();
+      return control.map?.shardCount === shards.ids.size ? summary : null;
+    } catch (error) {
+      if (error instanceof ShardsChanged) return null;
+      throw error;
+    }
   }
 
   /** Also sets the backup's users, so that they are in place before any key is. What an operator has set since the founding stays. */

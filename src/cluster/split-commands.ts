@@ -3,6 +3,7 @@
  * and ends there when every shard has split and every child has a leader.
  * @see docs/decisions/0062-shard-splits.md
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { SHARDS_MAX } from "../base/ids.ts";
 import { isDoubled } from "../placement/shard-tree.ts";
 import type { ClusterMap, SplitProgress } from "./cluster-map.ts";
@@ -23,6 +24,15 @@ export function isSplitting({ split }: ClusterMap): boolean {
   return split !== undefined && (split.isDoubling || !split.isPaused);
 }
 
+/** Whether nothing else that the cluster is doing holds up the next doubling. */
+export function mayDouble(map: ClusterMap): boolean {
+  // A forced system group can be behind a doubling that the recovery has counted on, and must then repeat it.
+  const recovered = [...repairStateOf(map.shared).recovered];
+  const isRepairing = recovered.length > 0 && recovered.every((shard) => shard < map.shardCount);
+  const awaitsRestore = isRestoring(map) && map.clusterVersion < SINCE.splitsInRestore;
+  return ruleStateOf(map.shared).next === null && !awaitsRestore && !isRepairing;
+}
+
 export function setShardTarget(map: ClusterMap, { target, isPaused, mapVersion }: SetShardTarget): Outcome {
   const split = splitOf(map);
   if (target === split.target && (isPaused === split.isPaused || map.split === undefined)) return map;
@@ -37,11 +47,7 @@ export function doubleShards(map: ClusterMap, { from, hasHappened }: DoubleShard
   if (map.shardCount !== from) return map;
   const split = splitOf(map);
   const isDue = split.target > from && !split.isPaused && !split.isDoubling;
-  // A forced system group can be behind a doubling that the recovery has counted on, and must then repeat it.
-  const recovered = [...repairStateOf(map.shared).recovered];
-  const isRepairing = recovered.length > 0 && recovered.every((shard) => shard < from);
-  const isBusy = ruleStateOf(map.shared).next !== null || isRestoring(map) || isRepairing;
-  if (2 * from > SHARDS_MAX || (!hasHappened && (!isDue || isBusy)))
+  if (2 * from > SHARDS_MAX || (!hasHappened && !(isDue && mayDouble(map))))
     return refused("map-changed", "the shards cannot be doubled now");
   const children = map.shards.map(({ wanted }) => ({ founding: [], wanted }));
   const doubled = {

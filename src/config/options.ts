@@ -64,6 +64,8 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   if (typeof given.advertise === "string") defined.advertise = bracketIpv6(given.advertise);
   const options: NodeOptions = { ...DEFAULT_NODE_OPTIONS, ...defined };
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
+  if (options.shardsMin > options.shardsMax)
+    throw new RangeError(`option shardsMin (${options.shardsMin}) exceeds shardsMax (${options.shardsMax})`);
   if (options.advertise !== null) {
     const host = parseAddress(options.advertise, DEFAULT_CLUSTER_PORT)?.host ?? "";
     if (isLinkLocalHost(host))

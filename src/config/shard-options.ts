@@ -2,20 +2,24 @@
 import { SHARDS_MAX } from "../base/ids.ts";
 import { bytes, duration, integer, integerOrAuto } from "./option-kinds.ts";
 
-/** The number of shards that a cluster is founded with by default, and with `--shards auto`. */
-export const DEFAULT_SHARDS = 16;
-
+const DEFAULT_SHARDS = 16;
 const MIB = 1024 * 1024;
 
 export const SHARD_OPTIONS = Object.freeze({
   /**
-   * Number of shards when the cluster is founded; `reshard` adds more later. With `"auto"` the cluster begins with 16, and
-   * splits them as members or data grow. That belongs to the cluster, so nodes that join need no value.
+   * Number of shards when the cluster is founded; `reshard` adds more later. With `"auto"` the cluster begins with `shardsMin`,
+   * and splits when its data or load need more machines. That belongs to the cluster, so nodes that join need no value.
    */
   shards: integerOrAuto(DEFAULT_SHARDS, [1, SHARDS_MAX], {
     flag: "shards",
     group: "cluster",
-    meaning: "shards at founding; auto: 16, then split as the cluster grows",
+    meaning: "shards at founding; auto: as few as the data and load need",
+  }),
+  /** With `shards: "auto"`, the fewest shards. A cluster is founded with them. */
+  shardsMin: integer(1, [1, SHARDS_MAX], {
+    flag: "shards-min",
+    group: "cluster",
+    meaning: "with --shards auto: have at least this many shards",
   }),
   /** With `shards: "auto"`, the number of shards that automatic splits do not exceed. */
   shardsMax: integer(1_024, [1, SHARDS_MAX], {
@@ -29,10 +33,10 @@ export const SHARD_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "with --shards auto: split when most shards are larger",
   }),
-  /** With `shards: "auto"`, how long new members and data must stay before they cause a split, which cannot be undone. */
+  /** With `shards: "auto"`, how long load or size must last before they cause a split. A lack of memory does not wait. */
   splitAfterMs: duration(600_000, [1_000, 7 * 86_400_000], {
     flag: "split-after",
     group: "cluster",
-    meaning: "with --shards auto: how long growth must last before a split",
+    meaning: "with --shards auto: how long load or size must last before a split",
   }),
 });

@@ -123,6 +123,8 @@ export interface ClusterStatus {
   readonly differences?: readonly SettingDifference[];
   /** Placement rules that would avoid frequent cross-shard work. Absent if there are none. */
   readonly suggestedRules?: readonly PlacementSuggestion[];
+  /** Why the cluster would split if it had `--shards auto`. Absent if it has, or if more shards would not pay. */
+  readonly suggestedSplit?: string;
   /** Only from a read replica, which reports no members and no shards. */
   readonly replica?: ReplicaStatus;
 }

@@ -174,7 +174,11 @@ export class RaftGroup<Result> {
       // Whoever is refused by this may ask again at once, and write where `command` lies.
       taken = new Uint8Array(command);
       if (this.#mayPropose) this.#proposeBatch();
-      if (this.#batches.heldBytes > 0) {
+      const stillHeld = this.#batches.heldBytes;
+      if (
+        stillHeld > 0 &&
+        stillHeld + command.length > this.#options.heldBytesMax * (this.machine.limitScale ?? 1)
+      ) {
         sink.dropped("busy");
         return;
       }
@@ -387,7 +391,7 @@ export class RaftGroup<Result> {
     const sinks = this.#batchSinks;
     this.#batchSinks = [];
     const { counts, data } = this.#batches.take(this.machineClock.nowMs(), trailer, sinks.length);
-    const result = this.raft.propose(data);
+    const result = this.raft.propose(data, this.machine.limitScale);
     if (result.type !== "proposed") {
       for (const sink of sinks) sink.dropped(result.type === "not-leader" ? "not-leader" : "busy");
       return;

@@ -32,7 +32,7 @@ export interface SnapshotTransferParts {
   readonly addressOf: (node: NodeId) => Address | null;
   /** The replica of `group`, opening the group first when the sender may fill it; null refuses. */
   readonly admit: (group: GroupId, from: NodeId) => RaftGroup<unknown> | null;
-  /** Whether a group with these voters lacks a copy, so that the one for `receiver` is urgent. null: this node receives. */
+  /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or writers wait for it. null: this node receives. */
   readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
   /** Told about transfers that failed, for the log; they are tried again by raft. */
   readonly onFailed: (group: GroupId, node: NodeId, error: unknown) => void;

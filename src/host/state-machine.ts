@@ -48,6 +48,8 @@ export interface StateMachine<Result> {
   readonly sizeBytes: number;
   /** Of a shard that has split, or was made by a split: the number of shards that it is one of. Otherwise 0, or left out. */
   readonly splitCount?: number;
+  /** The factor for the bytes that may wait to be proposed and committed. Default 1. */
+  readonly limitScale?: number;
   beginSnapshot(): SnapshotSource;
   beginRestore(): SnapshotSink;
   /** Left out: an entry that fails stops the group on this node. */

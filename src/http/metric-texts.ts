@@ -114,7 +114,9 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     capacity_writes_refused_total:
       "Writes refused by local leaders because a replica's node is full. Any growth means that clients get errors.",
     capacity_removals_proposed_total: "Batches of evicted or idle keys whose removal local leaders proposed.",
-    capacity_asks_total: "Requests to leaders on other nodes to evict keys for this node.",
+    capacity_writes_delayed_total:
+      "Attempts of writes that local leaders delayed until an automatic split brings in memory.",
+    capacity_asks_total: "Requests to leaders on other nodes to evict keys or delay writes for this node.",
     capacity_calls_failed_total:
       "Eviction requests and key usage reports that got no response. They are retried.",
     use_hints_sent_total: "Locally read keys reported to their leader, which chooses what to evict.",

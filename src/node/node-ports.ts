@@ -50,6 +50,8 @@ export interface NodePorts {
   readonly memory?: DataBounds;
   /** What the process can hold although a memory limit is set. It only restricts growth that the leader cannot estimate. */
   readonly processMemory?: DataBounds;
+  /** The total time in which the event loop was not waiting. Absent: the node never counts as saturated. */
+  readonly busyMs?: () => number;
   readonly store: LogStore;
   /** Their owner closes them. Default: none. */
   readonly backupStores?: BackupStores;

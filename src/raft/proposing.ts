@@ -10,7 +10,12 @@ import type { RaftState } from "./state.ts";
  * Appends one entry per item, all or none. If too many bytes are uncommitted, the caller has to wait. With
  * nothing uncommitted any proposal is accepted, because one above the limit could never be made otherwise.
  */
-export function proposeData(state: RaftState, leading: Leading, items: readonly Uint8Array[]): ProposeResult {
+export function proposeData(
+  state: RaftState,
+  leading: Leading,
+  items: readonly Uint8Array[],
+  limitScale: number,
+): ProposeResult {
   if (items.length === 0) throw new RangeError("propose takes at least one item");
   if (leading.transfer !== null) return { type: "transferring" };
   const { log, term } = state;
@@ -18,7 +23,7 @@ export function proposeData(state: RaftState, leading: Leading, items: readonly 
   if (uncommittedBytes > 0) {
     let bytes = uncommittedBytes;
     for (const item of items) bytes += ENTRY_OVERHEAD_BYTES + item.length;
-    if (bytes > state.options.uncommittedBytesMax) return { type: "busy" };
+    if (bytes > state.options.uncommittedBytesMax * limitScale) return { type: "busy" };
   }
   const firstIndex = logIndex(log.lastIndex + 1);
   let index = firstIndex;

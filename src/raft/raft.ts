@@ -160,13 +160,13 @@ export class Raft {
 
   /**
    * Appends `data`, one entry each, to the leader's log. The bytes are kept by reference: do not change them
-   * afterwards.
+   * afterwards. `limitScale` multiplies the limit on uncommitted bytes.
    */
-  propose(data: readonly Uint8Array[]): ProposeResult {
+  propose(data: readonly Uint8Array[], limitScale = 1): ProposeResult {
     const { leading } = this.#state;
     if (leading === null) return this.#notLeader();
     wake(this.#state);
-    return proposeData(this.#state, leading, data);
+    return proposeData(this.#state, leading, data, limitScale);
   }
 
   /** Appends a new configuration, which applies at once and is committed later. */

@@ -63,6 +63,8 @@ export interface ShardHost {
   marksOf(): ClockMarks | null;
   /** Whether the cluster version allows key blocks in snapshots. */
   allowsKeyBlocks(): boolean;
+  /** An entry with `commands` is about to be applied. */
+  onCommands(commands: readonly SessionOp[]): void;
   /** Called for every change in order of revision, when its entry has been applied. */
   onChange(change: Change): void;
   /** As {@link onChange}, for an event of a key that does not change it. */
@@ -86,6 +88,7 @@ export const NO_HOST: ShardHost = Object.freeze({
   rulesOf: () => null,
   marksOf: () => null,
   allowsKeyBlocks: () => false,
+  onCommands() {},
   onChange() {},
   onNote() {},
   onReplaced() {},
@@ -121,6 +124,8 @@ export class ShardMachine implements StateMachine<Reply> {
   readonly lockQuestions = new LongPolls();
   /** Commands applied here since the start. */
   commandsApplied = 0;
+  /** @see StateMachine.limitScale */
+  limitScale = 1;
   /** null unless the machine has halted and kept its state. */
   setAside: SetAsideState | null = null;
   readonly recovery: MachineRecovery<Reply> = this.#recovery();
@@ -187,6 +192,8 @@ export class ShardMachine implements StateMachine<Reply> {
       this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
+    if (data.length > 0) this.limitScale = batch.rules.limitScale;
+    this.#host.onCommands(batch.commands);
     const split = this.cache.splitter.state;
     const wasRecorded = this.cache.recordsUntilMs !== 0;
     if (wasRecorded) this.tap?.beforeEntry();

@@ -18,7 +18,7 @@ import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
 import type { KeyCopy } from "../shard/cross-shard/key-copy.ts";
 import type { SweepLocksOp } from "../shard/locks/lock-ops.ts";
-import type { LogOp } from "../shard/log-op.ts";
+import type { LogOp, SessionOp } from "../shard/log-op.ts";
 import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
@@ -57,6 +57,12 @@ export type Replicas = Pick<
   | "reportsLocalReads"
 >;
 
+export interface RequestListener {
+  /** Of one log entry. */
+  noteCommands(commands: readonly SessionOp[]): void;
+  noteQuery(query: Query): void;
+}
+
 export class ShardService {
   readonly #groups: MultiRaft;
   readonly #clock: Clock;
@@ -70,6 +76,8 @@ export class ShardService {
   readonly slowed = new Set<ShardId>();
   /** The highest number of shards that a replica here is one of, or is about to be; 0 before any split. */
   newestShardCount = 0;
+  /** Hears of the requests that the replicas here serve, while their distribution is being measured. */
+  sample: RequestListener | null = null;
   /** Whether expired keys are removed before somebody asks for them. */
   expiresByItself = true;
   /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
@@ -113,11 +121,12 @@ export class ShardService {
       sink.dropped(refusalBy(group));
       return;
     }
-    if (this.slowed.has(shard) && group.isLeader) {
+    const { machine } = group;
+    const isPaced = group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine);
+    if (isPaced === true || (this.slowed.has(shard) && group.isLeader)) {
       sink.dropped("out-of-order");
       return;
     }
-    const { machine } = group;
     if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
       sink.dropped("disk-full");
       return;
@@ -165,6 +174,7 @@ export class ShardService {
   /** The answer to `query` is looked up now. */
   answers(query: Query): void {
     this.#turns.begins("query", query.type);
+    this.sample?.noteQuery(query);
   }
 
   /** A linearizable read at the leader: a quorum confirms the leadership first. */

@@ -1,33 +1,29 @@
 /**
- * When `--shards auto` splits, and into how many shards. A split cannot be undone, so only growth that has lasted counts. The caller
- * supplies the time and the measurements.
+ * When `--shards auto` splits, and into how many shards. Every shard costs throughput, so a split needs a reason: memory, size or load. The
+ * caller supplies the time and the measurements.
+ * @see docs/decisions/0069-automatic-shards.md
  */
-import type { NodeId } from "../base/ids.ts";
+import { medianShard, memoryNeed, type SplitNeed } from "../cluster/capacity/split-relief.ts";
 import { sizeText } from "../cluster/loss.ts";
 import type { NodeOptions } from "../config/options.ts";
 import { SHARD_OPTIONS } from "../config/shard-options.ts";
+import { doublingRelievesLoad, type Fleet } from "../placement/headroom.ts";
+import type { Usage } from "../placement/usage.ts";
+import { type MemberLoad, SATURATED } from "./load-meter.ts";
 
-/** With two or more, no member needs to lead more than 1.5 times as many shards as another. */
-export const SHARDS_PER_MEMBER_MIN = 2;
 /** A quarter of the keys that a shard can hold. */
 export const SPLIT_KEYS = 2_000_000;
-/** So close to the limit that the split does not wait. */
-export const SPLIT_KEYS_URGENT = 6_000_000;
+/** A shard with this many times its size or keys splits without waiting. */
+const URGENT_FACTOR = 2;
+/** A split brings in processors only if the members are on average at most this busy, in relation to the busiest. */
+const SPARE_RATIO = 0.8;
+/** A reason still counts as lasting after a gap of this share of the wait. */
+const GAP_SHARE = 0.2;
 
-export type AutoSplitLimits = Pick<NodeOptions, "shardsMax" | "splitSizeBytes" | "splitAfterMs">;
-
-export interface ShardSize {
-  readonly bytes: number;
-  readonly keys: number;
-}
-
-export interface SplitNeed {
-  /** The number of shards that growth calls for. */
-  readonly wanted: number;
-  /** As many of them as the limit allows; the present number if it allows no doubling. */
-  readonly target: number;
-  readonly reason: string;
-}
+export type AutoSplitLimits = Pick<
+  NodeOptions,
+  "shardsMin" | "shardsMax" | "splitSizeBytes" | "splitAfterMs"
+>;
 
 /** What one member has set. */
 export interface MemberLimits extends AutoSplitLimits {
@@ -35,7 +31,16 @@ export interface MemberLimits extends AutoSplitLimits {
   readonly hasFlag: boolean;
 }
 
-/** The limits that split latest and least. */
+/** One measurement of the cluster. */
+export interface ClusterSample {
+  readonly fleet: Fleet;
+  /** By shard. */
+  readonly sizes: readonly Usage[];
+  /** Of the members that respond. */
+  readonly loads: readonly MemberLoad[];
+}
+
+/** The limits that split latest and least. A minimum that any member names applies. */
 export function mostCautious(all: readonly MemberLimits[]): AutoSplitLimits {
   const given = (name: keyof AutoSplitLimits): readonly number[] => {
     const standard = SHARD_OPTIONS[name].default;
@@ -43,6 +48,7 @@ export function mostCautious(all: readonly MemberLimits[]): AutoSplitLimits {
     return values.length > 0 ? values : [standard];
   };
   return {
+    shardsMin: Math.max(...given("shardsMin")),
     shardsMax: Math.min(...given("shardsMax")),
     splitSizeBytes: Math.max(...given("splitSizeBytes")),
     splitAfterMs: Math.max(...given("splitAfterMs")),
@@ -50,55 +56,77 @@ export function mostCautious(all: readonly MemberLimits[]): AutoSplitLimits {
 }
 
 export class AutoSplitPolicy {
-  #aliveSinceMs = new Map<NodeId, number>();
-  /** Since when the shards have been too large, at which number of shards. */
-  #large: { readonly sinceMs: number; readonly shardCount: number } | null = null;
+  readonly #size = new LastingNeed();
+  readonly #load = new LastingNeed();
 
-  /** Each member counts from its own arrival, so a rolling replacement never adds to the members that have stayed. */
-  noteMembers(alive: readonly NodeId[], nowMs: number): void {
-    this.#aliveSinceMs = new Map(alive.map((node) => [node, this.#aliveSinceMs.get(node) ?? nowMs]));
+  /** The most shards that any reason calls for; null if the present ones suffice. */
+  need(sample: ClusterSample, limits: AutoSplitLimits, nowMs: number): SplitNeed | null {
+    const { sizes } = sample;
+    return largest([
+      immediateNeed(sample, limits),
+      this.#size.after(sizeNeed(sizes, limits, 1), sizes.length, limits.splitAfterMs, nowMs),
+      this.#load.after(loadNeed(sample), sizes.length, limits.splitAfterMs, nowMs),
+    ]);
   }
+}
 
-  /** To be called while sizes are not measured. */
-  forgetSizes(): void {
-    this.#large = null;
-  }
+/** The need that cannot wait for `--split-after`. */
+export function immediateNeed(
+  { fleet, sizes }: Omit<ClusterSample, "loads">,
+  limits: AutoSplitLimits,
+): SplitNeed | null {
+  let least = sizes.length;
+  while (least < limits.shardsMin) least *= 2;
+  return largest([
+    least > sizes.length ? { wanted: least, reason: `--shards-min is ${limits.shardsMin}` } : null,
+    memoryNeed(fleet, sizes),
+    sizeNeed(sizes, limits, URGENT_FACTOR),
+  ]);
+}
 
-  /** `sizes`: of the shards that were measured; the others count as empty. Returns null if the shards suffice. */
-  need(
-    shardCount: number,
-    sizes: readonly ShardSize[],
-    limits: AutoSplitLimits,
-    nowMs: number,
-  ): SplitNeed | null {
-    const dataReason = this.#dataReason(shardCount, sizes, limits, nowMs);
-    const members = [...this.#aliveSinceMs.values()].filter((ms) => nowMs - ms >= limits.splitAfterMs).length;
-    let wanted = shardCount;
-    while (wanted < SHARDS_PER_MEMBER_MIN * members) wanted *= 2;
-    const reason = wanted > shardCount ? `the cluster has ${members} members` : dataReason;
-    if (reason === null) return null;
-    wanted = Math.max(wanted, 2 * shardCount);
-    let target = wanted;
-    while (target > shardCount && target > limits.shardsMax) target /= 2;
-    return { wanted, target, reason };
-  }
+/** null unless most shards exceed `factor` times their size or keys. */
+function sizeNeed(
+  sizes: readonly Usage[],
+  { splitSizeBytes }: AutoSplitLimits,
+  factor: number,
+): SplitNeed | null {
+  const { bytes, entries } = medianShard(sizes);
+  const excess = Math.max(bytes / splitSizeBytes, entries / SPLIT_KEYS);
+  if (excess <= factor) return null;
+  const limit =
+    entries > factor * SPLIT_KEYS ? `${factor * SPLIT_KEYS} keys` : sizeText(factor * splitSizeBytes);
+  return {
+    wanted: sizes.length * 2 ** Math.ceil(Math.log2(excess / factor)),
+    reason: `${sizes.length === 1 ? "the shard holds" : "most shards hold"} more than ${limit}`,
+  };
+}
 
-  /** Judges by the median shard: a split cannot divide one large key or hash tag, and hashing spreads all other data evenly. */
-  #dataReason(
-    shardCount: number,
-    sizes: readonly ShardSize[],
-    { splitSizeBytes, splitAfterMs }: AutoSplitLimits,
-    nowMs: number,
-  ): string | null {
-    const median = (unit: keyof ShardSize): number =>
-      sizes.map((size) => size[unit]).sort((left, right) => right - left)[Math.floor(shardCount / 2)] ?? 0;
-    const keys = median("keys");
-    if (keys <= SPLIT_KEYS && median("bytes") <= splitSizeBytes) {
-      this.#large = null;
-      return null;
-    }
-    if (this.#large?.shardCount !== shardCount) this.#large = { sinceMs: nowMs, shardCount };
-    if (keys <= SPLIT_KEYS_URGENT && nowMs - this.#large.sinceMs < splitAfterMs) return null;
-    return `most shards hold more than ${keys > SPLIT_KEYS ? `${SPLIT_KEYS} keys` : sizeText(splitSizeBytes)}`;
+function loadNeed({ fleet, sizes, loads }: ClusterSample): SplitNeed | null {
+  const mean = loads.reduce((sum, { busy }) => sum + busy, 0) / loads.length;
+  const isRelievable = ({ busy, isDivisible }: MemberLoad): boolean =>
+    busy >= SATURATED && isDivisible && mean <= SPARE_RATIO * busy;
+  if (!loads.some(isRelievable) || !doublingRelievesLoad(fleet, sizes.length)) return null;
+  return { wanted: 2 * sizes.length, reason: "a leader is saturated while other members have time" };
+}
+
+function largest(needs: readonly (SplitNeed | null)[]): SplitNeed | null {
+  return needs.reduce((most, need) => ((need?.wanted ?? 0) > (most?.wanted ?? 0) ? need : most), null);
+}
+
+/** Lets a need pass once it has lasted, at one number of shards. */
+class LastingNeed {
+  #seen: { readonly shardCount: number; readonly firstMs: number; readonly lastMs: number } | null = null;
+
+  after(need: SplitNeed | null, shardCount: number, waitMs: number, nowMs: number): SplitNeed | null {
+    if (need === null) return null;
+    const seen = this.#seen;
+    const lasts = seen?.shardCount === shardCount && nowMs - seen.lastMs <= gapMsOf(waitMs);
+    this.#seen = { shardCount, firstMs: lasts ? seen.firstMs : nowMs, lastMs: nowMs };
+    return nowMs - this.#seen.firstMs >= waitMs ? need : null;
   }
+}
+
+/** A slow round of measurements is no gap. */
+function gapMsOf(waitMs: number): number {
+  return Math.max(2_000, GAP_SHARE * waitMs);
 }

@@ -7,78 +7,70 @@
  */
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
+import { fleetOf, type SplitNeed } from "../cluster/capacity/split-relief.ts";
 import { type ClusterMap, findMember } from "../cluster/cluster-map.ts";
+import { isRestoring } from "../cluster/settings/restore-state.ts";
 import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
+import { mayDouble } from "../cluster/split-commands.ts";
 import { askMembers } from "../contracts/ask-members.ts";
 import type { Member } from "../contracts/member.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
+import type { Usage } from "../placement/usage.ts";
 import { ShardMachine } from "../replica/shard-machine.ts";
 import type { Rpc } from "../transport/rpc.ts";
-import { WireError } from "../wire/wire-error.ts";
-import {
-  type AutoSplitLimits,
-  AutoSplitPolicy,
-  type MemberLimits,
-  mostCautious,
-  type ShardSize,
-  type SplitNeed,
-} from "./auto-split-policy.ts";
+import { AutoSplitPolicy, immediateNeed, mostCautious } from "./auto-split-policy.ts";
+import { decodeGrowthReport, encodeGrowthReport, type GrowthReport } from "./growth-report.ts";
+import type { LoadMeter } from "./load-meter.ts";
 import type { Resharding } from "./resharding.ts";
 
 const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
-const ROUNDS_PER_WAIT = 10;
-const ROUND_MS_MAX = 15_000;
+/** Between two measurements. Each asks every member, and a bulk load fills a small node within seconds. */
+const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000 });
 
-interface GrowthReport {
-  /** null: a member of an earlier release without `--shards auto`. */
-  readonly limits: MemberLimits | null;
-  /** Of the shards that it leads. A follower may not have applied the last split. */
-  readonly sizes: readonly ShardSize[];
+export interface AutoSplitDeps {
+  readonly calls: Rpc;
+  readonly resharding: Pick<Resharding, "plan">;
+  readonly meter: LoadMeter;
 }
 
 export class AutoSplit {
   readonly #node: Member;
-  readonly #calls: Rpc;
-  readonly #resharding: Pick<Resharding, "plan">;
+  readonly #deps: AutoSplitDeps;
   readonly #policy = new AutoSplitPolicy();
   #nextRoundMs = 0;
-  /** Of the members together, at this node's last round. */
-  #limits: AutoSplitLimits | null = null;
   #isBusy = false;
   #logged: string | null = null;
 
-  constructor(node: Member, calls: Rpc, resharding: Pick<Resharding, "plan">) {
+  constructor(node: Member, deps: AutoSplitDeps) {
     this.#node = node;
-    this.#calls = calls;
-    this.#resharding = resharding;
-    calls.handle(GROWTH_CALL.method, () => encodeReport(this.#ownReport()));
+    this.#deps = deps;
+    deps.calls.handle(GROWTH_CALL.method, () => encodeGrowthReport(this.#ownReport(), this.#ledSizes()));
   }
 
   /** Called ten times a second. */
   look(): void {
-    const { clock, control, options } = this.#node;
+    const { clock, control, nodeId } = this.#node;
     const { map } = control;
-    if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs) return;
-    const mode = shardModeOf(map);
-    if (mode === undefined ? options.shards !== "auto" : mode === "pinned") {
-      this.#policy.noteMembers([], clock.nowMs());
-      this.#policy.forgetSizes();
-      return;
-    }
-    this.#scheduleRound();
-    // Followers keep count as well, so that a new leader does not start to wait again.
-    this.#policy.noteMembers(aliveIn(map), clock.nowMs());
-    const isFounder = findMember(map, this.#node.nodeId)?.joinedAtVersion === 1;
-    if (mode === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
+    if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
+    const { min, perMember, max } = ROUND_MS;
+    this.#nextRoundMs = clock.nowMs() + Math.min(max, Math.max(min, perMember * map.members.length));
+    const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
+    if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
       this.#run(this.#storeMode());
-    else if (control.system.isLeader && map.split === undefined) this.#run(this.#round(map));
-    else this.#policy.forgetSizes();
+    else if (control.system.isLeader && map.split === undefined && !isRestoring(map))
+      this.#run(this.#round(map, null));
   }
 
-  #scheduleRound(): void {
-    const { clock, options } = this.#node;
-    const { splitAfterMs } = this.#limits ?? options;
-    this.#nextRoundMs = clock.nowMs() + Math.min(ROUND_MS_MAX, splitAfterMs / ROUNDS_PER_WAIT);
+  /** Begins a split if the shards are about to get `sizes`, and those call for it. Resolves with whether it did. */
+  async prepareFor(sizes: readonly Usage[]): Promise<boolean> {
+    const { map } = this.#node.control;
+    if (map?.shardCount !== sizes.length || map.split !== undefined) return false;
+    return this.#mayBeAuto(map) && mayDouble(map) && this.#round(map, sizes);
+  }
+
+  #mayBeAuto(map: ClusterMap): boolean {
+    const mode = shardModeOf(map);
+    return mode === undefined ? this.#node.options.shards === "auto" : mode === "auto";
   }
 
   /** An operator's choice stays. */
@@ -90,7 +82,7 @@ export class AutoSplit {
     );
   }
 
-  #run(work: Promise<void>): void {
+  #run(work: Promise<unknown>): void {
     this.#isBusy = true;
     work
       .catch((error: unknown) => this.#log("info", `automatic split failed, retrying: ${String(error)}`))
@@ -99,32 +91,41 @@ export class AutoSplit {
       });
   }
 
-  async #round(map: ClusterMap): Promise<void> {
-    const { nodeId, clock } = this.#node;
-    const responses = await askMembers(this.#node, this.#calls, GROWTH_CALL);
-    const reports = new Map(responses.map(([member, report]) => [member, decodeReport(report)]));
+  /** `expected`: sizes to judge by instead of the present ones. Resolves with whether a split has begun. */
+  async #round(map: ClusterMap, expected: readonly Usage[] | null): Promise<boolean> {
+    const { nodeId, clock, control } = this.#node;
+    const [responses, usage] = await Promise.all([
+      askMembers(this.#node, this.#deps.calls, GROWTH_CALL),
+      control.usage.gather(map),
+    ]);
+    const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
     reports.set(nodeId, this.#ownReport());
     const limits = mostCautious([...reports.values()].flatMap((report) => report.limits ?? []));
-    this.#limits = limits;
-    this.#scheduleRound();
     const lacking =
       shardModeOf(map) === "auto"
         ? undefined
         : aliveIn(map).find((member) => reports.get(member)?.limits?.hasFlag !== true);
     if (shardModeOf(map) === undefined && lacking === undefined && map.clusterVersion >= SINCE.shardMode)
-      return this.#storeMode();
-    const sizes = [...reports.values()].flatMap((report) => report.sizes);
-    const need = this.#policy.need(map.shardCount, sizes, limits, clock.nowMs());
+      await this.#storeMode();
+    const fleet = fleetOf(map, usage);
+    const loads = [...reports.values()].flatMap((report) => report.load ?? []);
+    const need =
+      expected === null
+        ? this.#policy.need({ fleet, sizes: usage.shards, loads }, limits, clock.nowMs())
+        : immediateNeed({ fleet, sizes: expected }, limits);
     if (need === null) {
       this.#logged = null;
-      return;
+      return false;
     }
+    let target = need.wanted;
+    while (target > map.shardCount && target > limits.shardsMax) target /= 2;
     const obstacles =
-      need.target === map.shardCount
+      target === map.shardCount
         ? [`--shards-max is ${limits.shardsMax}`]
-        : await this.#obstacles(map, need.target, reports, lacking);
-    if (obstacles.length === 0) return this.#start(map, need);
+        : await this.#obstacles(map, target, reports, lacking);
+    if (obstacles.length === 0) return this.#start(map, { ...need, wanted: target });
     this.#log("warn", `not splitting into ${need.wanted} shards automatically: ${obstacles.join("; ")}`);
+    return false;
   }
 
   async #obstacles(
@@ -134,24 +135,26 @@ export class AutoSplit {
     lacking: NodeId | undefined,
   ): Promise<readonly string[]> {
     if (map.settings.rebalancePaused) return ["rebalancing is paused"];
-    const { obstacles } = await this.#resharding.plan({ shards });
+    const { obstacles } = await this.#deps.resharding.plan({ shards });
     if (obstacles.length > 0) return obstacles;
     const other = lacking ?? aliveIn(map).find((member) => !reports.has(member));
     if (other === undefined) return [];
     return [`member ${other} ${reports.has(other) ? "does not have --shards auto" : "does not respond"}`];
   }
 
-  async #start({ shardCount }: ClusterMap, { target, reason }: SplitNeed): Promise<void> {
+  async #start({ shardCount }: ClusterMap, { wanted: target, reason }: SplitNeed): Promise<boolean> {
     const { control, options } = this.#node;
     const { map } = control;
     // An operator may have acted during the round. The map version guards against later changes.
-    if (map?.shardCount !== shardCount || map.split !== undefined || map.settings.rebalancePaused) return;
-    if (shardModeOf(map) === "pinned") return;
+    if (map?.shardCount !== shardCount || map.split !== undefined || map.settings.rebalancePaused)
+      return false;
+    if (shardModeOf(map) === "pinned") return false;
     const command = { type: "set-shard-target", target, isPaused: false, mapVersion: map.version } as const;
     const result = await control.system.propose(command, options.requestTimeoutMs);
     if (result.type === "applied")
       this.#log("info", `splitting into ${target} shards automatically: ${reason}`);
     else this.#node.log("debug", `automatic split was refused, retrying: ${result.message}`);
+    return result.type === "applied";
   }
 
   /** Logs a condition once, however many rounds it lasts. */
@@ -161,53 +164,22 @@ export class AutoSplit {
   }
 
   #ownReport(): GrowthReport {
-    const { groups, options } = this.#node;
-    const sizes = [...groups.groups()].flatMap(({ isReadyLeader, machine }) =>
+    const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs } = this.#node.options;
+    return {
+      limits: { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, hasFlag: shards === "auto" },
+      load: this.#deps.meter.measure(),
+    };
+  }
+
+  #ledSizes(): readonly (readonly [bytes: number, keys: number])[] {
+    return [...this.#node.groups.groups()].flatMap(({ isReadyLeader, machine }) =>
       isReadyLeader && machine instanceof ShardMachine
-        ? { bytes: machine.cache.accountedBytes, keys: machine.cache.entryCount }
+        ? [[machine.cache.accountedBytes, machine.cache.entryCount] as const]
         : [],
     );
-    const { shardsMax, splitSizeBytes, splitAfterMs } = options;
-    return { limits: { shardsMax, splitSizeBytes, splitAfterMs, hasFlag: options.shards === "auto" }, sizes };
   }
 }
 
 function aliveIn({ members }: ClusterMap): readonly NodeId[] {
   return members.flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : []));
-}
-
-/** Earlier releases take limits in the first field for the flag, and ignore the third. */
-function encodeReport({ limits, sizes }: GrowthReport): unknown {
-  const numbers = limits && [limits.shardsMax, limits.splitSizeBytes, limits.splitAfterMs];
-  return [limits?.hasFlag === true ? numbers : null, sizes.map(({ bytes, keys }) => [bytes, keys]), numbers];
-}
-
-/** Throws `WireError`. */
-function decodeReport(value: unknown): GrowthReport {
-  const [withFlag, rows, limits = withFlag] = listOf(value);
-  const sizes = listOf(rows).map((row) => {
-    const [bytes, keys] = listOf(row);
-    return { bytes: amountOf(bytes), keys: amountOf(keys) };
-  });
-  if (limits === null) return { limits, sizes };
-  const [shards, size, after] = listOf(limits);
-  return {
-    limits: {
-      shardsMax: amountOf(shards),
-      splitSizeBytes: amountOf(size),
-      splitAfterMs: amountOf(after),
-      hasFlag: withFlag !== null,
-    },
-    sizes,
-  };
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  if (Array.isArray(value)) return value;
-  throw new WireError("malformed growth report: expected a list", 0);
-}
-
-function amountOf(value: unknown): number {
-  if (typeof value === "number" && value >= 0) return value;
-  throw new WireError("malformed growth report: expected a number", 0);
 }

@@ -19,6 +19,7 @@ const SLOW_TRANSACTION_MS = 500;
 export interface SplittingNode extends Member {
   readonly shards: ShardService;
   readonly background: Background;
+  readonly capacity: { readonly gate: { readonly isPaced: boolean } };
 }
 
 export class ReplicaSplits {
@@ -80,7 +81,9 @@ export class ReplicaSplits {
   #divideSoon(shard: ShardId): void {
     if (this.#dividing.has(shard)) return;
     this.#dividing.add(shard);
-    this.#node.background.queue("dividing a shard", () => {
+    const { background, capacity } = this.#node;
+    // Writers are waiting for this split.
+    background[capacity.gate.isPaced ? "queueUrgent" : "queue"]("dividing a shard", () => {
       this.#dividing.delete(shard);
       const splitter = this.#splitterOf(shard);
       const order = splitter && this.#orderFor(shard, splitter);

@@ -10,6 +10,7 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { sizeText } from "../cluster/loss.ts";
 import { machineCount } from "../cluster/machine-members.ts";
 import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
+import { isRestoring } from "../cluster/settings/restore-state.ts";
 import { splitOf } from "../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../contracts/status.ts";
@@ -121,7 +122,10 @@ function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly s
   return status.members.flatMap((member) => {
     if (!eligible.has(member.nodeId)) return [];
     if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
-    return member.trouble === undefined ? [] : `${label(member)}: ${member.trouble.reason}`;
+    // No member is ready during a restore, which may need the split in order to fit.
+    return member.trouble === undefined || isRestoring(map)
+      ? []
+      : `${label(member)}: ${member.trouble.reason}`;
   });
 }
 

@@ -51,7 +51,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   routedBy = 0;
   readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
-  readonly #session = new SenderSession();
+  readonly #session: SenderSession;
   #opening: PendingRequest | null = null;
   /** Unanswered requests, oldest first. */
   readonly #pending = new RequestList();
@@ -70,6 +70,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   constructor(shard: ShardId, node: LaneDeps) {
     this.shard = shard;
+    this.#session = new SenderSession(node.version);
     this.#search = new LeaderSearch(shard, node);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);

@@ -3,6 +3,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { performance } from "node:perf_hooks";
 import { type CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
@@ -96,6 +97,7 @@ async function open(
       providedPort: world.providedPort,
       backupStores: world.backupStores,
       machine: SYSTEM_MACHINE,
+      busyMs: () => performance.eventLoopUtilization().active,
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),
       ...(processMemory === null ? {} : { processMemory }),

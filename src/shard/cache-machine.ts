@@ -6,7 +6,7 @@
  */
 
 import { assert } from "../base/assert.ts";
-import { CLUSTER_VERSION_MAX } from "../base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../base/cluster-version.ts";
 import type { LogIndex } from "../base/ids.ts";
 import { listFor } from "../base/short-list.ts";
 import type { ClockMarks } from "../store/clock-marks.ts";
@@ -151,6 +151,7 @@ export class CacheMachine {
     if (stampMs > shard.machineTimeMs) shard.machineTimeMs = stampMs;
     const replies = listFor<Reply | LateReply>(commands.length);
     shard.beginEntry(rules);
+    if (rules.version >= SINCE.scaledLimits) shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
     sessionCommands.begin(commands, this.isWatched);
     for (let at = 0; at < commands.length; at++) {

@@ -21,10 +21,11 @@ const FIELDS = 5;
 const KEY_LENGTHS = 128;
 
 export class ChangeHistory {
-  readonly #capacity: number;
-  readonly #bytesMax: number;
+  #capacity: number;
+  #bytesMax: number;
+  #scale = 1;
   /** The change of revision r is the (r % capacity)th. */
-  readonly #ring: (string | Uint8Array | number | null | undefined)[];
+  #ring: (string | Uint8Array | number | null | undefined)[];
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
@@ -41,6 +42,21 @@ export class ChangeHistory {
 
   get lastRevision(): number {
     return this.#last;
+  }
+
+  /** Keeps `scale` times as much as it was created for. @see limit-scale.ts */
+  scaleTo(scale: number): void {
+    if (scale === this.#scale) return;
+    const capacity = (this.#capacity / this.#scale) * scale;
+    this.#bytesMax = (this.#bytesMax / this.#scale) * scale;
+    this.#scale = scale;
+    while (this.#count > capacity || this.#bytes > this.#bytesMax) this.#forgetOldest();
+    const ring = new Array(capacity * FIELDS).fill(undefined);
+    for (let revision = this.#last - this.#count + 1; revision <= this.#last; revision++)
+      for (let field = 0; field < FIELDS; field++)
+        ring[(revision % capacity) * FIELDS + field] = this.#ring[this.#placeOf(revision) + field];
+    this.#ring = ring;
+    this.#capacity = capacity;
   }
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */

@@ -23,12 +23,14 @@ export interface EntryRules extends EntryLimits {
   readonly version: number;
   /** Steps of one script. Applies from `SINCE.largerScripts`. */
   readonly scriptSteps: number;
+  /** 1 before `SINCE.scaledLimits`. @see limit-scale.ts */
+  readonly limitScale: number;
 }
 
 /** The rules of cluster version `version` for a shard that may grow without limit. */
 export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STEPS_MAX): EntryRules {
   const none = Number.POSITIVE_INFINITY;
-  return { version, scriptSteps, bytesMax: none, keysMax: none, replyBytesMax: none };
+  return { version, scriptSteps, limitScale: 1, bytesMax: none, keysMax: none, replyBytesMax: none };
 }
 
 /** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */

@@ -28,6 +28,7 @@ import type { ShardPlacement } from "./placement/shard-placement.ts";
 import { LibraryStore } from "./scripts/library-store.ts";
 import { NO_RUNNER, type ScriptRunner } from "./scripts/script-runner.ts";
 import { ScriptStore } from "./scripts/script-store.ts";
+import { WINDOW_SCALE } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
 import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
 import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
@@ -136,6 +137,16 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   place(placement: ShardPlacement | null): void {
     this.fence = placement && new KeyFence(placement, this.runner.hashModulo);
     this.splitCount = placement?.foundingShards === undefined ? 0 : placement.shardCount;
+  }
+
+  /** The factor for the limits of this shard, in the entry that is being applied. @see limit-scale.ts */
+  get limitScale(): number {
+    return this.entry.rules.limitScale;
+  }
+
+  /** Sequences of one session from its low water to its highest, in the entry that is being applied. */
+  get sessionWindow(): number {
+    return this.options.sessionWindowMax * (this.entry.allows(SINCE.scaledLimits) ? WINDOW_SCALE : 1);
   }
 
   /** Whether an undecided transaction concerns `key`: then a leader must not remove it by itself. */

@@ -29,6 +29,7 @@ export interface BootOptions
       | "zone"
       | "weight"
       | "shards"
+      | "shardsMin"
       | "splitAfterMs"
       | "autoRecoverMs"
       | "trustSeedProvider"

@@ -8,12 +8,14 @@ import { formatAddress } from "../base/address.ts";
 import type { ClusterVersion } from "../base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { capacityStatus } from "../cluster/capacity/capacity-status.ts";
+import { fleetOf, memoryNeed } from "../cluster/capacity/split-relief.ts";
 import { findMember, type MapMember } from "../cluster/cluster-map.ts";
 import type { GroupReport } from "../cluster/group-report.ts";
 import { workersWith } from "../cluster/machine-members.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
 import { timelineOf } from "../cluster/recovery/timeline.ts";
 import { discardReports } from "../cluster/settings/discard-reports.ts";
+import { shardModeOf } from "../cluster/settings/shard-mode.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../contracts/status.ts";
 import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
@@ -114,6 +116,8 @@ export class ClusterView {
     const isServing = !shards.some((shard) => isDown(shard, members));
     const discarded = discardReports(map?.shared, this.#node.clock.wallMs());
     const recovery = timelineOf(map ?? {});
+    const isFixed = map !== null && usage !== null && shardModeOf(map) !== "auto" && map.split === undefined;
+    const splitNeed = isFixed ? memoryNeed(fleetOf(map, usage), usage.shards) : null;
     const problems = [
       this.#node.problems(),
       backup?.problem ?? [],
@@ -141,6 +145,7 @@ export class ClusterView {
       ...(backup === null ? {} : { backup }),
       ...(differences.length === 0 ? {} : { differences }),
       ...(suggestedRules.length === 0 ? {} : { suggestedRules }),
+      ...(splitNeed === null ? {} : { suggestedSplit: splitNeed.reason }),
     };
   }
 

@@ -129,6 +129,7 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
       : []),
     ...(options.shards === "auto"
       ? ([
+          ["--shards-min", String(options.shardsMin)],
           ["--shards-max", String(options.shardsMax)],
           ["--split-after", `${options.splitAfterMs} ms`],
           ["--split-size", `${options.splitSizeBytes} bytes`],

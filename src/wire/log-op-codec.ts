@@ -10,6 +10,7 @@
 import { CLUSTER_VERSION_MAX, SINCE } from "../base/cluster-version.ts";
 import { listFor } from "../base/short-list.ts";
 import { type EntryRules, UNVERSIONED_RULES } from "../shard/current-entry.ts";
+import { LIMIT_SCALE_MAX } from "../shard/limit-scale.ts";
 import type { SessionOp } from "../shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../shard/log-op-table.ts";
 import { hasEntryShare } from "../shard/metering/entry-share.ts";
@@ -79,13 +80,14 @@ function readCommands(reader: ByteReader, count: number, entry: Uint8Array | nul
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
 export function encodeRules(
   writer: ByteWriter,
-  { version, scriptSteps, bytesMax, keysMax, replyBytesMax }: EntryRules,
+  { version, scriptSteps, limitScale, bytesMax, keysMax, replyBytesMax }: EntryRules,
 ): void {
   writer.u8(version);
   // 0 stands for no limit.
   for (const limit of [bytesMax, keysMax, replyBytesMax])
     writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
   if (version >= SINCE.largerScripts) writer.varint(scriptSteps);
+  if (version >= SINCE.scaledLimits) writer.u8(limitScale);
 }
 
 function decodeRules(reader: ByteReader): EntryRules {
@@ -102,7 +104,13 @@ function decodeRules(reader: ByteReader): EntryRules {
     keysMax: readLimit(),
     replyBytesMax: readLimit(),
     scriptSteps: version >= SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
+    limitScale: version >= SINCE.scaledLimits ? readLimitScale(reader) : 1,
   };
+}
+
+function readLimitScale(reader: ByteReader): number {
+  const scale = reader.u8();
+  return scale >= 1 && scale <= LIMIT_SCALE_MAX ? scale : reader.fail(`invalid scale of limits ${scale}`);
 }
 
 export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {

@@ -130,7 +130,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   backup: deterministic(
     `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard rdb store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts base`,
+     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard rdb store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts placement/usage.ts base`,
     "node:buffer",
   ),
   api: deterministic(
@@ -145,7 +145,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts placement/usage.ts base",
+    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts placement/usage.ts placement/headroom.ts base",
   ),
   contracts: deterministic("config cluster host transport ports shard base"),
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),

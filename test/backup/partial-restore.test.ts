@@ -64,3 +64,19 @@ it("a backup that does not fit is restored only with consent, and the loss is re
     output: expect.stringContaining("the restore is partial"),
   });
 }, 60_000);
+
+it("with automatic shards, a backup that fits no machine is restored whole on six", async () => {
+  const folder = await testFolder();
+  const source = await (await start({ backupTo: folder })).opened;
+  await Promise.all(KEYS.map((key) => source.put(key, "value")));
+  await source.close();
+
+  const [port] = await freePorts(1);
+  const options = { restoreFrom: folder, maxEntries: 150, shards: "auto", gossip: "local" };
+  const founder = await start({ ...options, port });
+  await founder.logged(/lacks capacity for 50 of the 200 keys/);
+  for (let count = 1; count < 6; count++) await start({ ...options, seeds: [`127.0.0.1:${port}`] });
+  const restored = await founder.opened;
+  expect(await Promise.all(KEYS.map((key) => restored.consistentGet(key)))).toEqual(KEYS.map(() => "value"));
+  expect((await restored.reshardStatus()).shardCount).toBeGreaterThan(1);
+}, 60_000);

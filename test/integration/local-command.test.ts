@@ -17,7 +17,7 @@ it("crema local shows three nodes find each other, serves, and leaves no process
     local.output().includes("Ctrl-C stops all nodes") ? true : null,
   );
   const output = local.output();
-  expect(output).toContain("3 of 3 nodes joined, 16 of 16 leaders elected, 16 of 16 shards on 3 nodes");
+  expect(output).toContain("3 of 3 nodes joined, 1 of 1 leader elected, 1 of 1 shard on 3 nodes");
   expect(output).toMatch(/redis-cli -p \d+ set user:1 Alice\n {2}redis-cli -p \d+ get user:1\n/);
   const http = /crema status --http (\S+)/.exec(output)?.[1] ?? "";
   const pids = childPids(output);
@@ -31,7 +31,7 @@ it("crema local shows three nodes find each other, serves, and leaves no process
   const status: ClusterStatus = JSON.parse(await crema("status", "--json"));
   expect(status.members.map((member) => member.state)).toEqual(["alive", "alive", "alive"]);
   expect(status.shards.every((shard) => shard.leader !== null && shard.voters.length === 3)).toBe(true);
-  expect(await crema("status")).toContain("16 of 16 shards led");
+  expect(await crema("status")).toContain("1 of 1 shards led");
 
   local.process.kill("SIGINT");
   expect(await once(local.process, "exit")).toEqual([0, null]);

@@ -24,7 +24,7 @@ const PAUSE_MS = LONG ? 50 : 200;
 /** Between the full comparisons, every 47th key is compared. A prime reaches all types. */
 const SAMPLE_STRIDE = 47;
 const SHORT_RUN = ["stop all old machines together", "break a link"];
-/** The 16 shards split once, when the second half of the data has arrived. */
+/** The 16 shards that release 0.4.0 founds split once, when the second half of the data has arrived. */
 const SPLIT_FLAGS = {
   "split-size": `${Math.ceil(DATA_MIB / 18)}mib`,
   "split-after": "30s",

@@ -5,6 +5,7 @@
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { hasEvicted } from "../../contracts/restore-api.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
+import { NO_USAGE, type Usage } from "../../placement/usage.ts";
 import { costsAt } from "../../store/memory-cost.ts";
 import { type BackupEntry, backupEntryBytes } from "../../wire/backup/backup-codec.ts";
 import type { ArchivedState } from "../archive/archive-reader.ts";
@@ -31,16 +32,27 @@ const BLOCK_ENTRIES = 2_048;
 export const PARTIAL_ADVICE =
   "accept the loss of keys with 'crema restore --partial' or --restore-partial-after";
 
+/** The shards are splitting, so the load must begin again on the new ones. */
+export class ShardsChanged extends Error {
+  override readonly name = "ShardsChanged";
+}
+
+/** Begins a split if shards of `sizes` call for one. Resolves with whether it did. */
+export type SplitFor = (sizes: readonly Usage[]) => Promise<boolean>;
+
 export class StateLoad {
   /** The libraries of the backup, after {@link run}. */
   readonly libraries: string[] = [];
   readonly #shards: FencedShards;
   readonly #attempt: Attempt;
   readonly #reader: StateReader;
+  readonly #splitFor: SplitFor | null;
   #written = 0;
   #omitted = 0;
 
-  constructor(shards: FencedShards, { history, point }: ArchivedState) {
+  /** With `splitFor`, `shards` are all shards of the cluster, and {@link run} may reject with {@link ShardsChanged}. */
+  constructor(shards: FencedShards, { history, point }: ArchivedState, splitFor: SplitFor | null = null) {
+    this.#splitFor = splitFor;
     this.#shards = shards;
     this.#attempt = shards.attempt;
     this.#reader = new StateReader(history, point, shards.attempt.node.changes.hashModulo);
@@ -90,6 +102,7 @@ export class StateLoad {
       const { clusterVersion } = this.#map;
       const size = await this.#measure();
       for (const untilMs = clock.nowMs() + validMs; !size.hasExpiries || clock.nowMs() < untilMs; ) {
+        await this.#splitIfNeeded(size);
         const usages = await this.#usages();
         // An upgrade changes the accounted sizes.
         if (this.#map.clusterVersion !== clusterVersion) break;
@@ -105,6 +118,12 @@ export class StateLoad {
         await this.#attempt.pause(POLL_MS);
       }
     }
+  }
+
+  async #splitIfNeeded({ shards }: BackupSize): Promise<void> {
+    if (this.#splitFor === null) return;
+    const sizes = [...this.#shards.ids].map((shard) => ({ ...NO_USAGE, ...shards.get(shard) }));
+    if ((await this.#splitFor(sizes)) || this.#map.shardCount !== sizes.length) throw new ShardsChanged();
   }
 
   /** The shards that serve are evicting keys. They take any free memory, so a wait for it would never end. */

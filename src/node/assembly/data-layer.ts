@@ -3,7 +3,8 @@
 import type { CloseStack } from "../../base/close-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { groupOfShard } from "../../base/ids.ts";
+import { groupOfShard, SHARDS_MAX } from "../../base/ids.ts";
+import { splitRelief } from "../../cluster/capacity/split-relief.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
 import { lacksCopy } from "../../cluster/rebalancing/group-movement.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
@@ -18,6 +19,7 @@ import { workerShare } from "../../replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../replica/clocks/shard-clocks.ts";
 import { Quarantines } from "../../replica/quarantine/quarantines.ts";
 import { LuaScripts } from "../../scripts/lua-scripts.ts";
+import { limitScaleOf } from "../../shard/limit-scale.ts";
 import { goingWith } from "../lifecycle/going-together.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -51,6 +53,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     memory: ports.memory ?? null,
     processMemory: ports.processMemory ?? null,
     share: (held) => (node.worker === undefined ? 1 : workerShare(node.control.map, node.nodeId, held)),
+    relief: (replicas) => splitRelief(node.control.map, node.nodeId, replicas),
+    limitScale: () => limitScaleOf(node.control.map?.shardCount ?? SHARDS_MAX),
     commands: SHARD_COMMANDS,
     beside: eventual.replica,
     shards,
@@ -72,7 +76,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
       if (groups.get(group) === undefined) node.control.openFor(group, { type: "install-snapshot" });
       return groups.get(group) ?? null;
     },
-    isUrgent: (voters, receiver) => lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
+    isUrgent: (voters, receiver) =>
+      capacity.gate.isPaced || lacksCopy(node.control.map, voters, receiver ?? node.nodeId),
     onFailed: (group, peer, error) =>
       node.log("warn", `snapshot of group ${group} to ${peer} failed: ${String(error)}`),
     onPostponed: (group, peer, { message }) =>

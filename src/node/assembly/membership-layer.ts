@@ -8,9 +8,11 @@ import type { Random } from "../../base/random.ts";
 import { OldClientRequests } from "../../client-access/legacy/old-client-requests.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
 import { SystemRecovery } from "../../cluster/recovery/system-recovery.ts";
+import type { Usage } from "../../placement/usage.ts";
 import { RuleChanges } from "../../placement-rules/rule-changes.ts";
 import { RuleSuggestions } from "../../placement-rules/rule-suggestions.ts";
 import { AutoSplit } from "../../reshard/auto-split.ts";
+import { LoadMeter } from "../../reshard/load-meter.ts";
 import { Resharding } from "../../reshard/resharding.ts";
 import { SplitDriver } from "../../reshard/split-driver.ts";
 import { SplitWatch } from "../../reshard/split-watch.ts";
@@ -169,7 +171,8 @@ export function createMembershipLayer({
   const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
   const usages: MembershipLayer["usages"] = () => resharding.usages();
-  const automaticBackups = resources.add(new AutomaticBackups({ ...node, usages }, calls, stores));
+  const splitFor = (sizes: readonly Usage[]): Promise<boolean> => autoSplit.prepareFor(sizes);
+  const automaticBackups = resources.add(new AutomaticBackups({ ...node, usages, splitFor }, calls, stores));
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
@@ -182,7 +185,13 @@ export function createMembershipLayer({
   const oldClients = new OldClientRequests(node, calls);
   const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
   const resharding = new Resharding({ ...node, view, splits });
-  const autoSplit = new AutoSplit(node, calls, resharding);
+  const meter = new LoadMeter({
+    ...node,
+    commands: node.router.commands,
+    hashModulo: ports.keyHash.modulo,
+    busyMs: ports.busyMs ?? (() => 0),
+  });
+  const autoSplit = new AutoSplit(node, { calls, resharding, meter });
   return {
     membership,
     memberAddresses,

@@ -1,6 +1,6 @@
 /** Creates the state machines of a node's replicas, connected to its watches, limits and clocks. */
 import { SINCE } from "../../base/cluster-version.ts";
-import { groupOfShard, logIndex, type ShardId, shardId, shardOfGroup } from "../../base/ids.ts";
+import { groupOfShard, logIndex, SHARDS_MAX, type ShardId, shardId, shardOfGroup } from "../../base/ids.ts";
 import { repairStateOf } from "../../cluster/settings/repair-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
@@ -9,6 +9,7 @@ import type { ShardSize } from "../../replica/capacity/growth-gate.ts";
 import { repairPhaseOf } from "../../replica/repair-gate.ts";
 import { type ShardHost, ShardMachine } from "../../replica/shard-machine.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import { limitScaleOf } from "../../shard/limit-scale.ts";
 import type { ShardHalf } from "../../shard/split/shard-splitter.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -62,11 +63,13 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
         ? {
             version: version.current,
             scriptSteps: scriptStepsOf(node.control.map),
+            limitScale: limitScaleOf(node.control.map?.shardCount ?? SHARDS_MAX),
             ...capacity.gate.limitsOf(shard, sizeAt(cache(), version.current), pendingBytes),
           }
         : null,
     marksOf: () => shardClocks.marksFor(shard),
     allowsKeyBlocks: () => version.allows(SINCE.keyBlocks) && node.storeVersion.has(SINCE.keyBlocks),
+    onCommands: (commands) => node.shards.sample?.noteCommands(commands),
     onChange: (change) => watches.onLocalChange(shard, change),
     onNote: (key, note) => watches.onLocalNote(shard, key, note),
     onReplaced: () => watches.onReplicaChanged(shard),

@@ -14,7 +14,6 @@ import { Relocation } from "../../cluster/relocation.ts";
 import { Returning } from "../../cluster/returning.ts";
 import type { StoreVersion } from "../../cluster/store-version.ts";
 import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../config/options.ts";
-import { DEFAULT_SHARDS } from "../../config/shard-options.ts";
 import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
@@ -89,7 +88,7 @@ export class Membership {
       seeds: fixedSeeds(options),
       providers: ports.seedProviders ?? [],
       providedPort: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
-      options: { ...options, shards: options.shards === "auto" ? DEFAULT_SHARDS : options.shards },
+      options: { ...options, shards: options.shards === "auto" ? options.shardsMin : options.shards },
       speaks,
       clock,
       listening,

@@ -25,6 +25,8 @@ export interface RoomRequest {
   readonly hold: readonly ShardId[];
   /** Shards that may grow again, as far as the asker is concerned. A member of release 0.1 does not look at them, and waits. */
   readonly release: readonly ShardId[];
+  /** Writes wait while a shard holds more than this. Earlier releases ignore it. @see growth-pace.ts */
+  readonly pace: readonly (readonly [shard: ShardId, allowed: Holding])[];
   /** The asker's policy, if it is a volatile one. With it, `shrink` needs `SINCE.volatileEviction`. */
   readonly volatile?: VolatilePolicy;
 }
@@ -32,21 +34,28 @@ export interface RoomRequest {
 export type UsedKeys = readonly (readonly [shard: ShardId, keys: readonly string[]])[];
 
 export function roomRequestOf(params: unknown): RoomRequest {
-  const { shrink, hold, release = [], volatile: policy } = record(params);
+  const { shrink, hold, release = [], pace = [], volatile: policy } = record(params);
   const volatile = asVolatile(policy);
   return {
     ...(volatile === null ? {} : { volatile }),
-    shrink: list(shrink, SHARDS_MAX).map((each) => {
-      const [shard, bytes, entries] = list(each, 3);
-      return [shardOf(shard), { bytes: amount(bytes), entries: amount(entries) }] as const;
-    }),
+    shrink: sizesOf(shrink),
+    pace: sizesOf(pace),
     hold: list(hold, SHARDS_MAX).map(shardOf),
     release: list(release, SHARDS_MAX).map(shardOf),
   };
 }
 
-export function roomParams({ shrink, ...rest }: RoomRequest): unknown {
-  return { shrink: shrink.map(([shard, { bytes, entries }]) => [shard, bytes, entries]), ...rest };
+export function roomParams({ shrink, pace, ...rest }: RoomRequest): unknown {
+  const rowsOf = (sizes: RoomRequest["shrink"]) =>
+    sizes.map(([shard, { bytes, entries }]) => [shard, bytes, entries]);
+  return { shrink: rowsOf(shrink), ...(pace.length === 0 ? {} : { pace: rowsOf(pace) }), ...rest };
+}
+
+function sizesOf(rows: unknown): RoomRequest["shrink"] {
+  return list(rows, SHARDS_MAX).map((each) => {
+    const [shard, bytes, entries] = list(each, 3);
+    return [shardOf(shard), { bytes: amount(bytes), entries: amount(entries) }] as const;
+  });
 }
 
 export function usedKeysOf(params: unknown): UsedKeys {

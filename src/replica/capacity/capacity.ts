@@ -9,14 +9,17 @@
 
 import { type ClusterVersion, SINCE } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import type { Relief } from "../../cluster/capacity/split-relief.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
+import { SPLIT_FILL } from "../../placement/headroom.ts";
 import type { MachineCapacity } from "../../placement/usage.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DataBounds } from "../../ports/machine.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import { DEFAULT_CACHE_OPTIONS } from "../../shard/options.ts";
 import type { Query } from "../../shard/query.ts";
 import { HeatMeter } from "../../store/heat.ts";
 import { costsAt } from "../../store/memory-cost.ts";
@@ -36,6 +39,7 @@ import {
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
+import { GrowthPace } from "./growth-pace.ts";
 import { IdleRemoval } from "./idle-removal.ts";
 import { type HeldBytes, MemoryHeadroom } from "./memory-headroom.ts";
 import { ShardEvictions } from "./shard-evictions.ts";
@@ -46,6 +50,8 @@ import { UseHints } from "./use-hints.ts";
 const ASK_EVERY_MS = 200;
 /** A shard that was asked not to grow may grow again so long after the last time, if nobody says so before. */
 const HOLD_MS = 2_000;
+/** A pace ends unless it is renewed within this time. */
+const PACE_MS = 1_000;
 const HINTS_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
 /** Where writes will be refused at a limit, people are warned before; again after it has been left this far. */
@@ -65,6 +71,10 @@ export interface CapacityDeps {
   readonly processMemory: DataBounds | null;
   /** Its part of the limits and of the memory, when it holds these shards. Default 1. @see worker-share.ts */
   share?(held: Iterable<ShardId>): number;
+  /** What automatic splits can do for it while it has so many replicas. Default: nothing. */
+  relief?(replicas: number): Relief | null;
+  /** @see limit-scale.ts */
+  limitScale?(): number;
   /** What lies in its memory beside the shards. */
   readonly beside: HeldBytes;
   readonly shards: ShardService;
@@ -90,6 +100,9 @@ export class Capacity {
   readonly #evictions: ShardEvictions;
   readonly #idle: IdleRemoval;
   readonly #hints: UseHints;
+  readonly #pace = new GrowthPace();
+  /** Set while pacing would begin at a higher fill, which a burst can pass between two sweeps. */
+  #awaitedRelief: Relief | null = null;
   /** Leaders that have not answered yet. */
   readonly #asked = new Set<NodeId>();
   /** Shards whose leaders were asked not to let them grow. */
@@ -204,8 +217,9 @@ export class Capacity {
 
   /** The replica of `shard` on this node has changed. Called for every applied entry. */
   changed(shard: ShardId, cache: CacheMachine): void {
-    if (!this.counts) return;
+    if (!this.counts && !this.gate.isPaced) return;
     this.#count(shard, cache);
+    if (this.#awaitedRelief !== null && this.usedShare >= SPLIT_FILL) this.#paceGrowth(this.#awaitedRelief);
     if (this.limits.volatile !== null) this.#followExhaustion();
     if (this.#checkScheduled || !this.limits.isOver(this.held)) return;
     this.#checkScheduled = true;
@@ -227,8 +241,13 @@ export class Capacity {
 
   /** What is done now and then. Costs nothing without limits. */
   sweep(): void {
-    if (this.counts) {
+    this.gate.sweep();
+    this.gate.allowed = null;
+    this.#awaitedRelief = null;
+    const relief = this.#node.relief?.(this.held.replicaCount) ?? null;
+    if (this.counts || relief !== null) {
       this.#recount();
+      if (relief !== null) this.#paceGrowth(relief);
       this.#keepLimit();
     }
     if (this.limits.idleTtlMs > 0) this.#idle.sweep(this.#node.groups());
@@ -239,12 +258,34 @@ export class Capacity {
     return {
       capacity_removals_proposed_total: this.#evictions.counters.proposals,
       capacity_writes_refused_total: this.gate.counters.refusals,
+      capacity_writes_delayed_total: this.gate.counters.delays,
       capacity_asks_total: this.#counters.asks,
       capacity_calls_failed_total: this.#counters.callsFailed,
       use_hints_sent_total: this.#counters.hintsSent,
       use_hints_received_total: this.#counters.hintsReceived,
       use_hints_dropped_total: this.#hints.counters.dropped,
     };
+  }
+
+  #paceGrowth(relief: Relief): void {
+    const { clock } = this.#node;
+    const shards = [...this.held.all()];
+    const keyFill = Math.max(0, ...shards.map(([, { entries }]) => entries / DEFAULT_CACHE_OPTIONS.keysMax));
+    const fill = Math.max(keyFill, relief.hasSpareMachines ? this.usedShare : 0);
+    this.#awaitedRelief = relief.hasSpareMachines && fill < SPLIT_FILL ? relief : null;
+    const factor = this.#pace.allowedGrowth(fill, this.held, relief.layout, clock.nowMs());
+    if (factor !== null)
+      this.gate.allowed = { bytes: factor * this.held.bytes, entries: factor * this.held.entries };
+  }
+
+  /** While growth is paced, the size that each shard may have. Each gets an equal part of the growth. */
+  *#paces(): Generator<readonly [ShardId, Holding]> {
+    const { allowed } = this.gate;
+    if (allowed === null) return;
+    const grown = (size: Holding, unit: keyof Holding): number =>
+      Math.max(0, size[unit] + (allowed[unit] - this.held[unit]) / this.held.replicaCount);
+    for (const [shard, size] of this.held.all())
+      yield [shard, { bytes: grown(size, "bytes"), entries: grown(size, "entries") }];
   }
 
   #keepLimit(): void {
@@ -345,9 +386,12 @@ export class Capacity {
   /** What is to be asked now of the other leaders. */
   #requests(tooMuch: boolean): ReadonlyMap<NodeId, RoomRequest> {
     const full = this.isFull || !this.#memory.takes(1);
-    const requests = new Map<NodeId, { shrink: [ShardId, Holding][]; hold: ShardId[]; release: ShardId[] }>();
+    const requests = new Map<
+      NodeId,
+      Record<"shrink" | "pace", [ShardId, Holding][]> & Record<"hold" | "release", ShardId[]>
+    >();
     const requestTo = (leader: NodeId) => {
-      const request = requests.get(leader) ?? { shrink: [], hold: [], release: [] };
+      const request = requests.get(leader) ?? { shrink: [], pace: [], hold: [], release: [] };
       requests.set(leader, request);
       return request;
     };
@@ -356,6 +400,10 @@ export class Capacity {
         const leader = this.#otherLeader(shard);
         if (leader !== null) requestTo(leader).shrink.push([shard, target]);
       }
+    for (const [shard, allowed] of this.#paces()) {
+      const leader = this.#otherLeader(shard);
+      if (leader !== null) requestTo(leader).pace.push([shard, allowed]);
+    }
     for (const shard of full ? [] : this.#heldBack) {
       const leader = this.#otherLeader(shard);
       if (leader !== null) requestTo(leader).release.push(shard);
@@ -409,12 +457,13 @@ export class Capacity {
   }
 
   /** Another node is short of room. A leader that removes nothing at least stops growing. */
-  #makeRoomFor({ shrink, hold, release, volatile }: RoomRequest, asker: NodeId): null {
+  #makeRoomFor({ shrink, pace, hold, release, volatile }: RoomRequest, asker: NodeId): null {
     for (const [shard, target] of shrink) {
       if (this.#node.shards.group(shard)?.isReadyLeader !== true) continue;
       if (this.#evicts) this.#evictions.shrink(shard, target, this.limits.volatile ?? volatile ?? null);
       else this.gate.hold(shard, asker, HOLD_MS);
     }
+    for (const [shard, allowed] of pace) this.gate.pace(shard, asker, allowed, PACE_MS);
     for (const shard of hold) this.gate.hold(shard, asker, HOLD_MS);
     for (const shard of release) this.gate.release(shard, asker);
     return null;
@@ -434,6 +483,7 @@ export class Capacity {
     const nowMs = this.#node.clock.nowMs();
     if (nowMs - this.#hintsSentAtMs < HINTS_EVERY_MS) return;
     this.#hintsSentAtMs = nowMs;
+    this.#hints.limitScale = this.#node.limitScale?.() ?? 1;
     const batches = new Map<NodeId, (readonly [ShardId, readonly string[]])[]>();
     for (const [shard, keys] of this.#hints.take()) {
       const leader = this.#otherLeader(shard);

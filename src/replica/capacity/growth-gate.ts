@@ -19,7 +19,7 @@ import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
 import type { ShardMachine } from "../shard-machine.ts";
-import type { CapacityLimits } from "./capacity-limits.ts";
+import type { CapacityLimits, Holding } from "./capacity-limits.ts";
 import type { MemoryHeadroom } from "./memory-headroom.ts";
 import type { ShardHoldings } from "./shard-holdings.ts";
 
@@ -43,10 +43,14 @@ export class GrowthGate {
   readonly #nowMs: () => number;
   /** Shards that other nodes asked not to let grow, and until when. */
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
+  /** By shard and node, the size beyond which writes wait, and until when. @see growth-pace.ts */
+  readonly #paces = new Map<ShardId, Map<NodeId, { readonly allowed: Holding; readonly untilMs: number }>>();
   /** Growth that was admitted and is not decided yet. */
   #pendingBytes = 0;
   #pendingEntries = 0;
-  readonly counters = { refusals: 0 };
+  readonly counters = { refusals: 0, delays: 0 };
+  /** Writes wait while all replicas here together hold more. Unlike a pace, it covers the children of a split at once. */
+  allowed: Holding | null = null;
   /** This node itself has no room for a write. */
   onFull: () => void = () => {};
 
@@ -78,6 +82,38 @@ export class GrowthGate {
     const holders = this.#holds.get(shard);
     holders?.delete(node);
     if (holders?.size === 0) this.#holds.delete(shard);
+  }
+
+  /** For `forMs`, writes wait while `shard` holds more than `node` has `allowed`. */
+  pace(shard: ShardId, node: NodeId, allowed: Holding, forMs: number): void {
+    const paces = this.#paces.get(shard) ?? new Map();
+    this.#paces.set(shard, paces.set(node, { allowed, untilMs: this.#nowMs() + forMs }));
+  }
+
+  /** Whether writes to some shard may have to wait, for this node or another. */
+  get isPaced(): boolean {
+    return this.allowed !== null || this.#paces.size > 0;
+  }
+
+  /** Forgets the paces that were not renewed. */
+  sweep(): void {
+    for (const [shard, paces] of this.#paces) {
+      for (const [node, { untilMs }] of paces) if (untilMs <= this.#nowMs()) paces.delete(node);
+      if (paces.size === 0) this.#paces.delete(shard);
+    }
+  }
+
+  /** Whether writes to `shard` have to wait. That holds for all of them, so that none overtakes another. */
+  delays(shard: ShardId, { cache }: ShardMachine): boolean {
+    if (!this.isPaced) return false;
+    const exceeds = ({ bytes, entries }: Holding, allowed: Holding): boolean =>
+      bytes + this.#pendingBytes > allowed.bytes || entries + this.#pendingEntries > allowed.entries;
+    const size = { bytes: cache.accountedBytes, entries: cache.entryCount };
+    const isDelayed =
+      (this.allowed !== null && exceeds(this.#held, this.allowed)) ||
+      [...(this.#paces.get(shard)?.values() ?? [])].some(({ allowed }) => exceeds(size, allowed));
+    if (isDelayed) this.counters.delays++;
+    return isDelayed;
   }
 
   /** Whether commands are proposed now without an estimate of their growth. */
@@ -139,7 +175,7 @@ export class GrowthGate {
   }
 
   get #countsPending(): boolean {
-    return (this.limits.refuses && this.limits.isLimited) || this.#memory.isNearlyFull;
+    return (this.limits.refuses && this.limits.isLimited) || this.#memory.isNearlyFull || this.isPaced;
   }
 
   #isOnHold(shard: ShardId): boolean {

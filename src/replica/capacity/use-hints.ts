@@ -10,7 +10,7 @@ import type { Payload } from "../../shard/log-op-spec.ts";
 import type { Query } from "../../shard/query.ts";
 import { querySpec } from "../../shard/query-table.ts";
 
-/** Keys of one shard in one batch, and their bytes. */
+/** Keys of one of 16 shards in one batch, and their bytes. A larger shard gets several batches. */
 export const HINT_KEYS_MAX = 1_024;
 const HINT_BYTES_MAX = 64 * 1024;
 /** Bytes of keys that wait on this node, over all shards. */
@@ -27,6 +27,8 @@ export class UseHints implements Payload {
   #waitingBytes = 0;
   /** Of the query being noted. */
   #shard: ShardId = shardId(0);
+  /** @see limit-scale.ts */
+  limitScale = 1;
   readonly counters = { gathered: 0, dropped: 0 };
 
   constructor(commands: ShardCommands) {
@@ -50,7 +52,13 @@ export class UseHints implements Payload {
 
   /** Hands out everything gathered since the last time, by shard. */
   take(): readonly (readonly [shard: ShardId, keys: readonly string[]])[] {
-    const batch = [...this.#shards].map(([shard, { keys }]) => [shard, [...keys]] as const);
+    const batch = [...this.#shards].flatMap(([shard, { keys }]) => {
+      const all = [...keys];
+      return Array.from(
+        { length: Math.ceil(all.length / HINT_KEYS_MAX) },
+        (_, at) => [shard, all.slice(at * HINT_KEYS_MAX, (at + 1) * HINT_KEYS_MAX)] as const,
+      );
+    });
     this.#shards.clear();
     this.#waitingBytes = 0;
     return batch;
@@ -63,7 +71,9 @@ export class UseHints implements Payload {
       this.#shards.set(shard, gathered);
     }
     if (gathered.keys.has(key)) return;
-    const full = gathered.keys.size >= HINT_KEYS_MAX || gathered.bytes + key.length > HINT_BYTES_MAX;
+    const full =
+      gathered.keys.size >= HINT_KEYS_MAX * this.limitScale ||
+      gathered.bytes + key.length > HINT_BYTES_MAX * this.limitScale;
     if (full || this.#waitingBytes + key.length > WAITING_BYTES_MAX) {
       this.counters.dropped++;
       return;

@@ -38,6 +38,7 @@ export interface LockDeps {
   readonly keyspace: Keyspace;
   readonly machineTimeMs: number;
   readonly revision: number;
+  readonly limitScale: number;
 }
 
 export interface TicketName {
@@ -110,7 +111,8 @@ export class LockTable {
     if (known !== undefined) return statusOf(known);
     const { name, owner, id, permits, ttlMs } = request;
     const lockBytes = this.#locks.has(name) ? 0 : LOCK_BYTES + name.length;
-    if (this.#bytes + lockBytes + TICKET_BYTES > LOCK_TABLE_BYTES_MAX) return FAULTS["shard-full"];
+    if (this.#bytes + lockBytes + TICKET_BYTES > LOCK_TABLE_BYTES_MAX * this.#shard.limitScale)
+      return FAULTS["shard-full"];
     const last = this.#nextNumber();
     const place = request.place === 0 ? last : Math.min(request.place, last);
     const ticket = this.#enqueue(name, { owner, id, permits, ttlMs, place });

@@ -39,7 +39,7 @@ export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
   replicates: BY_VALUE,
   apply({ scripts, runner, entry }, { name, source }) {
     const fault = runner.check(name, source, entry.allows(SINCE.meteredEntries));
-    if (fault === null) scripts.add(name, source);
+    if (fault === null) scripts.add(name, source, entry.rules.limitScale);
     return fault;
   },
 };
@@ -93,7 +93,7 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
     if (source === undefined) return NO_SCRIPT;
     const fault = runner.check(name, source, shard.entry.allows(SINCE.meteredEntries));
     if (fault !== null) return fault;
-    if (sent !== null) scripts.add(name, source);
+    if (sent !== null) scripts.add(name, source, shard.limitScale);
     return runner.run(shard, order, source, index);
   },
 };

@@ -41,7 +41,7 @@ export const openSessionOp: LogOpSpec<OpenSessionOp> = {
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
   apply(shard, { node, boot, shardCount = 0 }, index) {
-    const session = shard.sessions.open(node, boot, index);
+    const session = shard.sessions.open(node, boot, index, shard.limitScale);
     session.shardCount = shardCount;
     return session.id;
   },

@@ -30,14 +30,18 @@ export class ScriptStore {
     return this.#sources.has(name);
   }
 
-  /** Whatever was not used for longest makes room. */
-  add(name: string, source: string): void {
+  /** Beyond the limits times `limitScale`, the least recently used scripts are dropped. */
+  add(name: string, source: string, limitScale = 1): void {
     if (source.length > SCRIPT_BYTES_MAX || this.use(name) !== undefined) return;
     this.#sources.set(name, source);
     this.#latest = name;
     this.#bytes += source.length;
     for (const [oldest, text] of this.#sources) {
-      if (this.#sources.size <= SCRIPTS_KEPT_MAX && this.#bytes <= SCRIPTS_KEPT_BYTES_MAX) return;
+      if (
+        this.#sources.size <= SCRIPTS_KEPT_MAX * limitScale &&
+        this.#bytes <= SCRIPTS_KEPT_BYTES_MAX * limitScale
+      )
+        return;
       this.#sources.delete(oldest);
       this.#bytes -= text.length;
     }

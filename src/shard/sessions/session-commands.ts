@@ -139,8 +139,7 @@ export class SessionCommands {
     session.lastUsedIndex = index;
     session.acknowledge(lowWater);
     if (sequence < session.lowWater) return this.#refuse("already-acknowledged");
-    if (sequence - session.lowWater >= this.#shard.options.sessionWindowMax)
-      return this.#refuse("session-overrun");
+    if (sequence - session.lowWater >= this.#shard.sessionWindow) return this.#refuse("session-overrun");
     const stored = session.replyTo(sequence);
     if (stored !== undefined) this.commandsReplayed++;
     return stored;

@@ -35,8 +35,8 @@ export class SessionTable {
   }
 
   /** Opens a session in the entry at `index`. Its id is that index, or the next free number when one entry opens several. */
-  open(node: NodeId, boot: BootNonce, index: number): Session {
-    if (this.#sessions.size >= this.#sessionsMax) this.#forgetLeastRecentlyUsed();
+  open(node: NodeId, boot: BootNonce, index: number, limitScale = 1): Session {
+    if (this.#sessions.size >= this.#sessionsMax * limitScale) this.#forgetLeastRecentlyUsed();
     this.#lastId = Math.max(index, this.#lastId + 1);
     const session = new Session(this.#lastId, node, boot, index);
     this.#sessions.set(session.id, session);

@@ -11,6 +11,7 @@ import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import { type Collection, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
+import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { CacheOptions } from "../options.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
@@ -18,7 +19,7 @@ import { ErrorReply } from "../reply.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 import type { Library } from "../scripts/script-runner.ts";
 import { ScriptStore } from "../scripts/script-store.ts";
-import { Session } from "../sessions/session.ts";
+import { Session, WINDOW_SCALE } from "../sessions/session.ts";
 import { SessionTable } from "../sessions/session-table.ts";
 import type { ShardState } from "../shard-state.ts";
 import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
@@ -128,7 +129,7 @@ export class ShardSnapshotSink {
         this.#recordsUntilMs = record.untilMs;
         return;
       case "script":
-        this.#scripts.add(record.name, record.source);
+        this.#scripts.add(record.name, record.source, LIMIT_SCALE_MAX);
         return;
       case "library":
         this.#takeLibrary(record);
@@ -194,7 +195,7 @@ export class ShardSnapshotSink {
     if (session === null || this.#keyspace.size > 0) throw damaged("a reply belongs to no session");
     if (
       record.sequence <= this.#lastSequence ||
-      record.sequence - session.lowWater >= this.#options.sessionWindowMax
+      record.sequence - session.lowWater >= this.#options.sessionWindowMax * WINDOW_SCALE
     ) {
       throw damaged(`reply ${record.sequence} of session ${session.id} is out of order`);
     }

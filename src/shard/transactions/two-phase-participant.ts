@@ -189,7 +189,8 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const keys = this.claims.count === 0 ? null : keysOf(command, this.#shard.commands);
     if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
     const claim = new KeyLock(session, sequence, command, keys);
-    if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax) return FAULTS["queue-full"];
+    if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax * this.#shard.limitScale)
+      return FAULTS["queue-full"];
     this.claims.add(claim);
     return claim.reply;
   }
@@ -293,7 +294,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     // Nothing of this session, or so old, is applied any more.
     if (session === undefined || sequence < session.lowWater) return 0;
     // So far ahead nothing can be remembered: whoever asks again will be told.
-    if (sequence - session.lowWater >= this.#shard.options.sessionWindowMax) return null;
+    if (sequence - session.lowWater >= this.#shard.sessionWindow) return null;
     const stored = session.replyTo(sequence);
     if (stored !== undefined && !(stored instanceof LateResult)) return 0;
     if (stored !== undefined && !this.#isCommit(stored)) return null;

@@ -1,40 +1,62 @@
-/** A fleet with `--shards auto` outgrows its shards while clients work. test/bench/fleet-growth.bench.ts takes it to 250 machines. */
-import { whatIsUneven } from "../balance.ts";
+/**
+ * A fleet with `--shards auto` gets more machines, and then more data than three of them hold, while clients work. The checker of evictions
+ * fails the run if any key is evicted. test/bench/fleet-growth.bench.ts takes such a fleet to 250 machines.
+ */
+import { call } from "./automatic-recovery.ts";
 import type { Scenario } from "./scenario.ts";
 
 const SMALL = 3;
-const LARGE = 9;
-const AUTO = { shards: "auto", splitAfterMs: 3_000 } as const;
-const SHARDS_AT_END = 32;
+const MIB = 1024 * 1024;
+/** Of the memory of the whole fleet. */
+const FILL = 0.8;
+const VALUE_BYTES = 8 * 1024;
+const KEYS_AT_ONCE = 4;
+const SPLIT_AFTER_MS = 2_000;
 const STARTS_WITHIN_MS = 2_000;
 const LIMIT_MS = 60_000;
 
 export const growingFleet: Scenario = {
   name: "growing-fleet",
-  meaning: "three nodes with --shards auto grow to nine: shards split and spread, no request refused",
+  meaning:
+    "with --shards auto, new machines split nothing, and a bulk load splits in time: no eviction, no refusal",
   storage: "either",
   async run(world) {
     const { fleet, workload } = world;
-    await world.found(SMALL, () => AUTO);
+    const evictionPolicy = world.pick(["lru", "none"] as const);
+    const options = { evictionPolicy, maxMemoryBytes: 2 * MIB, splitAfterMs: SPLIT_AFTER_MS };
+    const machines = world.pick([5, 6]);
+    const shardCount = (): number => world.reader().node.control.map?.shardCount ?? 0;
+    await world.found(SMALL, () => ({ ...options, shards: "auto" }));
     workload.start();
     const grownFromMs = world.nowMs;
-    for (let count = SMALL; count < LARGE; count++)
-      world.later(world.drawMs(STARTS_WITHIN_MS), () => void world.bootNew(AUTO));
-    await world.until("every node sees the split complete", LIMIT_MS, () => {
-      const completed = world.heard.since(grownFromMs, "split-completed");
-      return completed.length === LARGE ? null : `${completed.length} nodes do`;
-    });
-    const splitMs = world.nowMs - grownFromMs;
-    world.measure("split, after the first start (ms)", splitMs);
-    world.demand(splitMs >= AUTO.splitAfterMs, "a split waits until the members have stayed");
-    await world.until("leaders and replicas are spread", LIMIT_MS, () => whatIsUneven(fleet));
-    world.measure("settled, after the first start (ms)", world.nowMs - grownFromMs);
-    const counts = fleet.lives.map(({ node }) => node.control.map?.shardCount);
-    world.demand(
-      counts.every((count) => count === SHARDS_AT_END),
-      "the shards double once",
-      () => counts.join(", "),
+    for (let count = SMALL; count < machines; count++)
+      world.later(world.drawMs(STARTS_WITHIN_MS), () => void world.bootNew(options));
+    await world.pass(STARTS_WITHIN_MS + 2 * SPLIT_AFTER_MS);
+    await world.whole("the new machines join", LIMIT_MS);
+    world.demand(shardCount() === 1, "the number of members is no reason to split");
+
+    const { cache } = world.reader().node;
+    const keys = Math.floor((FILL * machines * options.maxMemoryBytes) / SMALL / VALUE_BYTES);
+    const value = new Uint8Array(VALUE_BYTES);
+    const loadedFromMs = world.nowMs;
+    const load = async (): Promise<void> => {
+      for (let first = 0; first < keys; first += KEYS_AT_ONCE)
+        await Promise.all(
+          Array.from({ length: KEYS_AT_ONCE }, (_, at) => cache.put(`bulk-${first + at}`, value)),
+        );
+    };
+    const failure = await call(
+      world,
+      load().then(() => null, String),
     );
-    world.demandNothingRefused(grownFromMs, "joining nodes and the split fail no request");
+    world.demand(failure === null, "no write is refused while the fleet has memory", () => failure ?? "");
+    world.measure("bulk load (ms)", world.nowMs - loadedFromMs);
+    await world.whole("the shards are spread", LIMIT_MS);
+    world.measure("shards", shardCount());
+    world.demand(
+      fleet.lives.every(({ node }) => node.capacity.usedShare > FILL / 2),
+      "every machine holds a part of the data",
+    );
+    world.demandNothingRefused(grownFromMs, "joining nodes, pacing and the split fail no request");
   },
 };

@@ -11,12 +11,18 @@ describe("messages about room", () => {
       shrink: [[shardId(4), { bytes: Number.POSITIVE_INFINITY, entries: 17 }]],
       hold: [shardId(0), shardId(9)],
       release: [shardId(7)],
+      pace: [[shardId(2), { bytes: 4_096, entries: 10.5 }]],
     } as const;
     expect(roomRequestOf(travelled(roomParams(request)))).toEqual(request);
   });
 
   it("release nothing when they come from release 0.1", () => {
-    expect(roomRequestOf({ shrink: [], hold: [3] })).toEqual({ shrink: [], hold: [3], release: [] });
+    expect(roomRequestOf({ shrink: [], hold: [3] })).toEqual({
+      shrink: [],
+      pace: [],
+      hold: [3],
+      release: [],
+    });
   });
 
   it("carry keys of any bytes", () => {

@@ -16,4 +16,17 @@ export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "reshard",
     caughtBy: ["reshard"],
   },
+  {
+    name: "bulk-load-outruns-the-split",
+    what: "Writes are not paced while an automatic split brings in memory.",
+    edits: [
+      {
+        file: "src/replica/capacity/capacity.ts",
+        find: "if (relief !== null) this.#paceGrowth(relief);",
+        replace: "",
+      },
+    ],
+    world: "growing-fleet",
+    caughtBy: ["evictions", "scenario"],
+  },
 ]);

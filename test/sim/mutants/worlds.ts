@@ -417,6 +417,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   workers: { patience: 1, scenario: "workers", options: {} },
   "slow-drains": { patience: 1, scenario: "slow-drains", options: {} },
   "last-copies-drain": { patience: 1, scenario: "last-copies-drain", options: {} },
+  "growing-fleet": { patience: 1, scenario: "growing-fleet", options: {} },
   "unequal-shards": { patience: 1, scenario: "unequal-shards", options: {} },
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },

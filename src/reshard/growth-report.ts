@@ -1,0 +1,54 @@
+/** What a member tells the leader of the system group for automatic splits. */
+import { WireError } from "../wire/wire-error.ts";
+import type { MemberLimits } from "./auto-split-policy.ts";
+import type { MemberLoad } from "./load-meter.ts";
+
+export interface GrowthReport {
+  /** null: a member of an earlier release without `--shards auto`. */
+  readonly limits: MemberLimits | null;
+  /** null: a member of an earlier release. */
+  readonly load: MemberLoad | null;
+}
+
+/** Earlier releases take limits in the first field for the flag. They split by `ledSizes`, the bytes and keys of the shards led here. */
+export function encodeGrowthReport(
+  { limits, load }: GrowthReport,
+  ledSizes: readonly (readonly [bytes: number, keys: number])[],
+): unknown {
+  const numbers = limits && [limits.shardsMax, limits.splitSizeBytes, limits.splitAfterMs, limits.shardsMin];
+  return [
+    limits?.hasFlag === true ? numbers : null,
+    ledSizes,
+    numbers,
+    load && [load.busy, load.isDivisible],
+  ];
+}
+
+/** Throws `WireError`. */
+export function decodeGrowthReport(value: unknown): GrowthReport {
+  const [withFlag, , limits = withFlag, loadRow = null] = listOf(value);
+  const [busy, isDivisible] = loadRow === null ? [] : listOf(loadRow);
+  const load = loadRow === null ? null : { busy: amountOf(busy), isDivisible: isDivisible === true };
+  if (limits === null) return { limits, load };
+  const [most, size, after, least = 1] = listOf(limits);
+  return {
+    limits: {
+      shardsMin: amountOf(least),
+      shardsMax: amountOf(most),
+      splitSizeBytes: amountOf(size),
+      splitAfterMs: amountOf(after),
+      hasFlag: withFlag !== null,
+    },
+    load,
+  };
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value;
+  throw new WireError("malformed growth report: expected a list", 0);
+}
+
+function amountOf(value: unknown): number {
+  if (typeof value === "number" && value >= 0 && Number.isFinite(value)) return value;
+  throw new WireError("malformed growth report: expected a number", 0);
+}

@@ -1,5 +1,5 @@
 /**
- * A fleet with `--shards auto` grows from 3 to 250 machines in virtual time: `npx vitest bench --run test/bench/fleet-growth.bench.ts`.
+ * A fleet grows from 3 to 250 machines, and splits to two shards for each, in virtual time: `npx vitest bench --run test/bench/fleet-growth.bench.ts`.
  * CREMA_FLEET_MEMBERS ends it at a smaller size. It prints the table of decision 0062. The figures are seeded.
  */
 import { setImmediate as turn } from "node:timers/promises";
@@ -16,7 +16,7 @@ const SIZES = [3, 8, 16, 32, 64, 125, 250].filter(
 const KEYS = 50_000;
 const KEYS_AT_ONCE = 1_000;
 const STARTS_PER_SECOND = 50;
-const SPLIT_AFTER_MS = 5_000;
+const SHARDS_MIN = 16;
 const LOOK_MS = 250;
 const QUIET_MS = 4_000;
 /** How often stderr says what is still missing, in virtual time. */
@@ -29,7 +29,7 @@ class GrowingFleet {
   readonly #fleet = new Fleet({
     seed: SEED,
     keyHash,
-    nodeOptions: { shards: "auto", splitAfterMs: SPLIT_AFTER_MS },
+    nodeOptions: { shards: "auto", shardsMin: SHARDS_MIN },
   });
 
   async found(): Promise<void> {
@@ -50,7 +50,9 @@ class GrowingFleet {
     const atMs = new Map<string, number>();
     const stop = node.events.add(({ type }) => void atMs.set(type, fleet.nowMs));
     for (let at = 0; at < size - fleet.lives.length; at++)
-      fleet.clock.setTimer((at * 1_000) / STARTS_PER_SECOND, () => fleet.boot(fleet.addMachine(), [address]));
+      fleet.clock.setTimer((at * 1_000) / STARTS_PER_SECOND, () =>
+        fleet.boot(fleet.addMachine(), [address], { shardsMin: Math.max(SHARDS_MIN, 2 * size) }),
+      );
     const shards = (): number => node.control.map?.shardCount ?? 0;
     await this.#until(() =>
       fleet.lives.length < size || shards() < 2 * size ? "growing" : whatIsUneven(fleet),

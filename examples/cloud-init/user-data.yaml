@@ -33,7 +33,7 @@ write_files:
       CREMA_SEED=aws:tag=crema=production
       # No cluster is founded before this many machines have met. Keep it above half of the machines that start while there is no cluster.
       CREMA_BOOTSTRAP_EXPECT=3
-      # The shards split as the group grows.
+      # One shard at first, and more when the data or the load need them.
       CREMA_SHARDS=auto
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.

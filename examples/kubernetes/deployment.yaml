@@ -160,7 +160,7 @@ spec:
             # No cluster is founded before this many pods have met. Keep it above half of the pods that start while there is no cluster.
             - name: CREMA_BOOTSTRAP_EXPECT
               value: "3"
-            # The shards split as the Deployment grows.
+            # One shard at first, and more when the data or the load need them.
             - name: CREMA_SHARDS
               value: auto
             - name: CREMA_HOST

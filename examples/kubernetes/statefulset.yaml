@@ -118,6 +118,9 @@ spec:
             # founded, and two pods that see only themselves found nothing. Pods of higher numbers are not in the list: they only join.
             - name: CREMA_SEED
               value: "crema-0.crema-peers:7946,crema-1.crema-peers:7946,crema-2.crema-peers:7946"
+            # One shard at first, and more when the data or the load need them.
+            - name: CREMA_SHARDS
+              value: auto
             - name: CREMA_HOST
               value: "0.0.0.0"
             - name: CREMA_SECRET_FILE

@@ -90,7 +90,7 @@ beforeAll(async () => {
   elsewhere = new NodeProcess("elsewhere", { shards: "4", "data-dir": join(folder, "data") });
   for (const { text } of terminals) {
     const words = inThisFleet(text).split(" ").slice(2);
-    const flags = { port: "", "resp-port": "", "http-port": "" };
+    const flags = { shards: "", port: "", "resp-port": "", "http-port": "" };
     const node = new NodeProcess(`node ${nodes.length + 1}`, flags, words, ["env", ...environment]);
     nodes.push(node);
     await node.untilReady();

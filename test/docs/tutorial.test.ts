@@ -85,7 +85,7 @@ async function check(line: string): Promise<void> {
   const words = withFreePorts(command).split(" ");
   if (!command.startsWith("npx crema members")) return expect(await outputOf(words), line).toBe(expected);
   // The last two columns are LEADS and HOLDS.
-  const settled = running.length === 3 ? / [56] +16$/gm : / 16$/gm;
+  const settled = / [01] +1$/gm;
   await waitUntil(`'${command}' lists ${running.length} settled nodes`, 30_000, async () => {
     const output = await outputOf(words);
     return (

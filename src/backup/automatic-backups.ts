@@ -13,7 +13,6 @@ import { quorumLoss } from "../routing/group-quorum.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Archiver } from "./archive/archiver.ts";
 import type { BackupHealth } from "./archive/backup-health.ts";
-
 import { type FoundingNode, FoundingRestore } from "./founding-restore.ts";
 import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
 

@@ -7,6 +7,7 @@ import { isPredictable, runSteps, type Step } from "./step.ts";
 
 /** Of a value, and of all replies. What is larger is worked on once, when it is done. */
 const PREDICTED_BYTES_MAX = 16 * 1024;
+const SOME_VERSION = 1;
 
 /** Whether nothing but its value decides what becomes of a key, and that is quick to work on. */
 function isSimple(entry: Entry | undefined): boolean {
@@ -53,6 +54,18 @@ export class Prediction {
       if (entry !== undefined) tried.remove(key, entry);
     }
     if (meter.steps > meter.budget.predictedSteps) return null;
-    return replyBytes(replies) > PREDICTED_BYTES_MAX ? null : replies;
+    return replyBytes(replies) > PREDICTED_BYTES_MAX
+      ? null
+      : replies.map((reply, at) => withoutVersion(steps[at], reply));
   }
+}
+
+/**
+ * The reply of a SET has the key's new version, which nobody can predict. That of the trial counts the earlier predictions of this replica,
+ * and would make the replies that sessions store differ between replicas.
+ */
+function withoutVersion(step: Step | undefined, reply: Reply): Reply {
+  if (step?.command?.type !== "set") return reply;
+  if (typeof reply === "number") return SOME_VERSION;
+  return Array.isArray(reply) && reply[0] !== null ? [SOME_VERSION, reply[1]] : reply;
 }

@@ -260,9 +260,13 @@ export class FakeDoor implements RequestApi, ChangeApi {
       return;
     }
     const holds = parts.every(({ shard, what }) => this.#decide(shard, { ...what, steps: [] }) !== null);
-    const replies = new Map(
-      holds ? parts.map(({ shard, what }) => [shard, [...(this.#decide(shard, what) as Reply[])]]) : [],
-    );
+    const decided = holds ? parts.map(({ shard, what }) => [shard, this.#decide(shard, what)] as const) : [];
+    const exceeded = decided.find(([, reply]) => !Array.isArray(reply));
+    if (exceeded !== undefined) {
+      this.#answer(() => sink.reply(exceeded[1]));
+      return;
+    }
+    const replies = new Map(decided.map(([shard, reply]) => [shard, [...(reply as Reply[])]]));
     const inOrder = holds ? steps.map(({ shard }) => replies.get(shard)?.shift() ?? null) : null;
     this.#answer(() => sink.reply(inOrder));
   }

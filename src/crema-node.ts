@@ -260,8 +260,8 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Splits the shards, changes the replication factor, or both. Resolves when every new shard serves and, after a change
-   * of the factor, every shard has its replicas. A split cannot be undone; the present number of shards cancels its rest.
+   * Splits or merges the shards, changes the replication factor, or both. Resolves when the new shards serve and, after a change
+   * of the factor, every shard has its replicas. The present number of shards cancels the rest of a split or a merge.
    * `{ shards: "auto" }` leaves the number to the cluster, until a call names one.
    * Rejects with CREMA_RESHARD_REFUSED if `reshardPlan` lists obstacles, or if another call replaces the target during the
    * wait. Once committed, the change continues after CREMA_TIMEOUT, CREMA_ABORTED or CREMA_CLOSED; repeat the call to
@@ -277,14 +277,14 @@ export class CremaNode extends CremaCache {
   }
 
   /**
-   * Pauses a split before its next doubling, and resolves once that is committed. A doubling that has begun finishes.
-   * Rejects with CREMA_RESHARD_REFUSED if no split is in progress.
+   * Pauses a split before its next doubling or a merge before its next halving, and resolves once that is committed. A step that
+   * has begun finishes. Rejects with CREMA_RESHARD_REFUSED if neither is in progress.
    */
   pauseSplit(): Promise<void> {
     return this.#running.setSplitPaused(true);
   }
 
-  /** Undoes `pauseSplit`. It does not wait for the split to complete. */
+  /** Undoes `pauseSplit`. It does not wait for the change to complete. */
   resumeSplit(): Promise<void> {
     return this.#running.setSplitPaused(false);
   }

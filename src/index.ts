@@ -71,6 +71,7 @@ export type {
   ChangeOrigin,
   ChangeValue,
   DataChange,
+  ShardMerge,
   ShardNotice,
   ShardSplit,
 } from "./contracts/change-feed.ts";
@@ -80,6 +81,7 @@ export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./co
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
 export type {
   ClusterShape,
+  MergeStatus,
   ReplicaAmount,
   ReshardOptions,
   ReshardPlan,

@@ -46,7 +46,10 @@ export async function watchStatus(): Promise<never> {
     const tookMs = performance.now() - begunMs;
     const { status, rebalance } = picture();
     const isBusy =
-      failures > 0 || status === null || status.split?.paused === false || (rebalance?.moves.length ?? 0) > 0;
+      failures > 0 ||
+      status === null ||
+      (status.merge ?? status.split)?.paused === false ||
+      (rebalance?.moves.length ?? 0) > 0;
     await pause(tookMs * PAUSE_PER_ANSWER + SOON_MS, isBusy ? BUSY_MS : CALM_MS);
   }
 }
@@ -55,9 +58,8 @@ export async function watchStatus(): Promise<never> {
 function isReshardOutdated({ mapVersion }: ClusterStatus): boolean {
   const { reshard } = picture();
   if (reshard?.mapVersion !== mapVersion) return true;
-  return (
-    reshard.shardsDone < reshard.shardCount || (reshard.split !== null && reshard.split.phase !== "paused")
-  );
+  const change = reshard.merge ?? reshard.split;
+  return reshard.shardsDone < reshard.shardCount || (change !== null && change.phase !== "paused");
 }
 
 export function askResharding(): Promise<void> {

@@ -41,6 +41,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
     ...warnings(troublesIn(status), colours),
     ...backupLines(status),
     ...splitLines(status),
+    ...mergeLines(status),
     ...differenceLines(status),
     ...suggestionLines(status),
     "",
@@ -109,6 +110,14 @@ function capacityLines(status: ClusterStatus, colours: Colours): readonly string
     ...(zoneLoss === null ? [] : [`can lose a zone: ${OUTCOMES[zoneLoss]}`]),
     ...unmetGoals.map((goal) => colours.yellow(`note: ${goal}`)),
   ];
+}
+
+function mergeLines({ shardCount, merge }: ClusterStatus): readonly string[] {
+  if (merge === undefined) return [];
+  const what = `note: a merge from ${shardCount} shards to ${merge.target}`;
+  if (merge.paused) return [`${what} is paused; 'crema reshard --resume' continues it`];
+  if (merge.waitingFor.length > 0) return merge.waitingFor.map((reason) => `${what} waits because ${reason}`);
+  return [`${what} is in progress; 'crema reshard' shows how far it is`];
 }
 
 function splitLines({ shardCount, split }: ClusterStatus): readonly string[] {

@@ -1,4 +1,4 @@
-/** `crema reshard`: splits the shards of a running cluster, or changes its replication factor. */
+/** `crema reshard`: splits or merges the shards of a running cluster, or changes its replication factor. */
 import { SHARDS_MAX } from "../../src/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../src/base/limits.ts";
 import type { ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
@@ -17,11 +17,11 @@ import { RESHARD_PATH, untilComplete } from "./reshard-wait.ts";
 export const reshardCommand: OperatorCommand = {
   name: "reshard",
   usage: "",
-  meaning: "split the shards or change the replication factor; without flags, show the progress",
+  meaning: "split or merge the shards, or change the replication factor; without flags, show the progress",
   flags: [
     {
       name: "shards",
-      meaning: `auto, or the present number times 1, 2, 4, ..., up to ${SHARDS_MAX}; a number ends automatic splits, and the present one cancels a split`,
+      meaning: `auto, or the present number times or divided by 1, 2, 4, ..., up to ${SHARDS_MAX}; a number ends auto, and the present one cancels a split or merge`,
       placeholder: "n",
     },
     {
@@ -35,12 +35,12 @@ export const reshardCommand: OperatorCommand = {
       placeholder: null,
     },
     { name: "no-wait", meaning: "return once the change has started", placeholder: null },
-    { name: "pause", meaning: "pause a split before its next doubling", placeholder: null },
-    { name: "resume", meaning: "continue a paused split", placeholder: null },
+    { name: "pause", meaning: "pause a split or merge before its next step", placeholder: null },
+    { name: "resume", meaning: "continue a paused split or merge", placeholder: null },
     JSON_FLAG,
   ],
   examples: [
-    ["$0 reshard --shards 64", "split the shards until there are 64"],
+    ["$0 reshard --shards 64", "split or merge the shards until there are 64"],
     ["$0 reshard --replication-factor 5", "keep five replicas of each shard"],
   ],
   async run(given, context) {
@@ -54,8 +54,11 @@ export const reshardCommand: OperatorCommand = {
       if (flags[name] !== undefined) throw new UsageError(`--${name} needs --shards or --replication-factor`);
     if (flags.pause !== undefined) await context.cluster.post(`${RESHARD_PATH}/pause`, {});
     const status = await context.cluster.read<ReshardStatus>(RESHARD_PATH);
-    const isEnding = flags.pause !== undefined && status.split?.phase === "splitting";
-    const note = isEnding ? ["The split pauses when this doubling has ended."] : [];
+    const ending = [
+      ...(status.split?.phase === "splitting" ? ["The split pauses when this doubling has ended."] : []),
+      ...(status.merge?.phase === "merging" ? ["The merge pauses when this halving has ended."] : []),
+    ];
+    const note = flags.pause === undefined ? [] : ending;
     writeOutcome(given, context, status, [...stateLines(status), ...note].join("\n"));
     return 0;
   },
@@ -80,7 +83,17 @@ async function change(
   }
   const screen = screenFor(given);
   screen.print(lines);
-  write(resultLines(target, await untilComplete(target, plan.mapVersion, context.cluster, screen)));
+  write(
+    resultLines(
+      target,
+      await untilComplete(
+        target,
+        { mapVersion: plan.mapVersion, shardCount: plan.from.shards },
+        context.cluster,
+        screen,
+      ),
+    ),
+  );
   return 0;
 }
 
@@ -92,8 +105,8 @@ async function resume(given: CommandArguments, context: CommandContext): Promise
     writeOutcome(given, context, status, stateLines(status).join("\n"));
     return 0;
   }
-  const target = { shards: status.split?.target ?? status.shardCount };
-  const last = await untilComplete(target, status.mapVersion, cluster, screenFor(given));
+  const target = { shards: (status.merge ?? status.split)?.target ?? status.shardCount };
+  const last = await untilComplete(target, status, cluster, screenFor(given));
   writeOutcome(given, context, last, resultLines(target, last).join("\n"));
   return 0;
 }

@@ -12,10 +12,10 @@ const POLL_MS = 500;
 /** Long enough for the node to restart. */
 const UNREACHABLE_MS_MAX = 60_000;
 
-/** `mapVersion`: of the first cluster map that has the change. Returns the status that shows it complete. */
+/** `mapVersion` and `shardCount`: of the first cluster map that has the change. Returns the status that shows it complete. */
 export async function untilComplete(
   target: ReshardTarget,
-  mapVersion: number,
+  { mapVersion, shardCount }: Pick<ReshardStatus, "mapVersion" | "shardCount">,
   cluster: ClusterHttp,
   screen: ProgressScreen,
 ): Promise<ReshardStatus> {
@@ -31,7 +31,7 @@ export async function untilComplete(
         throw new CommandFailed(`${text}\nThe change continues. Repeat the command to wait for it.`);
       }
       respondedAtMs = performance.now();
-      const progress = reshardProgress(target, status);
+      const progress = reshardProgress(target, status, shardCount);
       if (progress.state === "replaced") throw new CommandFailed(progress.text);
       if (progress.state === "complete") return status;
       text = progress.text;

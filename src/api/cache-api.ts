@@ -2,6 +2,7 @@
  * The cache as a program uses it: text or bytes in, promises out. Everything goes through the same router as the
  * Redis door; nothing here knows where a key lives.
  */
+
 import type { ShardId } from "../base/ids.ts";
 import { allWrites, mayHaveChanged } from "../base/partial-writes.ts";
 import {
@@ -17,6 +18,7 @@ import {
   TRANSACTION_OPTIONS,
   type TransactionOptions,
 } from "../contracts/call-options.ts";
+import { askEveryShard } from "../contracts/every-shard.ts";
 import { faultError, promisedReply, promisedResult } from "../contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../contracts/request-api.ts";
 import { keyError } from "../replica/request-limits.ts";
@@ -307,9 +309,11 @@ export class CacheApi {
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
     const command = clearing(this.#shardApi, 0);
     const removed = await allWrites(
-      this.#askEveryShard(
-        (shard, sink) => this.#shardApi.write(shard, command, this.#timeoutMs(options), sink),
-        options,
+      this.#shardApi.shardMap.ids.map((shard) =>
+        promisedReply(
+          (sink) => this.#shardApi.write(shard, command, this.#timeoutMs(options), sink),
+          options.signal,
+        ),
       ),
     ).finally(() => this.#tellWritten(null));
     return removed.reduce<number>((sum, count) => sum + (count as number), 0);
@@ -348,14 +352,7 @@ export class CacheApi {
     ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
     options: CallOptions,
   ): Promise<Reply[]> {
-    return Promise.all(this.#askEveryShard(ask, options));
-  }
-
-  #askEveryShard(
-    ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
-    options: CallOptions,
-  ): Promise<Reply>[] {
-    return this.#shardApi.shardMap.ids.map((shard) =>
+    return askEveryShard(this.#shardApi, (shard) =>
       promisedReply((sink) => ask(shard, sink), options.signal),
     );
   }

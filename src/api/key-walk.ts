@@ -29,19 +29,17 @@ function globOf(prefix: string): string {
 }
 
 async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
-  for (
-    let shard: ShardId | null = router.shardMap.first;
-    shard !== null;
-    shard = router.shardMap.next(shard)
-  ) {
-    const asked = shard;
-    let position = 0;
-    do {
-      const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
-      const reply = await promisedReply((sink) => router.read(asked, scan, "linearizable", TIMEOUT_MS, sink));
-      const [next, keys] = reply as readonly [number, readonly string[]];
-      for (const key of keys) yield textFromBinary(key);
-      position = next;
-    } while (position !== 0);
+  let map = router.shardMap;
+  let position = 0;
+  for (let shard: ShardId | null = map.first; shard !== null; ) {
+    const asked: ShardId = shard;
+    const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
+    const reply = await promisedReply((sink) => router.read(asked, scan, "linearizable", TIMEOUT_MS, sink));
+    const [next, keys] = reply as readonly [number, readonly string[]];
+    for (const key of keys) yield textFromBinary(key);
+    const hasMerged = router.shardMap.hasMergedSince(map);
+    map = router.shardMap;
+    position = hasMerged ? 0 : next;
+    if (position === 0) shard = hasMerged ? map.first : map.next(asked);
   }
 }

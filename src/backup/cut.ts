@@ -84,10 +84,10 @@ export async function* readEventual({ eventual }: BackupNode): AsyncGenerator<Hi
 
 async function highestRevision(node: BackupNode): Promise<number> {
   const { router, options } = node;
-  const { ids } = router.shardMap;
+  const { ids, version } = router.shardMap;
   const replies = await Promise.all(
     ids.map((shard) => promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink))),
   );
-  if (router.shardMap.count !== ids.length) return highestRevision(node);
+  if (router.shardMap.version !== version) return highestRevision(node);
   return Math.max(...replies.map((reply) => Number(replyArray(reply)[2])));
 }

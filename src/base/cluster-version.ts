@@ -168,6 +168,8 @@ export const SINCE = Object.freeze({
   scaledLimits: 5,
   /** Doublings while a cluster restores its backup. */
   splitsInRestore: 5,
+  /** Merges of shards: their map commands, log operations and change record, and layout versions. Per connection: following them. */
+  shardMerges: 5,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

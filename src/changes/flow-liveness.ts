@@ -43,7 +43,7 @@ export class FlowLiveness {
     this.#router = router;
     this.#clock = clock;
     this.#onUnproven = onUnproven;
-    this.#addShards(clock.nowMs());
+    this.#followLayout(clock.nowMs());
     this.#timer = clock.setTimer(CHECK_MS, () => this.#check());
   }
 
@@ -51,8 +51,13 @@ export class FlowLiveness {
     this.#timer.cancel();
   }
 
-  /** A child is proven as far as its parent is. */
-  #addShards(nowMs: number): void {
+  /** After a split a child is proven as far as its parent is, and after a merge a parent no further than its child. */
+  #followLayout(nowMs: number): void {
+    const { count } = this.#router.shardMap;
+    for (const { id, provenMs } of this.#shards.splice(count)) {
+      const parent = this.#shards[id % count] as ShardProof;
+      parent.provenMs = Math.min(parent.provenMs, provenMs);
+    }
     const known = this.#shards.length;
     for (const id of this.#router.shardMap.ids.slice(known))
       this.#shards.push({
@@ -66,7 +71,7 @@ export class FlowLiveness {
   #check(): void {
     this.#timer = this.#clock.setTimer(CHECK_MS, () => this.#check());
     const nowMs = this.#clock.nowMs();
-    this.#addShards(nowMs);
+    this.#followLayout(nowMs);
     for (const shard of this.#shards)
       if (!shard.isAsking && nowMs - shard.provenMs >= ASK_AFTER_MS) void this.#prove(shard);
     if (this.#shards.every(({ provenMs }) => nowMs - provenMs < UNPROVEN_MS_MAX - CHECK_MS)) return;

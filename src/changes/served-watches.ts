@@ -5,15 +5,22 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { Replicas } from "../replica/shard-service.ts";
-import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
-import { type PastSplit, writePastSplits } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
 import { PrefixIndex } from "./prefix-index.ts";
-import { OP_CHANGE, OP_ENDED, OP_NOTE, OP_STARTED, writeChange } from "./watch-frames.ts";
+import {
+  OP_CHANGE,
+  OP_ENDED,
+  OP_NOTE,
+  OP_STARTED,
+  type SourceState,
+  sourceStateOf,
+  writeChange,
+  writeSourceState,
+} from "./watch-frames.ts";
 
 /** Watches served to other nodes over one link. */
 const SERVED_PER_CHANNEL_MAX = 10_000;
@@ -112,32 +119,37 @@ export class ServedWatches {
       return;
     }
     const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
-    const { past } = machine.cache.splitter.state;
-    const missesChild =
-      next !== 0 && past.some(({ revision }) => revision >= next - 1) && !followsSplits(channel);
-    if (missed === "compacted" || missesChild) {
+    const state = sourceStateOf(machine.cache);
+    const isAhead = ({ revision }: { readonly revision: number }): boolean =>
+      next !== 0 && revision >= next - 1;
+    const missesSplit = state.splits.some(isAhead) && channel.terms.protocol < SINCE.shardSplits;
+    const missesMerge =
+      (state.merges.some(isAhead) || machine.cache.merger.state.isRetired) &&
+      channel.terms.protocol < SINCE.shardMerges;
+    if (missed === "compacted" || missesSplit || missesMerge) {
       this.#end(channel, id, true);
       return;
     }
-    if (!this.#sendStart(served, next === 0 ? machine.cache.revision : next - 1, past)) return;
+    if (!this.#sendStart(served, next === 0 ? state : { ...state, revision: next - 1 })) return;
     this.#keep(served);
     for (const change of missed) {
       if (change.type !== "clear" && !change.key.startsWith(served.prefix)) continue;
       if (!this.#send(served, change)) return;
     }
-    if (missed.length > 0 && past.length > 0) this.#sendStart(served, machine.cache.revision, past);
+    if (missed.length > 0 && machine.cache.layoutVersion !== 0) this.#sendStart(served, state);
   }
 
-  /** The replica of `shard` here may have split. */
-  onSplit(shard: ShardId, { revision, splitter }: CacheMachine): void {
+  /** The replica of `shard` here may have split or merged. */
+  onLayout(shard: ShardId, state: SourceState): void {
+    const needed = state.halvings > 0 ? SINCE.shardMerges : SINCE.shardSplits;
     this.#byShard.get(shard)?.forEach((served) => {
-      if (followsSplits(served.channel)) this.#sendStart(served, revision, splitter.state.past);
+      if (served.channel.terms.protocol >= needed) this.#sendStart(served, state);
       else this.#end(served.channel, served.id, true);
     });
   }
 
   /** Whether it went; if not, the watch has ended. */
-  #sendStart({ channel, id }: Served, revision: number, splits: readonly PastSplit[]): boolean {
+  #sendStart({ channel, id }: Served, state: SourceState): boolean {
     const writer = channel.beginFrame(FRAME_WATCH);
     if (writer === null) {
       this.#end(channel, id, false);
@@ -145,8 +157,7 @@ export class ServedWatches {
     }
     writer.u8(OP_STARTED);
     writer.varint(id);
-    writer.varint(revision);
-    if (splits.length > 0 && followsSplits(channel)) writePastSplits(writer, splits);
+    writeSourceState(writer, state, channel.terms.protocol);
     channel.endFrame();
     return true;
   }
@@ -206,8 +217,4 @@ export class ServedWatches {
     index?.delete(served.prefix, served);
     if (index?.isEmpty === true) this.#byShard.delete(served.shard);
   }
-}
-
-function followsSplits({ terms }: Channel): boolean {
-  return terms.protocol >= SINCE.shardSplits;
 }

@@ -1,5 +1,9 @@
 /** What two nodes say to each other about a watched shard: the bodies of WATCH frames. Each begins with its operation and the watcher's number. */
+import { SINCE } from "../base/cluster-version.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change } from "../shard/change.ts";
+import { type PastMerge, readHalvings, readPastMerges, writePastMerges } from "../shard/merge/merge-state.ts";
+import { type PastSplit, readPastSplits, writePastSplits } from "../shard/split/split-state.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
@@ -10,12 +14,50 @@ export const OP_SUBSCRIBE = 1;
 export const OP_CANCEL = 2;
 /** To the watcher: a {@link Change}. */
 export const OP_CHANGE = 3;
-/** To the watcher: the revision after which it is told everything, and then the splits of the shard if it has any. Sent again after a split. */
+/** To the watcher: a {@link SourceState}. Sent again after a split or a merge. */
 export const OP_STARTED = 4;
 /** To the watcher: whether what it asked for is gone for good; then, only to a user who may not watch the prefix, the reason. */
 export const OP_ENDED = 5;
 /** To the watcher, if it wants them: a key, and what Redis tells of it although it is no change. */
 export const OP_NOTE = 6;
+
+/** How far a source has told its changes, and how its shard has come to be. */
+export interface SourceState {
+  readonly revision: number;
+  readonly splits: readonly PastSplit[];
+  readonly halvings: number;
+  readonly merges: readonly PastMerge[];
+}
+
+export function sourceStateOf({ revision, splitter, merger }: CacheMachine): SourceState {
+  return {
+    revision,
+    splits: splitter.state.past,
+    halvings: merger.state.halvings,
+    merges: merger.state.past,
+  };
+}
+
+/** Leaves out what a watcher that speaks `protocol` cannot read. */
+export function writeSourceState(writer: ByteWriter, state: SourceState, protocol: number): void {
+  const { revision, splits, halvings, merges } = state;
+  const tellsMerges = halvings > 0 && protocol >= SINCE.shardMerges;
+  writer.varint(revision);
+  if (tellsMerges || (splits.length > 0 && protocol >= SINCE.shardSplits)) writePastSplits(writer, splits);
+  if (!tellsMerges) return;
+  writer.varint(halvings);
+  writePastMerges(writer, merges);
+}
+
+/** Throws `WireError`. */
+export function readSourceState(reader: ByteReader): SourceState {
+  return {
+    revision: reader.varint(),
+    splits: reader.remaining > 0 ? readPastSplits(reader) : [],
+    halvings: reader.remaining > 0 ? readHalvings(reader) : 0,
+    merges: reader.remaining > 0 ? readPastMerges(reader) : [],
+  };
+}
 
 /** Only extended at the end, because a position is an encoding. */
 const CHANGE_TYPES = ["put", "delete", "expire", "evict", "clear", "update"] as const;

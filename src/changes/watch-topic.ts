@@ -3,10 +3,13 @@ import { databaseOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { Change } from "../shard/change.ts";
+import type { PastMerge } from "../shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
+import type { MergeGate } from "./merge-gate.ts";
 import type { WatchChange, WatchFeed } from "./watch-feed.ts";
+import type { SourceState } from "./watch-frames.ts";
 
 /** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
 export type FlowSource = "here" | "elsewhere" | "nowhere";
@@ -18,8 +21,8 @@ export interface ChangeSink {
   noted?(key: string, note: string): void;
   /** The changes of `shard` come from somewhere else from now on. */
   sourceChanged?(shard: ShardId, source: FlowSource): void;
-  /** `shard` has split. The changes of its child follow. */
-  split?(shard: ShardId): void;
+  /** `shard` has split, or has absorbed its child. The changes of their keys go on. */
+  resharded?(shard: ShardId): void;
   /** Changes may have been missed, and no more come. */
   ended(): void;
 }
@@ -30,6 +33,10 @@ export interface Topic {
   readonly feed: WatchFeed;
   /** Hears what the feed would have carried; null: programs read the feed. */
   readonly sink: ChangeSink | null;
+  /** By shard, the revision after which the watch was asked to begin. */
+  readonly from: Readonly<Record<number, number>>;
+  /** Of the cluster when the watch began. */
+  readonly halvings: number;
   /** By shard. A child may have none until its parent has told of the split. */
   readonly followers: Follower[];
   /** Followers that do not know yet where they begin. */
@@ -52,6 +59,8 @@ export interface Follower {
   from: number | null;
   /** It counts as unstarted. */
   isUnstarted: boolean;
+  /** null until its shard has absorbed a child. */
+  gate: MergeGate | null;
 }
 
 export function loseSource(follower: Follower): void {
@@ -61,9 +70,14 @@ export function loseSource(follower: Follower): void {
 
 /** Everything up to `revision` was delivered, or is not wanted. */
 export function startAt(follower: Follower, revision: number): void {
-  const { topic, seen, isUnstarted } = follower;
-  follower.seen = Math.max(seen ?? 0, revision);
+  follower.seen = Math.max(follower.seen ?? 0, revision);
   follower.from ??= revision;
+  markStarted(follower);
+}
+
+/** The watch no longer waits for `follower` to begin. */
+export function markStarted(follower: Follower): void {
+  const { topic, isUnstarted } = follower;
   follower.isUnstarted = false;
   if (isUnstarted && --topic.unstarted === 0) topic.feed.begin();
 }
@@ -76,7 +90,7 @@ export function addFollower(
   seen: number | null,
   isUnstarted: boolean,
 ): Follower {
-  const follower = { id, topic, shard, seen, source: null, tries: 0, from: seen, isUnstarted };
+  const follower = { id, topic, shard, seen, source: null, tries: 0, from: seen, isUnstarted, gate: null };
   if (isUnstarted) topic.unstarted++;
   topic.followers[shard] = follower;
   return follower;
@@ -95,6 +109,21 @@ export function newChildren(
     .map((split) => [childOf({ shard, shardCount: split.shardCount }), split.revision] as const)
     .filter(([child, bornAt]) => bornAt <= revision && topic.followers[child] === undefined)
     .map(([child, bornAt]) => [child, from !== null && bornAt >= from ? bornAt : null]);
+}
+
+/** The revision after which the child of `merge` is to be followed if it has no follower yet. null: the watch began without it. */
+export function childStart(
+  { topic, shard, from }: Follower,
+  { shardCount, splitRevision }: PastMerge,
+): number | null {
+  const asked = topic.from[shard + shardCount] ?? null;
+  const wasBornSince = splitRevision !== null && from !== null && splitRevision >= from;
+  return wasBornSince ? Math.max(splitRevision, asked ?? 0) : asked;
+}
+
+/** Whether `follower` cannot begin at this source, because it has yet to absorb a child that the watch does not follow. */
+export function lacksChild({ topic, seen }: Follower, { halvings }: SourceState): boolean {
+  return seen === null && halvings < topic.halvings;
 }
 
 /** Whether `change` was not delivered before; it is now. */

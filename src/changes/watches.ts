@@ -4,10 +4,10 @@
  * Watchers of one prefix that want what comes next share all of this.
  *
  * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
- * the watch ends with CREMA_WATCH_LAGGED.
+ * the watch ends with CREMA_WATCH_LAGGED. The changes of a key keep their order over splits and merges.
  */
 import { CremaError } from "../base/errors.ts";
-import type { NodeId, ShardId } from "../base/ids.ts";
+import { type NodeId, type ShardId, shardId } from "../base/ids.ts";
 import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import { parentOf } from "../placement/shard-tree.ts";
@@ -15,12 +15,13 @@ import type { Clock, Timer } from "../ports/clock.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { barredError } from "../routing/pending-request.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
-import { type PastSplit, readPastSplits } from "../shard/split/split-state.ts";
+import type { PastMerge } from "../shard/merge/merge-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
+import { MergeGate } from "./merge-gate.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { ServedWatches, type WatchScreen } from "./served-watches.ts";
 import { SourcePositions } from "./source-positions.ts";
@@ -33,17 +34,23 @@ import {
   OP_STARTED,
   OP_SUBSCRIBE,
   readChange,
+  readSourceState,
+  type SourceState,
+  sourceStateOf,
 } from "./watch-frames.ts";
 import { WatchPace } from "./watch-pace.ts";
 import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
 import {
   addFollower,
   type ChangeSink,
+  childStart,
   type Follower,
   isHidden,
   isNews,
+  lacksChild,
   lagged,
   loseSource,
+  markStarted,
   newChildren,
   startAt,
   type Topic,
@@ -54,6 +61,8 @@ export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 
 /** How often a shard without a source is tried again. */
 const RETRY_MS = 200;
+/** A child that no replica has served for so long after its merge is gone. */
+const MERGED_CHILD_WAIT_MS = 5_000;
 const DENIAL_BYTES_MAX = 4_096;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
@@ -163,7 +172,7 @@ export class Watches {
 
   async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
     const source = followers[shard]?.source ?? null;
-    if (source === null) return null;
+    if (source === null || followers[shard]?.gate?.awaited !== undefined) return null;
     if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
     return this.#positions.ask(source, this.#nextId++, shard, prefix);
   }
@@ -193,7 +202,12 @@ export class Watches {
     let told: WatchChange | null = null;
     const tell = (topic: Topic): void => {
       const follower = topic.followers[shard];
-      if (follower?.source !== "local" || !isNews(follower, change)) return;
+      if (follower?.source !== "local") return;
+      if (follower.gate?.awaited !== undefined) {
+        this.#deliver(follower, change);
+        return;
+      }
+      if (!isNews(follower, change)) return;
       if (topic.sink !== null) {
         topic.sink.changed(change, shard);
         return;
@@ -222,15 +236,17 @@ export class Watches {
     this.#served.onReplicaChanged(shard);
   }
 
-  /** This node's replica of `shard` may have split. */
-  onSplit(shard: ShardId): void {
+  /** This node's replica of `shard` may have split or merged. */
+  onLayout(shard: ShardId): void {
     const cache = this.#node.shards.machine(shard)?.cache;
     if (cache === undefined) return;
-    this.#served.onSplit(shard, cache);
+    const state = sourceStateOf(cache);
+    this.#served.onLayout(shard, state);
     this.#topics.forEach(({ followers }) => {
       const follower = followers[shard];
-      if (follower?.source === "local") this.#reach(follower, cache.revision, cache.splitter.state.past);
+      if (follower?.source === "local") this.#reach(follower, state);
     });
+    if (state.halvings > 0 && this.#retryTimer !== null) this.#retry();
   }
 
   channelClosed(channel: Channel): void {
@@ -306,8 +322,9 @@ export class Watches {
   }
 
   #newTopic(prefix: string, from: Readonly<Record<number, number>>, sink: ChangeSink | null = null): Topic {
-    const topic: Topic = { prefix, feed: new WatchFeed(), sink, followers: [], unstarted: 0 };
     const { ids, layout } = this.#node.shardMap();
+    const { halvings = 0 } = layout;
+    const topic: Topic = { prefix, feed: new WatchFeed(), sink, from, halvings, followers: [], unstarted: 0 };
     // Whether a child that `from` omits has changed since is known only to its parent.
     const deferred = new Set<ShardId | null>();
     for (const shard of ids) {
@@ -330,10 +347,15 @@ export class Watches {
 
   #connect(follower: Follower): void {
     const { topic } = follower;
-    // An earlier shard may have ended the watch.
-    if (topic.feed.readers.size === 0) return;
+    // An earlier shard may have ended the watch, or have absorbed this one.
+    if (topic.feed.readers.size === 0 || topic.followers[follower.shard] !== follower) return;
     const machine = this.#node.shards.machine(follower.shard);
-    if (machine !== undefined && this.#node.shards.canReadLocally(follower.shard)) {
+    const state = machine === undefined ? null : sourceStateOf(machine.cache);
+    if (machine !== undefined && state !== null && this.#node.shards.canReadLocally(follower.shard)) {
+      if (lacksChild(follower, state)) {
+        this.#armRetry();
+        return;
+      }
       const missed = follower.seen === null ? [] : machine.cache.changesSince(follower.seen);
       if (missed === "compacted") {
         topic.feed.fail(lagged(follower));
@@ -341,8 +363,9 @@ export class Watches {
       }
       this.#remote.delete(follower.id);
       follower.source = "local";
+      this.#learnMerges(follower, state);
       for (const change of missed) this.#deliver(follower, change);
-      this.#reach(follower, machine.cache.revision, machine.cache.splitter.state.past);
+      this.#reach(follower, state);
       topic.sink?.sourceChanged?.(follower.shard, "here");
       return;
     }
@@ -378,7 +401,14 @@ export class Watches {
       return;
     }
     if (operation === OP_STARTED) {
-      this.#reach(follower, reader.varint(), reader.remaining > 0 ? readPastSplits(reader) : []);
+      const state = readSourceState(reader);
+      if (lacksChild(follower, state)) {
+        this.#cancel(channel, id);
+        follower.source = null;
+        this.#armRetry();
+        return;
+      }
+      this.#reach(follower, state);
       follower.tries = 0;
       follower.topic.sink?.sourceChanged?.(follower.shard, "elsewhere");
     } else if (operation === OP_CHANGE) {
@@ -394,32 +424,85 @@ export class Watches {
     }
   }
 
-  /** `follower` has delivered everything up to `revision`. It hands the keys that its shard has split off by then to new followers. */
-  #reach(follower: Follower, revision: number, splits: readonly PastSplit[]): void {
-    const { topic, shard, isUnstarted } = follower;
-    const children = newChildren(follower, revision, splits).map(([child, seen]) =>
-      addFollower(topic, this.#nextId++, child, seen, isUnstarted),
-    );
-    startAt(follower, revision);
-    if (children.length > 0) topic.sink?.split?.(shard);
-    for (const child of children) this.#connect(child);
+  /** `follower` has had everything up to the revision of `state`. It hands the keys that its shard has split off by then to new followers. */
+  #reach(follower: Follower, state: SourceState): void {
+    const { topic, shard } = follower;
+    const { revision, splits } = state;
+    this.#learnMerges(follower, state);
+    follower.seen = Math.max(follower.seen ?? 0, revision);
+    this.#inOrder(follower, revision, () => {
+      const children = newChildren(follower, revision, splits).map(([child, seen]) =>
+        addFollower(topic, this.#nextId++, child, seen, follower.isUnstarted),
+      );
+      startAt(follower, revision);
+      if (children.length > 0) topic.sink?.resharded?.(shard);
+      for (const child of children) this.#connect(child);
+    });
+    if (state.halvings > 0) for (const each of Object.values(topic.followers)) this.#completeMerges(each);
+  }
+
+  #learnMerges(follower: Follower, { revision, merges }: SourceState): void {
+    if (merges.length === 0) return;
+    follower.gate ??= new MergeGate();
+    const earlier = follower.gate.learn(merges, follower.from ?? revision, this.#node.clock.nowMs());
+    for (const merge of earlier) this.#dropChild(follower, merge);
+  }
+
+  /** Lets `parent` go on past each merge whose child has delivered all its changes. */
+  #completeMerges(parent: Follower): void {
+    const { topic, gate } = parent;
+    for (let merge = gate?.awaited; gate !== null && merge !== undefined; merge = gate.awaited) {
+      const shard = shardId(parent.shard + merge.shardCount);
+      const child = topic.followers[shard];
+      const seen = child === undefined ? childStart(parent, merge) : child.seen;
+      const isComplete = seen === null || (seen >= merge.childRevision && child?.gate?.awaited === undefined);
+      if (!isComplete) {
+        if (child === undefined) this.#connect(addFollower(topic, this.#nextId++, shard, seen, false));
+        return;
+      }
+      this.#dropChild(parent, merge);
+      topic.sink?.resharded?.(parent.shard);
+      gate.open();
+    }
+  }
+
+  /** Ends the followers of the shards that `merge` has absorbed. Those of a later split have higher revisions. */
+  #dropChild({ topic, shard }: Follower, { shardCount, childRevision }: PastMerge): void {
+    if ((topic.followers[shard + shardCount]?.seen ?? 0) > childRevision) return;
+    for (const follower of Object.values(topic.followers)) {
+      const isAbsorbed = follower.shard % (2 * shardCount) === shard + shardCount;
+      if (!isAbsorbed || (follower.seen ?? 0) > childRevision) continue;
+      delete topic.followers[follower.shard];
+      this.#disconnect(follower);
+      markStarted(follower);
+    }
+  }
+
+  #inOrder(follower: Follower, revision: number, run: () => void): void {
+    if (follower.gate === null) run();
+    else follower.gate.pass(revision, run);
+    if (follower.gate?.isFull === true) follower.topic.feed.fail(lagged(follower));
   }
 
   #deliver(follower: Follower, change: Change): void {
     const { topic, shard } = follower;
     if (!isNews(follower, change)) return;
     if (change.type !== "clear" && !change.key.startsWith(topic.prefix)) return;
-    if (topic.sink !== null) topic.sink.changed(change, shard);
-    else if (!isHidden(change)) topic.feed.push(watchChange(shard, change));
+    this.#inOrder(follower, change.revision, () => {
+      if (topic.sink !== null) topic.sink.changed(change, shard);
+      else if (!isHidden(change)) topic.feed.push(watchChange(shard, change));
+    });
   }
 
   #drop(topic: Topic): void {
     this.#topics.delete(topic.prefix, topic);
     if (this.#shared.get(topic.prefix) === topic) this.#shared.delete(topic.prefix);
-    for (const { id, source } of Object.values(topic.followers)) {
-      this.#remote.delete(id);
-      if (source !== null && source !== "local") this.#cancel(source, id);
-    }
+    for (const follower of Object.values(topic.followers)) this.#disconnect(follower);
+  }
+
+  #disconnect({ id, source }: Follower): void {
+    this.#remote.delete(id);
+    if (source !== null && source !== "local") this.#cancel(source, id);
   }
 
   #cancel(source: Channel, id: number): void {
@@ -438,7 +521,13 @@ export class Watches {
   #retry(): void {
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
-    this.#topics.forEach(({ followers }) => {
+    const lateMs = this.#node.clock.nowMs() - MERGED_CHILD_WAIT_MS;
+    this.#topics.forEach(({ followers, feed }) => {
+      for (const { shard, gate } of Object.values(followers)) {
+        const child =
+          gate?.awaited && gate.sinceMs < lateMs ? followers[shard + gate.awaited.shardCount] : undefined;
+        if (child?.source === null) feed.fail(lagged(child));
+      }
       for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
     });
   }

@@ -30,6 +30,11 @@ export function answerUser(
   server: ChangeServer,
   request: ChangeRequest,
   { id, user }: Login,
+  speaks: number,
 ): Promise<unknown> {
-  return server.answer({ ...request, consumer: `login ${id} ${request.consumer}` }, readRightsOf(user));
+  return server.answer(
+    { ...request, consumer: `login ${id} ${request.consumer}` },
+    readRightsOf(user),
+    speaks,
+  );
 }

@@ -13,6 +13,7 @@ import { FRAME_CALL, FRAME_MESSAGES, FRAME_REQUESTS, FRAME_WATCH } from "../wire
 import { WireError } from "../wire/wire-error.ts";
 import { ClientMessages } from "./client-messages.ts";
 import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
+import type { OlderClients } from "./older-clients.ts";
 import { type UserServingNode, userFrames } from "./serve-user.ts";
 
 const OPEN_METHODS: ReadonlySet<string> = new Set([
@@ -26,6 +27,7 @@ export interface ServingNode extends OldClientDeps, UserServingNode {
   readonly links: PeerLinks;
   readonly turns: TurnWatch;
   readonly messages: PubSub;
+  readonly olderClients: OlderClients;
   readonly router: UserServingNode["router"] & Pick<Router, "refusal">;
 }
 
@@ -41,6 +43,7 @@ export function serveClients(node: ServingNode): void {
     const oldClient = channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel) : null;
     const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
     let messages: ClientMessages | undefined;
+    node.olderClients.opened(channel);
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
@@ -60,6 +63,7 @@ export function serveClients(node: ServingNode): void {
       watches.channelClosed(channel);
       messages?.close();
       oldClient?.close();
+      node.olderClients.closed(channel);
     };
   });
 }

@@ -34,6 +34,7 @@ const KNOWN_SESSIONS_MAX = 8_192;
 type Interception = (sink: AttemptSink) => void;
 
 export interface UserRequestsDeps {
+  readonly control: { readonly map: { readonly shardCount: number } | null };
   readonly shards: Replicas;
   readonly router: Pick<Router, "read" | "write" | "shardMap">;
 }
@@ -168,7 +169,9 @@ export class UserRequests implements RequestTarget {
 
   /** Leaders contact these shards to finish a transaction that the client has left. */
   #denialOfShards(shards: readonly ShardId[]): Denial {
-    const count = this.#node.router.shardMap.ids.length;
+    const { router, control } = this.#node;
+    // A shard that is about to merge still finishes its transactions.
+    const count = Math.max(router.shardMap.count, control.map?.shardCount ?? 0);
     const isValid = shards.length > 0 && shards.length <= count && shards.every((shard) => shard < count);
     return isValid ? null : "the transaction names invalid shards";
   }

@@ -34,6 +34,7 @@ import { remoteKeyspaces } from "../eventual-api/remote-keyspaces.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Streams } from "../ports/network.ts";
+import { termInGeneration } from "../raft/generations.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { Forwarding } from "../routing/forwarding.ts";
 import { Router } from "../routing/router.ts";
@@ -275,9 +276,9 @@ export class ClusterClient {
       if (members.has(nodeId)) this.links.setPeer(nodeId, address);
     this.router.followLayout();
     // Who should lead mostly does, and who does not says who does.
-    for (const [shard, { wanted }] of map.shards.entries())
-      if (shard >= (previous?.shardCount ?? 0))
-        this.#leaders.learn(groupOfShard(shardId(shard)), wanted[0] ?? null, 0);
+    for (const [shard, { wanted, generation = 0 }] of map.shards.entries())
+      if (shard >= (previous?.shardCount ?? 0) || generation > (previous?.shards[shard]?.generation ?? 0))
+        this.#leaders.learn(groupOfShard(shardId(shard)), wanted[0] ?? null, termInGeneration(generation, 0));
   }
 
   /** A shard that is not in the map yet was announced by a response, and the last fetch may have reached a member that lags. */
@@ -340,7 +341,7 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   canReadLocally: () => false,
   group: () => undefined,
   machine: () => undefined,
-  newestShardCount: 0,
+  newestLayout: 0,
   propose: (_shard, _command, sink) => sink.dropped("not-leader"),
   proposeBatch: (_shard, { count }, sink) => refuseAll(count, sink),
   read: (_shard, _query, sink) => sink.dropped("not-leader"),

@@ -1,7 +1,7 @@
 /** The cluster map as a client may see it. */
 import { SINCE } from "../base/cluster-version.ts";
 import type { ClusterMap } from "./cluster-map.ts";
-import { withoutSplits } from "./legacy/unsplit-map.ts";
+import { withoutMerges, withoutSplits } from "./legacy/unsplit-map.ts";
 import { ANCESTORS } from "./settings/restore-state.ts";
 import { settingsForClients } from "./settings/rule-state.ts";
 
@@ -12,7 +12,12 @@ export function needsClientCopy(map: ClusterMap, speaks: number): boolean {
 
 /** A client must not see password hashes, and refuses a map with a field or cluster version that it does not know. */
 export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
-  const { shared, raisedFrom: _, recoveries, ...forClients } = map;
+  const {
+    shared,
+    raisedFrom: _,
+    recoveries,
+    ...forClients
+  } = speaks >= SINCE.shardMerges ? map : withoutMerges(map);
   const hasRules = shared !== undefined && shared.placement.size > 0 && speaks >= SINCE.placementRules;
   const ancestors = speaks >= SINCE.backupClaims ? shared?.restore.get(ANCESTORS) : undefined;
   const restore = new Map(ancestors === undefined ? [] : [[ANCESTORS, ancestors]]);

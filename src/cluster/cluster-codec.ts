@@ -19,6 +19,7 @@ import {
   SYSTEM_VOTERS_MAX,
   WORKERS_MAX,
 } from "../base/limits.ts";
+import { HALVINGS_MAX, isLayoutVersion } from "../placement/layout-version.ts";
 import { isDoubled } from "../placement/shard-tree.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -33,7 +34,7 @@ import type {
   ShardPlacement,
   SplitProgress,
 } from "./cluster-map.ts";
-import type { MapCommand, WantedReplicas } from "./map-command.ts";
+import { type MapCommand, MERGE_STEPS, type WantedReplicas } from "./map-command.ts";
 import { LOST_ADDRESSES_MAX, RECOVERIES_KEPT } from "./recovery/timeline.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { readChanges, readSettings, writeChanges, writeSettings } from "./settings/shared-settings.ts";
@@ -57,7 +58,11 @@ const COMMANDS: readonly MapCommand["type"][] = [
   "set-shard-target",
   "double-shards",
   "end-doubling",
+  "advance-merge",
+  "follow-layout",
 ];
+/** What a split or a merge is doing. Only extended at the end, because a position is an encoding. */
+const PHASES = [{}, { isDoubling: true }, { mergePhase: "copying" }, { mergePhase: "halving" }] as const;
 /** Least bytes of an identity, and of a shard's placement: what a count is checked against. */
 const IDENTITY_BYTES_MIN = 8 + 8 + 1 + 2 + 1 + 1 + 8 + 2 + 2;
 const NODE_BYTES = 8;
@@ -72,8 +77,10 @@ const WORKERS = 8;
 /** `foundingShards` follows, after the workers; and then the split in progress. */
 const HAS_SPLIT = 16;
 const SPLITTING = 32;
-/** The recoveries follow last. */
+/** The recoveries follow. */
 const RECOVERED = 64;
+/** `halvings` and the generation of each shard follow last. */
+const HAS_MERGED = 128;
 
 export function encodeMap(map: ClusterMap): Uint8Array {
   const writer = new ByteWriter(1_024);
@@ -99,7 +106,8 @@ export function encodeMap(map: ClusterMap): Uint8Array {
     (map.members.some(({ worker }) => worker !== undefined) ? WORKERS : 0) |
     (map.foundingShards === undefined ? 0 : HAS_SPLIT) |
     (map.split === undefined ? 0 : SPLITTING) |
-    (map.recoveries === undefined ? 0 : RECOVERED);
+    (map.recoveries === undefined ? 0 : RECOVERED) |
+    (map.halvings === undefined ? 0 : HAS_MERGED);
   if (flags !== 0) writer.u8(flags);
   if (map.shared !== undefined) writeSettings(writer, map.shared);
   if (map.raisedFrom !== undefined) writer.u8(map.raisedFrom);
@@ -108,6 +116,10 @@ export function encodeMap(map: ClusterMap): Uint8Array {
   if (map.split !== undefined) writeSplit(writer, map.split);
   if (map.recoveries !== undefined) writer.varint(map.recoveries.length);
   for (const record of map.recoveries ?? []) writeRecovery(writer, record);
+  if (map.halvings !== undefined) {
+    writer.varint(map.halvings);
+    for (const { generation = 0 } of map.shards) writer.varint(generation);
+  }
   return writer.take();
 }
 
@@ -139,7 +151,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
           reader,
           reader.u8(),
           CRC16,
-          CRC16 | SHARED | RAISED | WORKERS | HAS_SPLIT | SPLITTING | RECOVERED,
+          CRC16 | SHARED | RAISED | WORKERS | HAS_SPLIT | SPLITTING | RECOVERED | HAS_MERGED,
         )
       : 0;
   const shared = (flags & SHARED) === 0 ? {} : sharedFields(readSettings(reader));
@@ -153,6 +165,14 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     (flags & RECOVERED) === 0
       ? {}
       : { recoveries: Array.from({ length: reader.count(11, RECOVERIES_KEPT) }, () => readRecovery(reader)) };
+  const merged =
+    (flags & HAS_MERGED) === 0 ? {} : { halvings: within(reader, reader.varint(), 1, HALVINGS_MAX) };
+  for (const [at, placement] of merged.halvings === undefined ? [] : shards.entries()) {
+    const generation = within(reader, reader.varint(), 0, merged.halvings ?? 0);
+    if (generation > 0) shards[at] = { ...placement, generation };
+  }
+  if (splitting.split?.mergePhase !== undefined && shardCount % 2 !== 0)
+    reader.fail("invalid merge of shards");
   reader.expectEnd();
   const settings = { rebalancePaused };
   return {
@@ -162,6 +182,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
     ...founding,
     ...splitting,
     ...recovered,
+    ...merged,
     version,
     clusterVersion,
     placementVersion,
@@ -239,6 +260,13 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
     case "end-doubling":
       writer.varint(command.shardCount);
       break;
+    case "advance-merge":
+      writer.u8(MERGE_STEPS.indexOf(command.step));
+      writer.varint(command.layoutVersion);
+      break;
+    case "follow-layout":
+      writer.varint(command.layoutVersion);
+      break;
     default:
       unreachable(command);
   }
@@ -257,6 +285,7 @@ export function decodeMapCommand(bytes: Uint8Array): MapCommand {
 export function versionOf(command: MapCommand): number {
   if (command.type === "raise-cluster-version") return command.clusterVersion;
   if ("record" in command) return SINCE.timelines;
+  if ("layoutVersion" in command) return SINCE.shardMerges;
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
@@ -334,6 +363,12 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       return { type, from: readCount(reader), hasHappened: reader.bool() };
     case "end-doubling":
       return { type, shardCount: readCount(reader) };
+    case "advance-merge": {
+      const step = MERGE_STEPS[reader.u8()] ?? reader.fail("unknown step of a merge");
+      return { type, step, layoutVersion: readLayoutVersion(reader) };
+    }
+    case "follow-layout":
+      return { type, layoutVersion: readLayoutVersion(reader) };
     case undefined:
       throw new WireError("unknown map command", reader.offset - 1);
     default:
@@ -363,14 +398,29 @@ function readRecovery(reader: ByteReader): RecoveryRecord {
   };
 }
 
-function writeSplit(writer: ByteWriter, { target, isPaused, isDoubling }: SplitProgress): void {
+function writeSplit(writer: ByteWriter, { target, isPaused, isDoubling, mergePhase }: SplitProgress): void {
   writer.varint(target);
   writer.bool(isPaused);
-  writer.bool(isDoubling);
+  writer.u8(
+    mergePhase === undefined
+      ? Number(isDoubling)
+      : PHASES.findIndex((phase) => "mergePhase" in phase && phase.mergePhase === mergePhase),
+  );
 }
 
 function readSplit(reader: ByteReader): SplitProgress {
-  return { target: readCount(reader), isPaused: reader.bool(), isDoubling: reader.bool() };
+  const [target, isPaused] = [readCount(reader), reader.bool()];
+  return {
+    target,
+    isPaused,
+    isDoubling: false,
+    ...(PHASES[reader.u8()] ?? reader.fail("unknown phase of a split")),
+  };
+}
+
+function readLayoutVersion(reader: ByteReader): number {
+  const version = reader.varint();
+  return isLayoutVersion(version) ? version : reader.fail("invalid version of the shards");
 }
 
 function readCount(reader: ByteReader): number {

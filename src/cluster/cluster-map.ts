@@ -50,6 +50,8 @@ export interface ShardPlacement {
   readonly founding: readonly NodeId[];
   /** Where the replicas should be; the first is the preferred leader. */
   readonly wanted: readonly NodeId[];
+  /** The halvings of the cluster before the split that made its group. Absent: none. @see raft/generations.ts */
+  readonly generation?: number;
 }
 
 export interface ClusterSettings {
@@ -59,12 +61,17 @@ export interface ClusterSettings {
 
 /** @see split-commands.ts */
 export interface SplitProgress {
-  /** The number of shards at the end. */
+  /** The number of shards at the end. In a merge it is below the present one. */
   readonly target: number;
-  /** No further doubling begins. */
+  /** No further doubling or halving begins. */
   readonly isPaused: boolean;
   /** The map has doubled its shards, and some of the upper half may not exist yet. */
   readonly isDoubling: boolean;
+  /**
+   * `copying`: parents copy their children. `halving`: requests go to the lower half of the shards, and the upper half retires.
+   * Needs `SINCE.shardMerges`.
+   */
+  readonly mergePhase?: "copying" | "halving";
 }
 
 /** The last entry of a Raft log. */
@@ -89,11 +96,13 @@ export interface ClusterMap {
   /** The version that last changed where replicas should be. */
   readonly placementVersion: number;
   readonly clusterId: ClusterId;
-  /** It only doubles. */
+  /** It only doubles and halves. During a halving it includes the shards that retire. @see servingLayout */
   readonly shardCount: number;
-  /** The number of shards at the founding. Absent until the first split. Needs `SINCE.shardSplits`. */
+  /** The fewest shards that the cluster has had. Absent if it has so many now. Needs `SINCE.shardSplits`. */
   readonly foundingShards?: number;
-  /** Absent unless a split is in progress. Needs `SINCE.shardSplits`. */
+  /** The halvings that have begun. Absent until the first. Needs `SINCE.shardMerges`. */
+  readonly halvings?: number;
+  /** Absent unless a split or a merge is in progress. Needs `SINCE.shardSplits`. */
   readonly split?: SplitProgress;
   /** How a key finds its shard. Fixed at founding. Absent: xxhash64. Else it needs `SINCE.slots`. */
   readonly keyHash?: "crc16";

@@ -213,8 +213,7 @@ export class ControlPlane {
       map: () => this.map,
       spread: this.#spread,
       random: parts.random,
-      force: (group, ballot, first) =>
-        groups.force(group, () => this.#replicas.machineFor(group), ballot, first),
+      force: (group, ballot, first) => this.#replicas.force(group, ballot, first),
       settings: () => this.settings,
       onRecovered: parts.onRecovered,
       log: parts.log,
@@ -429,8 +428,13 @@ export class ControlPlane {
     if (this.#clusterId !== null) this.#spread.heardOf(version);
   }
 
+  /** @see OwnReplicas.followMerges */
+  followMerges(): void {
+    this.#replicas.followMerges();
+  }
+
   /** A raft message for a group that is not open here. Only a leader may bring a replica into being. */
-  openFor(group: GroupId, message: Pick<RaftMessage, "type">): boolean {
+  openFor(group: GroupId, message: Pick<RaftMessage, "type" | "term">): boolean {
     return this.#clusterId !== null && !this.#closed && this.#replicas.openFor(group, message);
   }
 

@@ -108,7 +108,7 @@ export interface SetReplicationFactor {
   readonly mapVersion: number;
 }
 
-/** Starts, pauses, resumes or shortens a split. Refused unless the map is still the one with `mapVersion`, or already says the same. */
+/** Starts, pauses, resumes or shortens a split or a merge. Refused unless the map is still the one with `mapVersion`, or already says the same. */
 export interface SetShardTarget {
   readonly type: "set-shard-target";
   readonly target: number;
@@ -130,6 +130,22 @@ export interface EndDoubling {
   readonly shardCount: number;
 }
 
+/** `copy` and `wait` begin and end the copying of the children. `halve` routes requests to their parents, and `end` removes them. */
+export const MERGE_STEPS = ["copy", "wait", "halve", "end"] as const;
+
+/** One step of a halving. It has no effect unless requests are routed by `layoutVersion`. */
+export interface AdvanceMerge {
+  readonly type: "advance-merge";
+  readonly step: (typeof MERGE_STEPS)[number];
+  readonly layoutVersion: number;
+}
+
+/** Shards have reached `layoutVersion` by merges, in a history that a forced recovery of the system group has lost. */
+export interface FollowLayout {
+  readonly type: "follow-layout";
+  readonly layoutVersion: number;
+}
+
 export type MapCommand =
   | AddMember
   | UpdateMember
@@ -144,7 +160,9 @@ export type MapCommand =
   | SetReplicationFactor
   | SetShardTarget
   | DoubleShards
-  | EndDoubling;
+  | EndDoubling
+  | AdvanceMerge
+  | FollowLayout;
 
 /** Why a command was refused, for programs. */
 export type MapRefusal =

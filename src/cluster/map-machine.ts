@@ -41,7 +41,7 @@ import type {
 import { descendsFrom, withRecovery } from "./recovery/timeline.ts";
 import { sharedFields } from "./settings/rule-state.ts";
 import { entriesOf, NO_SHARED_SETTINGS, sizeRefusal, withChanges } from "./settings/shared-settings.ts";
-import { doubleShards, endDoubling, setShardTarget } from "./split-commands.ts";
+import { advanceMerge, doubleShards, endDoubling, followLayout, setShardTarget } from "./split-commands.ts";
 
 export type { MapResult } from "./map-command.ts";
 
@@ -112,6 +112,10 @@ export function applyMapCommand(map: ClusterMap, command: MapCommand): Outcome {
       return doubleShards(map, command);
     case "end-doubling":
       return endDoubling(map, command);
+    case "advance-merge":
+      return advanceMerge(map, command);
+    case "follow-layout":
+      return followLayout(map, command);
     case "set-settings":
       return setSettings(map, command);
     case "remove-lost":
@@ -202,7 +206,7 @@ function setPlacement(map: ClusterMap, command: SetPlacement): Outcome {
     }
     if (sameNodes(placement.wanted, wanted)) continue;
     shards ??= [...map.shards];
-    shards[shard] = { founding: placement.founding, wanted };
+    shards[shard] = { ...placement, wanted };
   }
   const votersChange = systemVoters !== null && !sameNodes(systemVoters, map.systemVoters);
   if (shards === null && !votersChange) return map;
@@ -247,9 +251,9 @@ function removeLost(
   const members = map.members.filter(({ nodeId }) => !gone.has(nodeId));
   const left = new Set(members.map(({ nodeId }) => nodeId));
   const named = new Map(shards.map(({ shard, wanted }) => [shard as number, wanted]));
-  const placements = map.shards.map(({ founding, wanted }, shard): ShardPlacement => {
-    const staying = wanted.filter((node) => !gone.has(node));
-    return { founding, wanted: staying.length > 0 ? staying : (named.get(shard) ?? []) };
+  const placements = map.shards.map((placement, shard): ShardPlacement => {
+    const staying = placement.wanted.filter((node) => !gone.has(node));
+    return { ...placement, wanted: staying.length > 0 ? staying : (named.get(shard) ?? []) };
   });
   const bad = placements.findIndex(({ wanted }) => !validNodes(wanted, REPLICATION_FACTOR_MAX, left));
   if (bad >= 0) return refused("bad-placement", `shard ${bad} would have no replica left`);

@@ -9,6 +9,7 @@ import { shardsOf } from "../placement/shard-map.ts";
 import { countAtBirth, parentOf } from "../placement/shard-tree.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
+import { generationOf } from "../raft/generations.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import { workersWith } from "./machine-members.ts";
@@ -58,8 +59,17 @@ export class OwnReplicas {
     return machine;
   }
 
+  /** Destroys the replicas of groups that merges have ended, and ignores their messages from now on. */
+  followMerges(): void {
+    const { groups } = this.#parts;
+    const map = this.#parts.map();
+    if (map?.halvings === undefined) return;
+    for (const { id } of [...groups.groups()])
+      if (id !== SYSTEM_GROUP) groups.enterGeneration(id, leastGenerationOf(map, id));
+  }
+
   /** A raft message came for a group that is not open here. Only a leader may bring a replica into being, and a candidate of a child. */
-  openFor(group: GroupId, message: Pick<RaftMessage, "type">): boolean {
+  openFor(group: GroupId, message: Pick<RaftMessage, "type" | "term">): boolean {
     const fromLeader =
       message.type === "append-request" ||
       message.type === "heartbeat" ||
@@ -72,6 +82,7 @@ export class OwnReplicas {
     }
     const map = this.#parts.map();
     if (map === null || !shardsOf(map).has(shardOfGroup(group))) return false;
+    if (generationOf(message.term) < leastGenerationOf(map, group)) return false;
     const fromCandidate = message.type === "pre-vote-request" || message.type === "vote-request";
     if (!(fromLeader || (fromCandidate && this.#mayBeVoterOf(group, map))) || this.#awaitsSplit(group, map))
       return false;
@@ -105,9 +116,13 @@ export class OwnReplicas {
     return clock.nowMs() - sinceMs < (hasBacklog ? SPLIT_BACKLOG_WAIT_MS : SPLIT_WAIT_MS);
   }
 
-  /** The machine of a replica that begins with what this node knows, because nobody knows more. */
-  machineFor(group: GroupId): StateMachine<unknown> {
-    return group === SYSTEM_GROUP ? this.#systemMachine(this.#parts.map()) : this.#parts.shardMachine(group);
+  /** @see MultiRaft.force. A replica that is not here begins with what this node knows, because nobody knows more. */
+  force(group: GroupId, ballot: number, first?: Uint8Array): boolean {
+    const { groups, shardMachine } = this.#parts;
+    const map = this.#parts.map();
+    if (group === SYSTEM_GROUP) return groups.force(group, () => this.#systemMachine(map), ballot, first);
+    if (map !== null) groups.enterGeneration(group, leastGenerationOf(map, group));
+    return groups.force(group, () => shardMachine(group), ballot, first);
   }
 
   #systemMachine(initial: ClusterMap | null): SystemMachine {
@@ -166,6 +181,12 @@ export class OwnReplicas {
     if (delayMs !== undefined)
       this.#parts.clock.setTimer(delayMs, () => this.#campaignSoon(group, attempt + 1));
   }
+}
+
+/** A shard that is not in the map has ended, unless a split has made it after the last halving that the map knows. */
+function leastGenerationOf({ shards, halvings = 0 }: ClusterMap, group: GroupId): number {
+  const placement = shards[shardOfGroup(group)];
+  return placement === undefined ? halvings : (placement.generation ?? 0);
 }
 
 /** What is damaged here can be filled again from elsewhere, unless there is no elsewhere. */

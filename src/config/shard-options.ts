@@ -1,4 +1,4 @@
-/** The number of shards and the options of automatic splits, which are part of `NODE_OPTIONS`. */
+/** The number of shards and the options of automatic splits and merges, which are part of `NODE_OPTIONS`. */
 import { SHARDS_MAX } from "../base/ids.ts";
 import { bytes, duration, integer, integerOrAuto } from "./option-kinds.ts";
 
@@ -7,8 +7,8 @@ const MIB = 1024 * 1024;
 
 export const SHARD_OPTIONS = Object.freeze({
   /**
-   * Number of shards when the cluster is founded; `reshard` adds more later. With `"auto"` the cluster begins with `shardsMin`,
-   * and splits when its data or load need more machines. That belongs to the cluster, so nodes that join need no value.
+   * Number of shards when the cluster is founded; `reshard` changes it later. With `"auto"` the cluster begins with `shardsMin`,
+   * splits when its data or load need more machines, and merges when they no longer do. That belongs to the cluster, so nodes that join need no value.
    */
   shards: integerOrAuto(DEFAULT_SHARDS, [1, SHARDS_MAX], {
     flag: "shards",
@@ -38,5 +38,11 @@ export const SHARD_OPTIONS = Object.freeze({
     flag: "split-after",
     group: "cluster",
     meaning: "with --shards auto: how long load or size must last before a split",
+  }),
+  /** With `shards: "auto"`, how long load and size must stay low before shards merge that a daily cycle may need again. Others wait `splitAfterMs`. */
+  mergeAfterMs: duration(86_400_000, [1_000, 30 * 86_400_000], {
+    flag: "merge-after",
+    group: "cluster",
+    meaning: "with --shards auto: how long load and size must stay low before a merge",
   }),
 });

@@ -105,15 +105,26 @@ export interface ShardSplit {
   readonly children: readonly number[];
   /** The number of shards that `shard` is one of from here on. */
   readonly shardCount: number;
-  /** The number of shards that the cluster was founded with. */
+  /** The fewest shards that the cluster has had. */
   readonly foundingShards: number;
   readonly keyHash: "xxhash64" | "crc16";
   /** The placement rules, as a binary string. */
   readonly rules: string;
 }
 
+/** Two shards have merged. No key changes, but those of `child` belong to `shard` from here on. All changes of `child` come before. */
+export interface ShardMerge {
+  readonly op: "merge";
+  readonly shard: number;
+  /** Above every sequence of `child`. */
+  readonly sequence: number;
+  readonly child: number;
+  /** The number of shards that `shard` is one of from here on. */
+  readonly shardCount: number;
+}
+
 /** An element of a {@link ChangeBatch}. */
-export type Change = DataChange | ShardNotice | ShardSplit;
+export type Change = DataChange | ShardNotice | ShardSplit | ShardMerge;
 
 /** Changes that are applied together. */
 export interface ChangeBatch {

@@ -93,6 +93,12 @@ export type NodeEvent =
   | { readonly type: "shards-doubled"; readonly shardCount: number; readonly target: number }
   /** All shards of a split serve, or the rest of the split was cancelled. */
   | { readonly type: "split-completed"; readonly shardCount: number }
+  /** The cluster begins to merge its shards, or has lowered the target of a merge. */
+  | { readonly type: "merge-started"; readonly target: number }
+  /** The cluster has `shardCount` shards now. The merge continues until it has `target`. */
+  | { readonly type: "shards-halved"; readonly shardCount: number; readonly target: number }
+  /** A merge has reached its target, or its rest was cancelled. */
+  | { readonly type: "merge-completed"; readonly shardCount: number }
   | { readonly type: "founded" | "joined"; readonly clusterId: ClusterId }
   /** Nodes with seeds founded a new, empty cluster, where an older one with data may have been expected. */
   | { readonly type: "cold-start"; readonly clusterId: ClusterId }

@@ -1,5 +1,5 @@
 /** How a change of the shards or of the replication factor is named, and when it is complete. The node and the CLI share it. */
-import type { ReshardStatus, ReshardTarget, SplitStatus } from "./reshard-api.ts";
+import type { MergeStatus, ReshardStatus, ReshardTarget, SplitStatus } from "./reshard-api.ts";
 
 export interface ReshardProgress {
   /** `replaced`: another request has set a different target. */
@@ -8,38 +8,46 @@ export interface ReshardProgress {
   readonly text: string;
 }
 
-/** Such as "split into 64 shards". */
-export function reshardText({ shards, replicationFactor }: ReshardTarget): string {
+/** Such as "split into 64 shards". `from`: the present number of shards, if it is known. */
+export function reshardText({ shards, replicationFactor }: ReshardTarget, from?: number): string {
+  const verb = from === undefined ? "change to" : `${Number(shards) < from ? "merge" : "split"} into`;
+  const numbered = `${verb} ${shards} ${shards === 1 ? "shard" : "shards"}`;
   const parts = [
-    ...(shards === undefined
-      ? []
-      : [shards === "auto" ? "split shards automatically" : `split into ${shards} shards`]),
+    ...(shards === undefined ? [] : [shards === "auto" ? "split and merge shards automatically" : numbered]),
     ...(replicationFactor === undefined ? [] : [`change the replication factor to ${replicationFactor}`]),
   ];
   return parts.join(" and ");
 }
 
-/** `status` must be of a map that has the change. */
+/** `status` must be of a map that has the change. `from`: the number of shards before it. */
 export function reshardProgress(
   { shards, replicationFactor }: ReshardTarget,
   status: ReshardStatus,
+  from = 0,
 ): ReshardProgress {
-  const { shardCount, split, shardsDone, eligibleMembers, paused } = status;
+  const { shardCount, split, merge, shardsDone, eligibleMembers, paused } = status;
   if (replicationFactor !== undefined && replicationFactor !== status.replicationFactor)
     return {
       state: "replaced",
       text: `another request has changed the replication factor to ${status.replicationFactor}`,
     };
-  if (typeof shards === "number" && (split?.target ?? shardCount) < shards)
+  const target = (merge ?? split)?.target ?? shardCount;
+  const isMerge = typeof shards === "number" && shards < from;
+  if (typeof shards === "number" && (isMerge ? target > shards : target < shards))
     return {
       state: "replaced",
-      text: `another request has limited the split to ${split?.target ?? shardCount} shards`,
+      text: `another request has limited the ${isMerge ? "merge" : "split"} to ${target} shards`,
     };
+  if (typeof shards === "number" && merge !== undefined && (shardCount > shards || !isMerge))
+    return { state: merge.phase === "paused" ? "paused" : "running", text: mergeText(shardCount, merge) };
   // A later request may split further.
   if (
     typeof shards === "number" &&
     split !== null &&
-    (shardCount < shards || (shardCount === shards && split.phase !== "dividing" && split.phase !== "paused"))
+    (isMerge
+      ? shardCount > shards
+      : shardCount < shards ||
+        (shardCount === shards && split.phase !== "dividing" && split.phase !== "paused"))
   )
     return { state: split.phase === "paused" ? "paused" : "running", text: splitText(shardCount, split) };
   const done = `${shardsDone} of ${shardCount} ${shardCount === 1 ? "shard" : "shards"} done`;
@@ -57,4 +65,14 @@ export function splitText(shardCount: number, { target, phase, shardsReady }: Sp
   return phase === "paused"
     ? `${reached}; the split is paused`
     : `${reached}; waiting for clients of release 0.2.0 to follow`;
+}
+
+export function mergeText(
+  shardCount: number,
+  { target, phase, shardsReady, waitingFor }: MergeStatus,
+): string {
+  const reached = `${shardCount} shards, on the way to ${target}`;
+  if (phase === "copying") return `${reached}; ${shardsReady / 2} of ${shardCount / 2} are copied`;
+  if (phase === "merging") return `${reached}; ${shardsReady / 2} of ${shardCount / 2} pairs have merged`;
+  return `${reached}; ${phase === "paused" ? "the merge is paused" : `waiting because ${waitingFor.join("; ")}`}`;
 }

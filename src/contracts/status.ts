@@ -105,6 +105,12 @@ export interface ClusterStatus {
   readonly shardCount: number;
   /** Absent unless a split is in progress. {@link CremaNode.reshardStatus} has the details. */
   readonly split?: { readonly target: number; readonly paused: boolean };
+  /** Absent unless a merge is in progress. `waitingFor` says what holds it up, such as clients of older releases. */
+  readonly merge?: {
+    readonly target: number;
+    readonly paused: boolean;
+    readonly waitingFor: readonly string[];
+  };
   readonly replicationFactor: number;
   readonly members: readonly MemberStatus[];
   readonly system: GroupStatus;

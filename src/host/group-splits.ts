@@ -12,6 +12,7 @@
 import { type GroupId, groupId, type LogIndex } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
+import { termInGeneration } from "../raft/generations.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -33,6 +34,7 @@ export interface SplitHost {
   readonly failedGroups: ReadonlySet<GroupId>;
   get(group: GroupId): RaftGroup<unknown> | undefined;
   tombstone(group: GroupId): Tombstone | undefined;
+  enterGeneration(group: GroupId, generation: number): boolean;
   remove(group: GroupId): void;
   bury(group: DamagedGroup): void;
   markDirty(group: GroupId): void;
@@ -114,18 +116,23 @@ export class GroupSplits {
   }
 
   /**
-   * `parent` is applying the entry at `index`, which splits off `child`. Opens the child with the result of `createMachine`, unless this
-   * node has had a replica of it already. Returns whether it did.
+   * `parent` is applying the entry at `index`, which splits off `child` of `generation`. Opens the child with the result of
+   * `createMachine`, unless this node has had a replica of it already. Returns whether it did.
    */
   found(
     parent: GroupId,
     index: LogIndex,
     child: GroupId,
+    generation: number,
     createMachine: () => StateMachine<unknown>,
   ): boolean {
     const host = this.#host;
     const source = host.get(parent);
-    const stored = this.#children.get(child)?.stored ?? null;
+    const awaited = this.#children.get(child);
+    // A log that is applied again can hold several splits for one child, with merges between them.
+    const stored = awaited?.index === index ? awaited.stored : null;
+    if (awaited?.stored != null && index < awaited.index) return false;
+    if (stored === null && !host.enterGeneration(child, generation)) return false;
     const open = host.get(child);
     const wasFilled = (open?.raft.lastIndex ?? 0) > 0 || (host.tombstone(child)?.lastIndex ?? 0) > 0;
     if (source === undefined || host.failedGroups.has(child) || (stored === null && wasFilled)) return false;
@@ -137,10 +144,16 @@ export class GroupSplits {
     // Its tombstone keeps the vote that the empty replica may have given.
     if (open !== undefined) host.remove(child);
     const base = source.raft.committedMetadata(index);
-    const beginning = { base, hardState: { term: base.term, vote: null, commit: index } };
+    const term = termInGeneration(generation, base.term);
+    const beginning = { base, hardState: { term, vote: null, commit: index } };
     this.#begin(child, createMachine(), beginning, [derivedFrom(parent)]);
     this.#campaign(parent, child, 0);
     return true;
+  }
+
+  /** A merge has ended `group`. */
+  forget(group: GroupId): void {
+    this.#children.delete(group);
   }
 
   /** Called with every tick. Takes the first checkpoints of children, and releases their parents. */

@@ -24,6 +24,8 @@ export interface MultiRaftEvents {
   onHalt?(group: GroupId, error: unknown): void;
   /** The group lost, with the power of others, what was committed here. Its replica was destroyed, to be filled again. */
   onOverruled(group: GroupId, error: OverruledError): void;
+  /** The replica belonged to a group that a merge has ended, and was destroyed. */
+  onOutdated(group: GroupId): void;
   onCheckpoint(taken: TakenCheckpoint): void;
   /** It will be tried again. */
   onCheckpointFailed(group: GroupId, error: Error): void;
@@ -42,6 +44,8 @@ export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
   ready(group: RaftGroup<unknown>, ready: Ready): void;
   /** The replica was destroyed for good; `tombstone` is what stays. */
   removed(group: RaftGroup<unknown>, tombstone: Tombstone): void;
+  /** The group has reached a later generation. `replica` was destroyed, and `tombstone` replaces all that was promised. */
+  outdated(group: GroupId, replica: RaftGroup<unknown> | undefined, tombstone: Tombstone): void;
   /** The store had lost a replica's data: it begins anew, as if it had been destroyed. Before it is opened. */
   buried(group: GroupId, tombstone: Tombstone): void;
   /** The replica is about to become the only voter of its group, whatever the others were promised. */

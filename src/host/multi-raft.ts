@@ -18,7 +18,8 @@ import type {
   StoredTombstone,
 } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
-import { FORCED_TERM_STEP } from "../raft/forced.ts";
+import { wasForced } from "../raft/forced.ts";
+import { generationOf, termInGeneration } from "../raft/generations.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { RaftMessage, SnapshotMetadata } from "../raft/messages.ts";
 import type { RaftOptions } from "../raft/options.ts";
@@ -329,6 +330,31 @@ export class MultiRaft {
     this.#probe?.removed(group, tombstone);
   }
 
+  /** The newest generation of `id` that this node has met. @see raft/generations.ts */
+  generationOf(id: GroupId): number {
+    return generationOf(this.#groups.get(id)?.raft.term ?? this.#tombstones.get(id)?.term ?? 0);
+  }
+
+  /**
+   * The group `id` has reached `generation`. Destroys the replica of an earlier one and forgets what that had promised, so that none of
+   * its messages counts any more. Returns false if a later generation is known here.
+   */
+  enterGeneration(id: GroupId, generation: number): boolean {
+    const known = this.generationOf(id);
+    if (generation <= known) return generation === known;
+    const group = this.#groups.get(id);
+    const first = termInGeneration(generation, 0);
+    const tombstone = { term: first, vote: null, lastIndex: logIndex(0), lastTerm: term(0) };
+    if (group !== undefined) this.#drop(group);
+    this.#failed.delete(id);
+    this.#tombstones.set(id, tombstone);
+    this.splits.forget(id);
+    this.#store.remove(id, tombstone);
+    this.#probe?.outdated(id, group, tombstone);
+    if (group !== undefined) this.#events.onOutdated(id);
+    return true;
+  }
+
   /** @see GroupTurns.before */
   beforeTurn(work: () => void): void {
     this.#turns.before(work);
@@ -353,6 +379,7 @@ export class MultiRaft {
 
   /** Steps a message that did not come in a frame. */
   #step(id: GroupId, from: NodeId, message: RaftMessage): void {
+    if (!this.enterGeneration(id, generationOf(message.term))) return;
     let group = this.#groups.get(id);
     if (group === undefined) {
       if (this.#failed.has(id)) return;
@@ -382,7 +409,9 @@ export class MultiRaft {
     restore: SnapshotSink,
     kept: KeptCheckpoint | null,
   ): boolean {
-    if (this.#groups.get(replica.id) !== replica || this.splits.keepsLog(replica.id)) {
+    const isSame =
+      this.#groups.get(replica.id) === replica && generationOf(leaderTerm) === this.generationOf(replica.id);
+    if (!isSame || this.splits.keepsLog(replica.id)) {
       kept?.discard();
       return false;
     }
@@ -480,7 +509,7 @@ export class MultiRaft {
   }
 
   #fail(group: RaftGroup<unknown>, error: unknown): void {
-    const mayLoseCommits = this.#store.syncsLate === true || group.raft.term >= FORCED_TERM_STEP;
+    const mayLoseCommits = this.#store.syncsLate === true || wasForced(group.raft.term);
     if (error instanceof OverruledError && mayLoseCommits) {
       // Its leader fills it again, like any replica that was destroyed.
       this.remove(group.id);

@@ -31,7 +31,7 @@ export interface SnapshotTransferParts {
   /** Where `node` listens; null when it is no peer. */
   readonly addressOf: (node: NodeId) => Address | null;
   /** The replica of `group`, opening the group first when the sender may fill it; null refuses. */
-  readonly admit: (group: GroupId, from: NodeId) => RaftGroup<unknown> | null;
+  readonly admit: (group: GroupId, leaderTerm: number) => RaftGroup<unknown> | null;
   /** Whether the copy for `receiver` is urgent: a group with these voters lacks one, or writers wait for it. null: this node receives. */
   readonly isUrgent: (voters: readonly NodeId[], receiver: NodeId | null) => boolean;
   /** Told about transfers that failed, for the log; they are tried again by raft. */
@@ -137,7 +137,7 @@ export class SnapshotTransfer {
   #incoming(header: unknown, from: NodeId): BulkSink | CremaError {
     const { group, leaderTerm, metadata } = decodeHeader(header);
     const isCopy = leaderTerm === COPY_TERM;
-    const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, from);
+    const replica = isCopy ? (this.#parts.groups.get(group) ?? null) : this.#parts.admit(group, leaderTerm);
     const keepsLog = !isCopy && this.#parts.groups.splits.keepsLog(group);
     if (replica === null || keepsLog || (isCopy && (!replica.isHalted || replica.hasCopy))) {
       return new CremaError(

@@ -46,8 +46,10 @@ export interface StateMachine<Result> {
   readonly timeMs: number;
   /** Bytes of a snapshot of it, roughly; 0 where that is always little. */
   readonly sizeBytes: number;
-  /** Of a shard that has split, or was made by a split: the number of shards that it is one of. Otherwise 0, or left out. */
+  /** Of a shard that has split or merged, or was made by a split: the number of shards that it is one of. Otherwise 0, or left out. */
   readonly splitCount?: number;
+  /** What its change stream adds to the log indexes. Default 0. */
+  readonly sequenceOffset?: number;
   /** The factor for the bytes that may wait to be proposed and committed. Default 1. */
   readonly limitScale?: number;
   beginSnapshot(): SnapshotSource;

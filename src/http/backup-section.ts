@@ -21,7 +21,7 @@ import type { HttpServices } from "./http-services.ts";
 /** More versions than the descendants can plausibly use between the start of a section and their own turn. */
 const LATER_REVISIONS_MAX = 2 ** 32;
 
-/** The number of sections in a backup. It never changes. */
+/** The number of sections in a backup. Only a merge below the fewest shards so far changes it. */
 export function sectionCount({ shardApi }: HttpServices): number {
   const { foundingShards, shardCount } = shardApi.shardMap.layout;
   return foundingShards ?? shardCount;

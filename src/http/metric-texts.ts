@@ -91,6 +91,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     cluster_shards: "Shards of the cluster. Each step of a split doubles them.",
     split_target_shards: "Shards at the end of the split in progress, or 0 if there is none.",
     split_paused: "1 while a split is paused, otherwise 0.",
+    merge_target_shards: "Shards at the end of the merge in progress, or 0 if there is none.",
+    merge_paused: "1 while a merge is paused, otherwise 0.",
   },
   "Data and capacity": {
     cache_hits_total: "Reads that found their key in a local replica. Writes do not count.",

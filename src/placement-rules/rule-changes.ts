@@ -80,7 +80,9 @@ export class RuleChanges {
     const { shardCount } = control.map ?? {};
     const refuseDuringSplit = (): void => {
       if (control.map?.split === undefined && control.map?.shardCount === shardCount) return;
-      throw new CremaError("CREMA_BUSY", `${what}: the shards are being split`, { retryable: true });
+      throw new CremaError("CREMA_BUSY", `${what}: the shards are being split or merged`, {
+        retryable: true,
+      });
     };
     refuseDuringSplit();
     // This first pass disturbs no request, and leaves only the newest keys for the pass behind the fence.

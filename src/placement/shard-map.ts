@@ -9,15 +9,18 @@ import { keyOf, keyStart } from "../base/databases.ts";
 import { type GroupId, SHARDS_MAX, type ShardId, shardId } from "../base/ids.ts";
 import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
 import { KeyRules } from "./key-rules.ts";
+import { layoutVersionOf } from "./layout-version.ts";
 import { shardLists } from "./shard-lists.ts";
-import { isDoubled } from "./shard-tree.ts";
+import { isDoubled, rootCountOf } from "./shard-tree.ts";
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {
   /** 1 .. 4,096. */
   readonly shardCount: number;
-  /** The number of shards at the founding. Absent until the first split. @see shard-tree.ts */
+  /** The fewest shards that the cluster has had. Absent if it has so many now. @see shard-tree.ts */
   readonly foundingShards?: number | undefined;
+  /** How often the cluster has halved its shards. Absent: never. */
+  readonly halvings?: number | undefined;
   /** Absent: xxhash64. */
   readonly keyHash?: "crc16" | undefined;
   /** The placement rules. Absent or empty: none. @see key-rules.ts */
@@ -64,9 +67,24 @@ export function shardsOf(layout: ShardLayout | null): ShardSet {
 /** SCAN cursors of a cluster that has split begin here. Clients that parse cursors as doubles still read them exactly. */
 const SPLIT_CURSORS = 2n ** 52n;
 
+/** After a merge, the lowest 12 bits of a cursor name its layout instead of its shard, by a number from here on. */
+const MERGED_TAGS = SHARDS_MAX / 2;
+/** A prime, so that the tags of layouts which are a power of two apart differ. */
+const HALVINGS_TAGGED = 127;
+
+/** Where a walk over all keys stands. */
+export interface ScanPosition {
+  readonly shard: ShardId;
+  readonly position: number;
+}
+
 /** Maps keys, slots and cursors to the shards of one layout. Immutable. */
 export class ShardMap extends ShardSet {
   readonly layout: ShardLayout;
+  /** @see layout-version.ts */
+  readonly version: number;
+  /** Whether the shards are no longer those of the founding. */
+  readonly hasChanged: boolean;
   readonly hashName: KeyHashName;
   /** Where a walk over all shards begins. @see next */
   readonly first: ShardId = shardId(0);
@@ -77,13 +95,18 @@ export class ShardMap extends ShardSet {
   readonly #hashModulo: HashModulo;
   readonly #rules: KeyRules | null;
 
-  constructor({ shardCount, foundingShards, keyHash, keyRules }: ShardLayout, hashModulo: HashModulo) {
+  constructor(layout: ShardLayout, hashModulo: HashModulo) {
+    const { shardCount, foundingShards, halvings, keyHash, keyRules } = layout;
     const isValid = Number.isInteger(shardCount) && shardCount >= 1 && shardCount <= SHARDS_MAX;
     assert(isValid, "there are 1..4096 shards", { shards: shardCount });
     assert(isDoubled(foundingShards ?? shardCount, shardCount), "shards split by doubling");
     super(shardCount, foundingShards);
-    this.layout = { shardCount, foundingShards, keyHash, keyRules };
-    const { ordered, ranks } = shardLists(foundingShards ?? shardCount, shardCount);
+    this.layout = { shardCount, foundingShards, keyHash, keyRules, ...(halvings ? { halvings } : {}) };
+    this.version = layoutVersionOf(halvings ?? 0, shardCount);
+    this.hasChanged = foundingShards !== undefined || this.version !== shardCount;
+    // A merge can lower `foundingShards`, which nodes learn at different times. With crc16 it cannot.
+    const orderedFrom = halvings && keyHash !== "crc16" ? rootCountOf(shardCount) : foundingShards;
+    const { ordered, ranks } = shardLists(orderedFrom ?? shardCount, shardCount);
     this.ordered = ordered;
     this.#ranks = ranks;
     this.#rules = keyRules ? new KeyRules(keyRules) : null;
@@ -142,13 +165,31 @@ export class ShardMap extends ShardSet {
     return this.#ranks[shard] as number;
   }
 
+  /** This map after doublings to `shardCount`. */
+  doubledTo(shardCount: number): ShardMap {
+    const { foundingShards = this.count } = this.layout;
+    return new ShardMap({ ...this.layout, shardCount, foundingShards }, this.#hashModulo);
+  }
+
+  /** Whether shards have merged since `earlier`. A walk must then begin again, because keys have moved to shards that it has passed. */
+  hasMergedSince(earlier: ShardMap): boolean {
+    return this.layout.halvings !== earlier.layout.halvings;
+  }
+
   /** The shard that a walk visits after `shard`; null after the last. A walk that spans a split may repeat keys, but misses none. */
   next(shard: ShardId): ShardId | null {
     return this.ordered[this.rankOf(shard) + 1] ?? null;
   }
 
-  /** The SCAN cursor, in decimal, for `position` within `shard`. The start of the first shard is "0". */
+  /** The SCAN cursor, in decimal, for `position` within `shard`. Until the first merge, the start of the first shard is "0". */
   formatCursor(shard: ShardId, position: number): string {
+    const { halvings } = this.layout;
+    if (halvings !== undefined) {
+      const doublings = Math.log2(this.count / rootCountOf(this.count));
+      const tag = MERGED_TAGS + doublings * HALVINGS_TAGGED + (halvings % HALVINGS_TAGGED);
+      const place = BigInt(position) * BigInt(this.count) + BigInt(shard);
+      return String(SPLIT_CURSORS + place * BigInt(SHARDS_MAX) + BigInt(tag));
+    }
     if (this.layout.foundingShards !== undefined && (shard !== this.first || position !== 0))
       return String(SPLIT_CURSORS + BigInt(position) * BigInt(SHARDS_MAX) + BigInt(shard));
     const cursor = position * this.count + shard;
@@ -156,16 +197,28 @@ export class ShardMap extends ShardSet {
     return String(BigInt(position) * BigInt(this.count) + BigInt(shard));
   }
 
-  /** The inverse of {@link formatCursor} for a cursor that is not negative, also for one from before a split; null if its position is too large. */
-  parseCursor(cursor: bigint): { readonly shard: ShardId; readonly position: number } | null {
-    const { foundingShards } = this.layout;
-    const isSplit = foundingShards !== undefined && cursor >= SPLIT_CURSORS;
+  /**
+   * The inverse of {@link formatCursor} for a cursor that is not negative, also for one from before a split. One from before a merge
+   * leads to the start. null if its position is too large.
+   */
+  parseCursor(cursor: bigint): ScanPosition | null {
+    const { foundingShards, halvings } = this.layout;
+    const isSplit = this.hasChanged && cursor >= SPLIT_CURSORS;
     const count = BigInt(isSplit ? SHARDS_MAX : (foundingShards ?? this.count));
-    const position = Number((isSplit ? cursor - SPLIT_CURSORS : cursor) / count);
-    const shard = shardId(Number(cursor % count));
-    if (!Number.isSafeInteger(position)) return null;
+    const [rest, shard] = [(isSplit ? cursor - SPLIT_CURSORS : cursor) / count, Number(cursor % count)];
+    if (halvings === undefined && shard < Math.max(MERGED_TAGS, this.count))
+      return this.#positionAt(shard, rest);
+    const tag = shard - MERGED_TAGS;
+    if (!isSplit || tag < 0 || halvings === undefined || tag % HALVINGS_TAGGED !== halvings % HALVINGS_TAGGED)
+      return { shard: this.first, position: 0 };
+    const formerCount = BigInt(rootCountOf(this.count) * 2 ** Math.floor(tag / HALVINGS_TAGGED));
+    return this.#positionAt(Number(rest % formerCount), rest / formerCount);
+  }
+
+  #positionAt(shard: number, position: bigint): ScanPosition | null {
+    if (!Number.isSafeInteger(Number(position))) return null;
     // Another node may know of a split first. The ancestor of its shard precedes it, and holds its keys.
-    return shard < this.count ? { shard, position } : { shard: shardId(shard % this.count), position: 0 };
+    return { shard: shardId(shard % this.count), position: shard < this.count ? Number(position) : 0 };
   }
 }
 
@@ -183,6 +236,7 @@ export class ShardMapCache {
     if (
       latest?.count === layout.shardCount &&
       latest.layout.foundingShards === layout.foundingShards &&
+      latest.layout.halvings === layout.halvings &&
       latest.layout.keyHash === layout.keyHash &&
       latest.layout.keyRules === layout.keyRules
     )

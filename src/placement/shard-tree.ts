@@ -1,6 +1,6 @@
 /**
- * How shards descend from the shards of the founding. Doubling `n` shards turns shard `i` into `i` and its child `i + n`, so a shard
- * keeps its id and its Raft group for ever. These results must never change: they decide where stored data is found.
+ * How shards descend from the shards of the founding. Doubling `n` shards turns shard `i` into `i` and its child `i + n`, and halving
+ * reverses that. These results must never change: they decide where stored data is found.
  * @see docs/decisions/0062-shard-splits.md
  */
 import { type ShardId, shardId } from "../base/ids.ts";
@@ -9,6 +9,11 @@ import { type ShardId, shardId } from "../base/ids.ts";
 export function isDoubled(founding: number, count: number): boolean {
   const factor = count / founding;
   return Number.isInteger(factor) && factor >= 1 && (factor & (factor - 1)) === 0;
+}
+
+/** The fewest shards that halving `count` can leave. */
+export function rootCountOf(count: number): number {
+  return count / (count & -count);
 }
 
 /** The number of shards when `shard` came into being. */
@@ -26,6 +31,11 @@ export function parentOf(shard: ShardId, founding: number): ShardId | null {
 /** The shards that hold, among `count`, what `shard` held among `formerCount`. The first is `shard`. */
 export function heirsOf(shard: ShardId, formerCount: number, count: number): ShardId[] {
   return Array.from({ length: count / formerCount }, (_, at) => shardId(shard + at * formerCount));
+}
+
+/** Whether `shard` does not exist among `count` shards, and `holder` has its keys. */
+export function isHeldBy(shard: ShardId, holder: ShardId, count: number): boolean {
+  return shard !== holder && shard % count === holder;
 }
 
 /** The last shard that had the keys of all `shards`, which descend from one shard and are among `count`; undefined for none. */

@@ -13,6 +13,7 @@
  */
 import { logIndex, type NodeId, type Term } from "../base/ids.ts";
 import { configurationOf } from "./configuration.ts";
+import { termWithinGeneration } from "./generations.ts";
 import type { RaftState } from "./state.ts";
 
 /**
@@ -34,7 +35,9 @@ export type ForceResult =
 export function forceAlone(state: RaftState, stepsMin: number, first?: Uint8Array): ForceResult {
   if (state.role === "leader") return { type: "refused", reason: "is-leader" };
   state.tombstone = null;
-  state.standByForce(Math.max(FORCED_TERM_STEP, stepsMin * FORCED_TERM_STEP - state.term));
+  state.standByForce(
+    Math.max(FORCED_TERM_STEP, stepsMin * FORCED_TERM_STEP - termWithinGeneration(state.term)),
+  );
   const { self, term, log } = state;
   const voters: readonly NodeId[] = [self];
   const index = logIndex(log.lastIndex + 1);
@@ -46,5 +49,10 @@ export function forceAlone(state: RaftState, stepsMin: number, first?: Uint8Arra
 
 /** 1 for a group that was never forced. It rises with each forced term. */
 export function eraOf(term: number): number {
-  return Math.floor(term / FORCED_TERM_STEP) + 1;
+  return Math.floor(termWithinGeneration(term) / FORCED_TERM_STEP) + 1;
+}
+
+/** Whether the group that is in `term`, or the one that it was split from, was ever forced. */
+export function wasForced(term: number): boolean {
+  return eraOf(term) > 1;
 }

@@ -1,5 +1,5 @@
 /**
- * The shard map of a copy in which only some shards have split. It has the shards of the finest layout. Those that have not split off yet
+ * The shard map of a copy in which only some shards have split or merged. It has the shards of the finest layout. Those that do not exist
  * are empty, and their keys are found in an ancestor.
  */
 import type { ShardId } from "../base/ids.ts";

@@ -23,7 +23,7 @@ import type { Files } from "../ports/files.ts";
 import type { DataBounds } from "../ports/machine.ts";
 import { LuaScripts } from "../scripts/lua-scripts.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
-import { isSplit } from "../shard/changes/change-record.ts";
+import { isMerge, isSplit } from "../shard/changes/change-record.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { Conditions } from "./conditions.ts";
 import { ReplicaCopy } from "./replica-copy.ts";
@@ -356,7 +356,7 @@ export class ReadReplica {
   async #read(client: ClusterClient, stream: ChangeStream): Promise<void> {
     let map: ClusterMap | null = null;
     for await (const batch of stream) {
-      await this.#prepareSplits(batch);
+      await this.#prepareReshards(batch);
       if (this.#isSuspended) return;
       if (client.map !== map) {
         this.copy.source = factsOf(client.map as ClusterMap);
@@ -369,12 +369,14 @@ export class ReadReplica {
     }
   }
 
-  /** Divides the keys of the shards that `batch` splits, while reads go on. */
-  async #prepareSplits({ events }: StreamBatch): Promise<void> {
-    // A split ends its batch.
+  /** Divides or joins the keys of the shards that `batch` splits or merges, while reads go on. */
+  async #prepareReshards({ events }: StreamBatch): Promise<void> {
+    // A split ends its batch, and a merge is alone in it.
     const last = events.at(-1);
     for (const split of last?.type === "commit" ? last.records.filter(isSplit) : [])
       while (!this.#isSuspended && !this.copy.prepareSplit(split)) await this.#nextTurn();
+    for (const merge of last?.type === "commit" ? last.records.filter(isMerge) : [])
+      while (!this.#isSuspended && !this.copy.prepareMerge(merge)) await this.#nextTurn();
   }
 
   /** Divides the keys while the source does, so that the stream seldom has to wait for that. It ends with the map that it began with. */

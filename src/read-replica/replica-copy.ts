@@ -7,13 +7,19 @@
 
 import type { ClusterId, ShardId } from "../base/ids.ts";
 import { Mirror } from "../changes/stream/mirror.ts";
-import { INHERITED, type Position } from "../changes/stream/position.ts";
+import { INHERITED, type Position, type ShardPosition } from "../changes/stream/position.ts";
 import type { StreamBatch, StreamEvent } from "../changes/stream/stream-batch.ts";
 import { NO_RULES } from "../placement/key-rules.ts";
 import { type HashModulo, type ShardLayout, ShardMap, shardsOf } from "../placement/shard-map.ts";
 import { childrenOf } from "../placement/shard-tree.ts";
 import type { CacheMachine } from "../shard/cache-machine.ts";
-import type { ChangeRecord, SplitRecord } from "../shard/changes/change-record.ts";
+import {
+  type ChangeRecord,
+  isMerge,
+  type MergeRecord,
+  mergedChildOf,
+  type SplitRecord,
+} from "../shard/changes/change-record.ts";
 import type { ShardPlacement } from "../shard/placement/shard-placement.ts";
 import { plainBytesOf } from "../store/value-table.ts";
 import { PartialShardMap } from "./partial-shard-map.ts";
@@ -55,6 +61,8 @@ export class ReplicaCopy {
   #staged: Staged | null = null;
   /** Of the position that {@link #mirror} stands at. */
   #watermarks: Position["shards"] = [];
+  /** How often keys have moved to a parent in {@link #mirror}. Each time, scans begin again. */
+  #merges = 0;
   readonly #hashModulo: HashModulo;
   /** The shard map, and the position at which it was last found to be right. */
   #routing: { at: Position | null; readonly name: string; readonly map: ShardMap } | null = null;
@@ -78,8 +86,16 @@ export class ReplicaCopy {
   get layout(): ShardLayout | null {
     if (this.source === null) return null;
     const { keyHash, shardCount: sourceCount, foundingShards = sourceCount } = this.source;
-    const shardCount = Math.max(this.#watermarks.length, foundingShards);
-    return { shardCount, foundingShards: shardCount > foundingShards ? foundingShards : undefined, keyHash };
+    const shardCount = this.#watermarks.length || foundingShards;
+    let fewest = Math.min(shardCount, foundingShards);
+    while (this.#watermarks.slice(0, fewest).includes(INHERITED)) fewest /= 2;
+    const halvings = (this.source.halvings ?? 0) + this.#merges;
+    return {
+      shardCount,
+      foundingShards: shardCount > fewest ? fewest : undefined,
+      keyHash,
+      ...(halvings === 0 ? {} : { halvings }),
+    };
   }
 
   /** The newest placement rules. They come with the data, since the source's map may be older or newer. */
@@ -90,7 +106,7 @@ export class ReplicaCopy {
     return newest;
   }
 
-  /** Where the served keys are found; null until the source is known. It is another object after each split. */
+  /** Where the served keys are found; null until the source is known. It is another object after each split or merge. */
   get shardMap(): ShardMap | null {
     const { served } = this;
     if (served !== null && this.#routing?.at === served) return this.#routing.map;
@@ -143,6 +159,8 @@ export class ReplicaCopy {
     this.position = null;
     for (const event of events) {
       this.#noteCounters(event);
+      if (event.type === "commit" && event.records.some((record) => this.#joinsStaged(record)))
+        this.unstage();
       if (this.#staged === null) this.#mirror.applyEvent(event);
       else this.#stage(this.#staged, event);
     }
@@ -151,7 +169,7 @@ export class ReplicaCopy {
       this.served = position;
       this.wasComplete = true;
     }
-    if (this.#staged === null) this.#watermarks = position.shards;
+    if (this.#staged === null) this.#moveTo(position.shards);
     this.position = position;
     return continues;
   }
@@ -161,6 +179,11 @@ export class ReplicaCopy {
     const staged = this.#staged;
     if (staged?.resent.has(split.shard) === true) return staged.mirror.prepareSplit(split);
     return this.#mirror.prepareSplit(split);
+  }
+
+  /** As {@link prepareSplit}. */
+  prepareMerge(merge: MergeRecord): boolean {
+    return this.#staged !== null || this.#mirror.prepareMerge(merge);
   }
 
   /** As {@link prepareSplit}, for all served shards and a doubling to `shardCount` that the source has only announced. */
@@ -188,7 +211,7 @@ export class ReplicaCopy {
     // Also those of a shard that was sent again later: a child may have split off it before.
     for (const record of staged.waiting) this.#mirror.applyRecord(record);
     for (const shard of staged.resent) this.#mirror.replace(shard, staged.mirror.shard(shard));
-    this.#watermarks = position?.shards ?? this.#watermarks;
+    this.#moveTo(position?.shards ?? this.#watermarks);
     this.position = position;
   }
 
@@ -200,6 +223,23 @@ export class ReplicaCopy {
     this.#staged = null;
     this.#watermarks = [];
     this.#mirror = new Mirror(this.#createShard);
+  }
+
+  #moveTo(watermarks: Position["shards"]): void {
+    const hasEnded = (mark: ShardPosition, shard: number): boolean =>
+      mark !== INHERITED && (shard >= watermarks.length || watermarks[shard] === INHERITED);
+    if (this.#watermarks.some(hasEnded)) this.#merges++;
+    this.#watermarks = watermarks;
+  }
+
+  /** Whether `record` merges a shard that was sent again with one that is served. */
+  #joinsStaged(record: ChangeRecord): boolean {
+    const resent = this.#staged?.resent;
+    return (
+      resent !== undefined &&
+      isMerge(record) &&
+      resent.has(record.shard) !== resent.has(mergedChildOf(record))
+    );
   }
 
   #stage(staged: Staged, event: StreamEvent): void {

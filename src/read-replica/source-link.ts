@@ -77,11 +77,12 @@ export function factsOf({
   clusterId,
   shardCount,
   foundingShards,
+  halvings,
   keyHash,
   replicationFactor,
   members,
 }: ClusterMap): SourceFacts {
   const living = members.filter(({ state }) => state !== "dead").slice(0, ADDRESSES_MAX);
   const addresses = living.map(({ address }) => formatAddress(address));
-  return { clusterId, shardCount, foundingShards, keyHash, replicationFactor, addresses };
+  return { clusterId, shardCount, foundingShards, halvings, keyHash, replicationFactor, addresses };
 }

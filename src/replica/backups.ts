@@ -236,6 +236,10 @@ export class Backups {
     return atReadBarrier(shards, clock, shard, ({ machineClock }, cache) => {
       const clusterId = this.#parts.clusterId();
       if (clusterId === null) throw notLeader(shard);
+      if (cache.merger.state.isRetired)
+        throw new CremaError("CREMA_BUSY", `shard ${shard} has merged during the backup; take it again`, {
+          retryable: true,
+        });
       const nowMs = clock.wallMs();
       const wallMs = takenAtMs ?? nowMs;
       return new BackupSource(shard, cache, {

@@ -4,9 +4,13 @@ import type { Query } from "../shard/query.ts";
 import { querySpec } from "../shard/query-table.ts";
 import { MISPLACED } from "../shard/reply.ts";
 
-/** Whether `query` names a key that the shard does not own, and so must not report as absent. */
+/** Whether `query` names a key that the shard does not own, and so must not report as absent. A retired shard has only sessions. */
 export function isMisplacedQuery(cache: CacheMachine, query: Query): boolean {
-  return cache.fence?.refuses(querySpec(query), query, cache.commands) === true;
+  const { fence } = cache;
+  if (fence === null) return false;
+  return fence.isRetired
+    ? query.type !== "session-owner"
+    : fence.refuses(querySpec(query), query, cache.commands);
 }
 
 /** Sends the refusal to `sink` if `query` is misplaced, and returns whether it is. */

@@ -10,7 +10,7 @@ import { ByteReader } from "../wire/byte-reader.ts";
 import { decodeSessionOp } from "../wire/log-op-codec.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
-/** The writes of the refill, and those that only settle sessions, transactions and locks. */
+/** The writes of the refill, those of a merge that it waits for, and those that only settle sessions, transactions and locks. */
 const OPS_WHILE_CLOSED: ReadonlySet<LogOp["type"]> = new Set([
   "fenced",
   "raise-counters",
@@ -18,6 +18,9 @@ const OPS_WHILE_CLOSED: ReadonlySet<LogOp["type"]> = new Set([
   "open-session",
   "close-session",
   "follow-split",
+  "begin-copy",
+  "copy-batch",
+  "merge",
   "decide",
   "end",
   "forget",

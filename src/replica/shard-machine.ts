@@ -6,6 +6,7 @@ import { assert } from "../base/assert.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import type { LogIndex } from "../base/ids.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
+import { layoutVersionOf } from "../placement/layout-version.ts";
 import type { KeptCheckpoint } from "../ports/log-store.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import { CacheMachine } from "../shard/cache-machine.ts";
@@ -77,8 +78,8 @@ export interface ShardHost {
   onLeading(): void;
   /** The entry that is being applied has split off a child. */
   onSplit(half: ShardHalf): void;
-  /** The shard is one of `count` now, or is about to be. Called before any reply that follows from that. */
-  onShardCount(count: number): void;
+  /** The shard has `layoutVersion` now, or is about to. Called before any reply that follows from that. */
+  onLayout(layoutVersion: number): void;
 }
 
 /** For a machine outside a node, such as one that is being rebuilt. */
@@ -95,7 +96,7 @@ export const NO_HOST: ShardHost = Object.freeze({
   onHolding() {},
   onLeading() {},
   onSplit() {},
-  onShardCount() {},
+  onLayout() {},
 });
 
 export interface ShardMachineDeps {
@@ -165,8 +166,13 @@ export class ShardMachine implements StateMachine<Reply> {
     return this.cache.splitter.count;
   }
 
+  get sequenceOffset(): number {
+    return this.cache.merger.state.sequenceOffset;
+  }
+
   get sizeBytes(): number {
-    return this.cache.accountedBytes;
+    const { cache } = this;
+    return cache.accountedBytes + (cache.merger.copiedKeys?.accountedBytes(cache.costs) ?? 0);
   }
 
   prepare(index: LogIndex, data: Uint8Array, isTimeUp: () => boolean): boolean {
@@ -195,6 +201,7 @@ export class ShardMachine implements StateMachine<Reply> {
     if (data.length > 0) this.limitScale = batch.rules.limitScale;
     this.#host.onCommands(batch.commands);
     const split = this.cache.splitter.state;
+    const merge = this.cache.merger.state;
     const wasRecorded = this.cache.recordsUntilMs !== 0;
     if (wasRecorded) this.tap?.beforeEntry();
     if (batch.marks !== undefined) this.cache.clockMarks = batch.marks;
@@ -203,7 +210,7 @@ export class ShardMachine implements StateMachine<Reply> {
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
     this.#held.release(this.#host);
-    if (this.cache.splitter.state !== split) this.#announceSplit();
+    if (this.cache.splitter.state !== split || this.cache.merger.state !== merge) this.#announceLayout();
     this.#host.onHolding();
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
@@ -250,12 +257,15 @@ export class ShardMachine implements StateMachine<Reply> {
     };
   }
 
-  #announceSplit(): void {
-    const { splitter } = this.cache;
+  #announceLayout(): void {
+    const { splitter, merger } = this.cache;
     const half = splitter.takeHalf();
     if (half !== null) this.#host.onSplit(half);
-    const count = splitter.state.pending?.placement.shardCount ?? splitter.count;
-    if (count !== 0) this.#host.onShardCount(count);
+    const order = merger.state.pending ?? splitter.state.pending;
+    const { halvings } = merger.state.pending ?? merger.state;
+    const count = (order?.placement.shardCount ?? 0) / (merger.state.pending?.role === "retire" ? 2 : 1);
+    const version = order === null ? this.cache.layoutVersion : layoutVersionOf(halvings, count);
+    if (version !== 0) this.#host.onLayout(version);
   }
 
   #replace(cache: CacheMachine): void {
@@ -265,7 +275,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#next = null;
     this.cache.observers.add(this.#held);
     this.#host.onReplaced();
-    this.#announceSplit();
+    this.#announceLayout();
     this.#host.onHolding();
   }
 

@@ -12,19 +12,22 @@ import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "..
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { RaftGroup } from "../host/raft-group.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink } from "../host/state-machine.ts";
+import { halvingsIn } from "../placement/layout-version.ts";
 import type { Clock } from "../ports/clock.ts";
-import { eraOf, FORCED_TERM_STEP } from "../raft/forced.ts";
+import { eraOf, wasForced } from "../raft/forced.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { type CacheMachine, ExpiredFirst } from "../shard/cache-machine.ts";
 import type { KeyCopy } from "../shard/cross-shard/key-copy.ts";
 import type { SweepLocksOp } from "../shard/locks/lock-ops.ts";
 import type { LogOp, SessionOp } from "../shard/log-op.ts";
+import type { DiscardCopyOp, MergeOp } from "../shard/merge/merge-ops.ts";
 import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { LocalStringSink } from "../shard/shard-api.ts";
-import type { SplitOrder } from "../shard/split/split-state.ts";
+import type { SplitOp } from "../shard/split/split-ops.ts";
+import { isRefusedWhenRetired } from "../shard/split/split-routing.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
@@ -46,7 +49,7 @@ export type Replicas = Pick<
   | "canReadLocally"
   | "group"
   | "machine"
-  | "newestShardCount"
+  | "newestLayout"
   | "propose"
   | "proposeBatch"
   | "read"
@@ -74,8 +77,8 @@ export class ShardService {
   gate: GrowthGate | null = null;
   /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
   readonly slowed = new Set<ShardId>();
-  /** The highest number of shards that a replica here is one of, or is about to be; 0 before any split. */
-  newestShardCount = 0;
+  /** The highest layout version that a replica here has, or is about to; after a merge also that of the cluster map. 0 before any change. */
+  newestLayout = 0;
   /** Hears of the requests that the replicas here serve, while their distribution is being measured. */
   sample: RequestListener | null = null;
   /** Whether expired keys are removed before somebody asks for them. */
@@ -216,7 +219,7 @@ export class ShardService {
    */
   readIfHere(shard: ShardId, query: Query, floor: number): Reply | undefined {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
     return this.#readNow(shard, group, cache, query);
   }
@@ -224,7 +227,7 @@ export class ShardService {
   /** As {@link readIfHere} for the state of a key, which nobody is shown before it has been checked. */
   copyHere(shard: ShardId, key: string, floor: number): KeyCopy | undefined {
     const group = this.group(shard);
-    const cache = group && machineAt(group, floor)?.cache;
+    const cache = group && this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache?.fence?.admits(key) === false) return undefined;
     return cache?.copyOfKey(key, group.machineClock.nowMs());
   }
@@ -232,7 +235,7 @@ export class ShardService {
   /** As {@link readIfHere} for a GET of the key in argument 1. False, with no effect, unless the key is absent or a string that has not expired. */
   readString(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined) return false;
     if (cache.fence?.admits(args.stringAt(1)) === false) return false;
     const nowMs =
@@ -247,7 +250,7 @@ export class ShardService {
   /** Answers as {@link readIfHere}, over several turns if that takes long. */
   answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
     const group = this.group(shard);
-    const cache = group === undefined ? undefined : machineAt(group, floor)?.cache;
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
     if (group === undefined || cache === undefined) {
       sink.dropped(refusalBy(group));
       return;
@@ -272,6 +275,13 @@ export class ShardService {
     const reply = machine?.cache.query(query, null);
     if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
     else sink.answered(reply, this.appliedIndex(shard));
+  }
+
+  /** As {@link machineAt}. A replica that has not reached the last merge lacks the keys of its child, and may not know that. */
+  #machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+    const machine = machineAt(group, floor);
+    const halvings = halvingsIn(this.newestLayout);
+    return halvings > 0 && (machine?.cache.merger.state.halvings ?? 0) < halvings ? undefined : machine;
   }
 
   /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
@@ -347,7 +357,7 @@ export class ShardService {
 
   /** Whether `group` was recovered by force, and its state does not say so yet. */
   #awaitsEra({ raft, machine }: RaftGroup<Reply>): boolean {
-    if (raft.term < FORCED_TERM_STEP || this.#version?.allows(SINCE.lockTable) !== true) return false;
+    if (!wasForced(raft.term) || this.#version?.allows(SINCE.lockTable) !== true) return false;
     return machine instanceof ShardMachine && machine.cache.locks.tokens.era < eraOf(raft.term);
   }
 
@@ -369,8 +379,13 @@ export class ShardService {
     else this.#submit(group, command, sink);
   }
 
-  split(group: RaftGroup<Reply>, order: SplitOrder, sink: OutcomeSink<Reply>): void {
-    this.#submit(group, { type: "split", ...order }, sink);
+  /** Proposes a step of a split or a merge, on a shard led here. */
+  reshard(
+    group: RaftGroup<Reply>,
+    command: SplitOp | MergeOp | DiscardCopyOp,
+    sink: OutcomeSink<Reply>,
+  ): void {
+    this.#submit(group, command, sink);
   }
 
   /** Proposes that all replicas record the change stream for `forMs`. Resolves when that is applied, or lost. */
@@ -382,6 +397,11 @@ export class ShardService {
 
   /** Proposes what needs no session. */
   #submit(group: RaftGroup<Reply>, command: LogOp, sink: OutcomeSink<Reply>): void {
+    const isRetired = group.machine instanceof ShardMachine && group.machine.cache.merger.state.isRetired;
+    if (isRetired && isRefusedWhenRetired(command)) {
+      sink.dropped("not-leader");
+      return;
+    }
     this.#writer.reset();
     encodeSessionOp(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
     group.submit(this.#writer.view(), sink);

@@ -22,7 +22,7 @@ const GAP_SHARE = 0.2;
 
 export type AutoSplitLimits = Pick<
   NodeOptions,
-  "shardsMin" | "shardsMax" | "splitSizeBytes" | "splitAfterMs"
+  "shardsMin" | "shardsMax" | "splitSizeBytes" | "splitAfterMs" | "mergeAfterMs"
 >;
 
 /** What one member has set. */
@@ -52,6 +52,7 @@ export function mostCautious(all: readonly MemberLimits[]): AutoSplitLimits {
     shardsMax: Math.min(...given("shardsMax")),
     splitSizeBytes: Math.max(...given("splitSizeBytes")),
     splitAfterMs: Math.max(...given("splitAfterMs")),
+    mergeAfterMs: Math.max(...given("mergeAfterMs")),
   };
 }
 
@@ -85,7 +86,7 @@ export function immediateNeed(
 }
 
 /** null unless most shards exceed `factor` times their size or keys. */
-function sizeNeed(
+export function sizeNeed(
   sizes: readonly Usage[],
   { splitSizeBytes }: AutoSplitLimits,
   factor: number,

@@ -1,6 +1,6 @@
 /**
- * `--shards auto`: the leader of the system group measures the cluster and sets the target of a split, as `crema reshard` would. It
- * never changes a split that is in progress or paused.
+ * `--shards auto`: the leader of the system group measures the cluster and sets the target of a split or a merge, as `crema reshard`
+ * would. It never changes a split that is in progress, nor anything that is paused. It ends a merge that has to wait, or that no longer fits.
  *
  * The mode belongs to the cluster. Until it is set, a founder's flag sets it, and so do the flags of all members. Before cluster version 5
  * it cannot be stored, and every live member needs the flag.
@@ -11,33 +11,46 @@ import { fleetOf, type SplitNeed } from "../cluster/capacity/split-relief.ts";
 import { type ClusterMap, findMember } from "../cluster/cluster-map.ts";
 import { isRestoring } from "../cluster/settings/restore-state.ts";
 import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
-import { mayDouble } from "../cluster/split-commands.ts";
+import { fewestShardsOf, isMerging, mayDouble, splitOf } from "../cluster/split-commands.ts";
 import { askMembers } from "../contracts/ask-members.ts";
 import type { Member } from "../contracts/member.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { Usage } from "../placement/usage.ts";
 import { ShardMachine } from "../replica/shard-machine.ts";
 import type { Rpc } from "../transport/rpc.ts";
-import { AutoSplitPolicy, immediateNeed, mostCautious } from "./auto-split-policy.ts";
+import { AutoMergePolicy, holdsData } from "./auto-merge-policy.ts";
+import {
+  type AutoSplitLimits,
+  AutoSplitPolicy,
+  type ClusterSample,
+  immediateNeed,
+  mostCautious,
+} from "./auto-split-policy.ts";
 import { decodeGrowthReport, encodeGrowthReport, type GrowthReport } from "./growth-report.ts";
 import type { LoadMeter } from "./load-meter.ts";
 import type { Resharding } from "./resharding.ts";
+import type { SplitDriver } from "./split-driver.ts";
 
 const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
 /** Between two measurements. Each asks every member, and a bulk load fills a small node within seconds. */
 const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000 });
+/** After a merge that could not begin or go on. */
+const MERGE_RETRY_MS = 10_000;
 
 export interface AutoSplitDeps {
   readonly calls: Rpc;
   readonly resharding: Pick<Resharding, "plan">;
   readonly meter: LoadMeter;
+  readonly splits: Pick<SplitDriver, "mergeProgress">;
 }
 
 export class AutoSplit {
   readonly #node: Member;
   readonly #deps: AutoSplitDeps;
   readonly #policy = new AutoSplitPolicy();
+  readonly #mergePolicy = new AutoMergePolicy();
   #nextRoundMs = 0;
+  #nextMergeMs = 0;
   #isBusy = false;
   #logged: string | null = null;
 
@@ -57,7 +70,7 @@ export class AutoSplit {
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
     if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
       this.#run(this.#storeMode());
-    else if (control.system.isLeader && map.split === undefined && !isRestoring(map))
+    else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
   }
 
@@ -85,7 +98,7 @@ export class AutoSplit {
   #run(work: Promise<unknown>): void {
     this.#isBusy = true;
     work
-      .catch((error: unknown) => this.#log("info", `automatic split failed, retrying: ${String(error)}`))
+      .catch((error: unknown) => this.#log("info", `automatic resharding failed, retrying: ${String(error)}`))
       .finally(() => {
         this.#isBusy = false;
       });
@@ -109,12 +122,25 @@ export class AutoSplit {
       await this.#storeMode();
     const fleet = fleetOf(map, usage);
     const loads = [...reports.values()].flatMap((report) => report.load ?? []);
+    const sample = { fleet, sizes: usage.shards, loads };
+    if (map.split !== undefined) {
+      await this.#reviewMerge(map, sample, limits);
+      return false;
+    }
     const need =
       expected === null
-        ? this.#policy.need({ fleet, sizes: usage.shards, loads }, limits, clock.nowMs())
+        ? this.#policy.need(sample, limits, clock.nowMs())
         : immediateNeed({ fleet, sizes: expected }, limits);
+    const mayMerge =
+      expected === null && shardModeOf(map) === "auto" && map.clusterVersion >= SINCE.shardMerges;
+    const bounds = {
+      fewestShards: fewestShardsOf(map),
+      hasRelapsed: map.shards.some(({ generation }) => generation !== undefined),
+    };
+    const fewer = mayMerge ? this.#mergePolicy.need(sample, limits, bounds, clock.nowMs()) : null;
     if (need === null) {
-      this.#logged = null;
+      if (fewer === null) this.#logged = null;
+      else await this.#merge(map, fewer, reports);
       return false;
     }
     let target = need.wanted;
@@ -126,6 +152,38 @@ export class AutoSplit {
     if (obstacles.length === 0) return this.#start(map, { ...need, wanted: target });
     this.#log("warn", `not splitting into ${need.wanted} shards automatically: ${obstacles.join("; ")}`);
     return false;
+  }
+
+  async #merge(map: ClusterMap, need: SplitNeed, reports: ReadonlyMap<NodeId, GrowthReport>): Promise<void> {
+    const { clock } = this.#node;
+    if (clock.nowMs() < this.#nextMergeMs) return;
+    const obstacles = [...(await this.#obstacles(map, need.wanted, reports, undefined))];
+    if (obstacles.length === 0) obstacles.push(...(await this.#deps.splits.mergeProgress(map)).obstacles);
+    if (obstacles.length === 0) await this.#start(map, need);
+    else {
+      this.#nextMergeMs = clock.nowMs() + MERGE_RETRY_MS;
+      this.#log("info", `not merging into ${need.wanted} shards automatically: ${obstacles.join("; ")}`);
+    }
+  }
+
+  /** A merge that waits would keep the cluster from splitting. */
+  async #reviewMerge(map: ClusterMap, sample: ClusterSample, limits: AutoSplitLimits): Promise<void> {
+    const { control, options, clock } = this.#node;
+    const { target, mergePhase } = splitOf(map);
+    if (mergePhase === "halving" || shardModeOf(map) !== "auto") return;
+    const [reason] = holdsData(sample, limits, target, 1)
+      ? (await this.#deps.splits.mergeProgress(map)).obstacles
+      : ["the data has grown"];
+    if (reason === undefined) return;
+    this.#nextMergeMs = clock.nowMs() + MERGE_RETRY_MS;
+    const command = {
+      type: "set-shard-target",
+      target: map.shardCount,
+      isPaused: false,
+      mapVersion: map.version,
+    } as const;
+    if ((await control.system.propose(command, options.requestTimeoutMs)).type === "applied")
+      this.#log("info", `the automatic merge ends at ${map.shardCount} shards: ${reason}`);
   }
 
   async #obstacles(
@@ -152,8 +210,11 @@ export class AutoSplit {
     const command = { type: "set-shard-target", target, isPaused: false, mapVersion: map.version } as const;
     const result = await control.system.propose(command, options.requestTimeoutMs);
     if (result.type === "applied")
-      this.#log("info", `splitting into ${target} shards automatically: ${reason}`);
-    else this.#node.log("debug", `automatic split was refused, retrying: ${result.message}`);
+      this.#log(
+        "info",
+        `${target < shardCount ? "merging" : "splitting"} into ${target} shards automatically: ${reason}`,
+      );
+    else this.#node.log("debug", `automatic resharding was refused, retrying: ${result.message}`);
     return result.type === "applied";
   }
 
@@ -164,9 +225,16 @@ export class AutoSplit {
   }
 
   #ownReport(): GrowthReport {
-    const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs } = this.#node.options;
+    const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
     return {
-      limits: { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, hasFlag: shards === "auto" },
+      limits: {
+        shardsMin,
+        shardsMax,
+        splitSizeBytes,
+        splitAfterMs,
+        mergeAfterMs,
+        hasFlag: shards === "auto",
+      },
       load: this.#deps.meter.measure(),
     };
   }

@@ -1,4 +1,5 @@
 /** What a member tells the leader of the system group for automatic splits. */
+import { SHARD_OPTIONS } from "../config/shard-options.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type { MemberLimits } from "./auto-split-policy.ts";
 import type { MemberLoad } from "./load-meter.ts";
@@ -15,7 +16,13 @@ export function encodeGrowthReport(
   { limits, load }: GrowthReport,
   ledSizes: readonly (readonly [bytes: number, keys: number])[],
 ): unknown {
-  const numbers = limits && [limits.shardsMax, limits.splitSizeBytes, limits.splitAfterMs, limits.shardsMin];
+  const numbers = limits && [
+    limits.shardsMax,
+    limits.splitSizeBytes,
+    limits.splitAfterMs,
+    limits.shardsMin,
+    limits.mergeAfterMs,
+  ];
   return [
     limits?.hasFlag === true ? numbers : null,
     ledSizes,
@@ -30,13 +37,14 @@ export function decodeGrowthReport(value: unknown): GrowthReport {
   const [busy, isDivisible] = loadRow === null ? [] : listOf(loadRow);
   const load = loadRow === null ? null : { busy: amountOf(busy), isDivisible: isDivisible === true };
   if (limits === null) return { limits, load };
-  const [most, size, after, least = 1] = listOf(limits);
+  const [most, size, after, least = 1, mergeAfter = SHARD_OPTIONS.mergeAfterMs.default] = listOf(limits);
   return {
     limits: {
       shardsMin: amountOf(least),
       shardsMax: amountOf(most),
       splitSizeBytes: amountOf(size),
       splitAfterMs: amountOf(after),
+      mergeAfterMs: amountOf(mergeAfter),
       hasFlag: withFlag !== null,
     },
     load,

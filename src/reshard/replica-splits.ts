@@ -2,9 +2,9 @@
 import { type ShardId, shardOfGroup } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { ruleStateOf } from "../cluster/settings/rule-state.ts";
-import { isSplitting } from "../cluster/split-commands.ts";
+import { isSplitting, settledHalvings } from "../cluster/split-commands.ts";
 import type { Member } from "../contracts/member.ts";
-import { FORCED_TERM_STEP } from "../raft/forced.ts";
+import { wasForced } from "../raft/forced.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { ShardPlacement } from "../shard/placement/shard-placement.ts";
@@ -43,19 +43,22 @@ export class ReplicaSplits {
     this.#children.look();
   }
 
-  report(): readonly ReplicaSplit[] {
-    const { shards } = this.#node;
+  report(): readonly Omit<ReplicaSplit, "isMergeReady">[] {
+    const { shards, control } = this.#node;
+    const isCopying = control.map?.split?.mergePhase === "copying";
     return this.#shards().flatMap((shard) => {
       const splitter = this.#splitterOf(shard);
       if (splitter === null) return [];
       const order = this.#orderFor(shard, splitter);
       const keys = order === null ? "whole" : splitter.isDividedFor(order.placement) ? "divided" : "dividing";
-      const leads = shards.group(shard)?.isReadyLeader === true && (order === null || !this.#isHeldUp(shard));
+      const leads =
+        shards.group(shard)?.isReadyLeader === true &&
+        ((order === null && !isCopying) || !this.#isHeldUp(shard));
       return { shard, leads, shardCount: splitter.count, keys };
     });
   }
 
-  /** Once the map has doubled, all requests to the shard would wait for the transaction, not only those for its keys. */
+  /** Once the map has doubled or halved, all requests to the shard would wait for the transaction, not only those for its keys. */
   #isHeldUp(shard: ShardId): boolean {
     const { shards } = this.#node;
     const nowMs = shards.group(shard)?.machineClock.nowMs() ?? 0;
@@ -99,8 +102,12 @@ export class ReplicaSplits {
     // The next look repeats a proposal that was lost.
     const ended = (): void => void this.#proposed.delete(shard);
     const submit = (foundsChild: boolean): void =>
-      this.#node.shards.split(group, { ...order, foundsChild }, { answered: ended, dropped: ended });
-    if (!order.foundsChild || group.raft.term < FORCED_TERM_STEP) {
+      this.#node.shards.reshard(
+        group,
+        { type: "split", ...order, foundsChild },
+        { answered: ended, dropped: ended },
+      );
+    if (!order.foundsChild || !wasForced(group.raft.term)) {
       submit(order.foundsChild);
       return;
     }
@@ -117,6 +124,7 @@ export class ReplicaSplits {
   #orderFor(shard: ShardId, splitter: ShardSplitter): SplitOrder | null {
     const { map } = this.#node.control;
     if (map === null || shard >= map.shardCount) return null;
+    if (this.#node.shards.machine(shard)?.cache.merger.state.halvings !== settledHalvings(map)) return null;
     const own = splitter.count || (map.foundingShards ?? map.shardCount);
     const isBehind = map.foundingShards !== undefined && own < map.shardCount;
     if (!isBehind && map.split === undefined) return null;

@@ -11,11 +11,12 @@ import { sizeText } from "../cluster/loss.ts";
 import { machineCount } from "../cluster/machine-members.ts";
 import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
 import { isRestoring } from "../cluster/settings/restore-state.ts";
-import { splitOf } from "../cluster/split-commands.ts";
+import { fewestShardsOf, splitOf, withShards } from "../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../contracts/status.ts";
 import { isDoubled } from "../placement/shard-tree.ts";
-import { NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
+import { addUsage, NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
+import { memoryShortages } from "./merge-obstacles.ts";
 
 /** Obstacles of one kind that are listed. The others are counted. */
 const LISTED_MAX = 3;
@@ -31,14 +32,21 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
   const { map, status } = situation;
   const { replicationFactor = map.replicationFactor } = target;
   const shards = typeof target.shards === "number" ? target.shards : splitOf(map).target;
-  const shardCount = isDoubled(map.shardCount, shards) ? shards : map.shardCount;
+  const impossible = impossibleCount(map, shards);
+  const shardCount = impossible.length === 0 ? shards : map.shardCount;
   const parentOf = <Item>(items: readonly Item[], shard: number): Item =>
     items[shard % map.shardCount] as Item;
   const all = Array.from({ length: shardCount }, (_, shard) => shard);
   const placements = all.map((shard) => parentOf(map.shards, shard));
   const { machines, shards: wholeSizes } = fleetUsage(map, situation.usages);
-  const sizes = all.map((shard) => shareOf(parentOf(wholeSizes, shard), map.shardCount / shardCount));
-  const changed = { ...map, replicationFactor, shardCount, shards: placements };
+  const sizes = all.map((shard) =>
+    shareOf(parentOf(wholeSizes, shard), Math.min(1, map.shardCount / shardCount)),
+  );
+  for (const [child, size] of wholeSizes.entries())
+    if (child >= shardCount) sizes[child % shardCount] = addUsage(size, sizes[child % shardCount]);
+  const startsMerge =
+    shardCount < Math.min(map.shardCount, splitOf(map).target) && map.split?.mergePhase === undefined;
+  const changed = { ...withShards(map, shardCount), replicationFactor, shardCount, shards: placements };
   const limited = placementPlan(changed, { machines, shards: sizes });
   // If copies do not fit, a plan for empty shards shows which members lack the memory.
   const planned = (limited.unmet.copies === 0 ? limited : placementPlan(changed, { machines, shards: [] }))
@@ -63,14 +71,20 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
     ...abridged(unhealthyMembers(situation), "members are not healthy"),
     ...abridged(unhealthyShards(situation), "shards are not healthy"),
     ...abridged(exceededLimits(situation, planned, sizes, wholeSizes), "members would exceed their limits"),
+    ...abridged(
+      startsMerge ? memoryShortages(map, situation.usages) : [],
+      "members lack memory for the copies",
+    ),
   ];
-  // A split can be waited for or cancelled in any state of the cluster.
-  const startsNothing = target.replicationFactor === undefined && shards <= splitOf(map).target;
+  // A split or a merge can be waited for or cancelled in any state of the cluster.
+  const ends = [map.shardCount, splitOf(map).target];
+  const startsNothing =
+    target.replicationFactor === undefined && shards <= Math.max(...ends) && shards >= Math.min(...ends);
   const obstacles =
     map.clusterVersion < (target.shards === "auto" ? SINCE.shardMode : SINCE.replicationFactorChanges)
       ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
       : [
-          ...impossibleCount(map, shards),
+          ...impossible,
           ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
           ...(startsNothing ? [] : risks),
         ];
@@ -99,13 +113,30 @@ function shareOf({ bytes, entries, heapBytes }: Usage, share: number): Usage {
   };
 }
 
-function impossibleCount({ shardCount }: ClusterMap, shards: number): readonly string[] {
+function impossibleCount(map: ClusterMap, shards: number): readonly string[] {
+  const { shardCount } = map;
   if (isDoubled(shardCount, shards)) return [];
-  if (shards < shardCount) return [`the cluster has ${shardCount} shards, and shards cannot be merged`];
+  if (shards < shardCount) return impossibleMerge(map, shards);
   const possible = [2, 4, 8].map((factor) => factor * shardCount).filter((count) => count <= SHARDS_MAX);
   const advice =
     possible.length === 0 ? `${SHARDS_MAX} is the limit` : `for example to ${possible.join(", ")}`;
   return [`${shardCount} shards can only be doubled: ${advice}`];
+}
+
+function impossibleMerge(map: ClusterMap, shards: number): readonly string[] {
+  const { shardCount, clusterVersion } = map;
+  const fewest = fewestShardsOf(map);
+  if (clusterVersion < SINCE.shardMerges)
+    return [
+      `shards merge from cluster version ${SINCE.shardMerges}, and this is ${clusterVersion}: run 'crema upgrade' first`,
+    ];
+  if (isDoubled(fewest, shards)) return [];
+  if (isDoubled(shards, shardCount))
+    return [`with crc16, shards cannot merge below the ${fewest} of the founding`];
+  const possible = [2, 4, 8].map((factor) => shardCount / factor).filter((count) => count >= fewest);
+  return [
+    `${shardCount} shards can only be halved${possible.length === 0 ? ", which is not possible here" : `: for example to ${possible.join(", ")}`}`,
+  ];
 }
 
 function memberShortage(map: ClusterMap, factor: number): readonly string[] {

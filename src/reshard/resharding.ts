@@ -1,5 +1,5 @@
 /**
- * `crema reshard`: checks that the cluster can take more shards or another replication factor, commits that to the cluster map, and
+ * `crema reshard`: checks that the cluster can take another number of shards or another replication factor, commits that to the cluster map, and
  * follows the progress. The leaders of the system group and of the shards do the work, so the change does not depend on this node.
  */
 import { SINCE } from "../base/cluster-version.ts";
@@ -12,8 +12,10 @@ import type { MapCommand } from "../cluster/map-command.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
 import { sameSet } from "../cluster/rebalancing/replica-lists.ts";
 import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
+import { isMerge, splitOf } from "../cluster/split-commands.ts";
 import type { Member } from "../contracts/member.ts";
 import type {
+  MergeStatus,
   ReshardOptions,
   ReshardPlan,
   ReshardStatus,
@@ -80,7 +82,7 @@ export class Resharding {
     if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) throw new RangeError("timeoutMs must be above 0");
     if (signal?.aborted === true) throw new CremaError("CREMA_ABORTED", "the call was aborted");
     const plan = await this.#commit(target);
-    if (wait) await this.#untilComplete(target, plan.mapVersion, timeoutMs, signal);
+    if (wait) await this.#untilComplete(target, plan, timeoutMs, signal);
     return plan;
   }
 
@@ -103,7 +105,9 @@ export class Resharding {
       replicationFactor: map.replicationFactor,
       shardCount: map.shardCount,
       ...(map.clusterVersion < SINCE.shardMode ? {} : { autoShards: shardModeOf(map) === "auto" }),
-      split: await this.#splitStatus(map),
+      ...(isMerge(map)
+        ? { split: null, merge: await this.#mergeStatus(map) }
+        : { split: await this.#splitStatus(map) }),
       shardsDone: done.length,
       eligibleMembers: eligibleCount(map),
       paused: map.settings.rebalancePaused,
@@ -115,7 +119,8 @@ export class Resharding {
   async setSplitPaused(isPaused: boolean): Promise<void> {
     await this.#propose(async () => {
       const { split, version: mapVersion } = this.#map();
-      if (split === undefined) throw new CremaError("CREMA_RESHARD_REFUSED", "no split is in progress");
+      if (split === undefined)
+        throw new CremaError("CREMA_RESHARD_REFUSED", "no split or merge is in progress");
       return { type: "set-shard-target", target: split.target, isPaused, mapVersion };
     });
   }
@@ -132,6 +137,15 @@ export class Resharding {
     return { target: split.target, phase, shardsReady: readyShards(map, reports) };
   }
 
+  async #mergeStatus(map: ClusterMap): Promise<MergeStatus> {
+    const { target, isPaused, mergePhase } = splitOf(map);
+    if (isPaused && mergePhase === undefined)
+      return { target, phase: "paused", shardsReady: 0, waitingFor: [] };
+    const { pairsReady, obstacles: waitingFor } = await this.#whileOpen(this.#node.splits.mergeProgress(map));
+    const phase = mergePhase === "halving" ? "merging" : waitingFor.length > 0 ? "waiting" : "copying";
+    return { target, phase, shardsReady: 2 * pairsReady, waitingFor };
+  }
+
   /** Proposes even what this node's map already says, because that map may be stale. */
   async #commit(target: ReshardTarget): Promise<ReshardPlan> {
     const { shards, replicationFactor } = checkedTarget(target);
@@ -142,7 +156,7 @@ export class Resharding {
       if (plan.obstacles.length === 0) return plan.mapVersion;
       throw new CremaError(
         "CREMA_RESHARD_REFUSED",
-        `cannot ${reshardText(target)}: ${plan.obstacles.join("; ")}`,
+        `cannot ${reshardText(target, plan.from.shards)}: ${plan.obstacles.join("; ")}`,
       );
     };
     let mapVersion = 0;
@@ -190,7 +204,7 @@ export class Resharding {
 
   async #untilComplete(
     target: ReshardTarget,
-    mapVersion: number,
+    { mapVersion, from }: ReshardPlan,
     timeoutMs: number,
     signal: ReshardOptions["signal"],
   ): Promise<void> {
@@ -199,7 +213,7 @@ export class Resharding {
     const isAborted = (): boolean => signal?.aborted === true;
     for (;;) {
       const status = await this.status();
-      const { state, text } = reshardProgress(target, status);
+      const { state, text } = reshardProgress(target, status, from.shards);
       if (status.mapVersion >= mapVersion && state === "replaced")
         throw new CremaError("CREMA_RESHARD_REFUSED", text);
       if (status.mapVersion >= mapVersion && state === "complete") return;

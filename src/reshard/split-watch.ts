@@ -1,6 +1,7 @@
-/** Follows splits in the cluster map: emits their events, and knows when a missing leader is part of a split. */
+/** Follows splits and merges in the cluster map: emits their events, and knows when a missing leader is part of a split. */
 import type { GroupId } from "../base/ids.ts";
 import { type ClusterMap, findMember } from "../cluster/cluster-map.ts";
+import { isMerge } from "../cluster/split-commands.ts";
 import type { Member } from "../contracts/member.ts";
 import { quorumLoss } from "../routing/group-quorum.ts";
 
@@ -16,16 +17,23 @@ export class SplitWatch {
   }
 
   /** A node may skip versions of the map, so one call can cover several steps. */
-  mapChanged({ shardCount, split }: ClusterMap, previous: ClusterMap | null): void {
+  mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
+    const { shardCount, split } = map;
     const { nodeId, boot, clock, events } = this.#node;
     // What happened before this process joined is not reported.
     if (previous === null || findMember(previous, nodeId)?.boot !== boot) return;
     const from = previous.shardCount;
     const target = split?.target ?? shardCount;
     if (shardCount > from) this.#doubledAtMs = clock.nowMs();
-    if (target > (previous.split?.target ?? from)) events.emit({ type: "split-started", target });
+    const formerTarget = previous.split?.target ?? from;
+    if (target > Math.max(from, formerTarget)) events.emit({ type: "split-started", target });
+    if (target < Math.min(from, formerTarget)) events.emit({ type: "merge-started", target });
+    if (shardCount < from) events.emit({ type: "shards-halved", shardCount, target });
     if (shardCount > from) events.emit({ type: "shards-doubled", shardCount, target });
-    if (split === undefined && (previous.split !== undefined || shardCount > from))
+    const wasMerge = isMerge(previous) || shardCount < from;
+    if (wasMerge && !isMerge(map)) events.emit({ type: "merge-completed", shardCount });
+    const wasSplit = (previous.split !== undefined && !isMerge(previous)) || shardCount > from;
+    if (wasSplit && (split === undefined || isMerge(map)))
       events.emit({ type: "split-completed", shardCount });
   }
 

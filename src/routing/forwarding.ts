@@ -11,12 +11,14 @@ import { listFor } from "../base/short-list.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
 import type { AttemptFailure, AttemptSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
+import { shardCountIn } from "../placement/layout-version.ts";
 import type { Clock } from "../ports/clock.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
-import { readShardCount } from "../shard/split/split-state.ts";
+import { decodeReply, encodeReply } from "../shard/reply-codec.ts";
+import { readLayoutVersion } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
@@ -24,7 +26,6 @@ import { FRAME_REQUESTS, FRAME_RESPONSES } from "../wire/frame-types.ts";
 import { readShardId } from "../wire/id-codec.ts";
 import { decodeSessionOp } from "../wire/log-op-codec.ts";
 import { decodeQuery, readQueries } from "../wire/query-codec.ts";
-import { decodeReply, encodeReply } from "../wire/reply-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
@@ -56,8 +57,8 @@ const REPLIED = 0;
 const PART = 0x40;
 /** The replies to consecutive requests of a batch: their log index, a count, and the replies. */
 const REPLIES = 0x41;
-/** Flag in the status byte of a reply: the highest number of shards that a replica of the responder knows follows. Needs `SINCE.shardSplits`. */
-const HAS_SPLIT = 0x80;
+/** Flag in the status byte: the newest layout version of the responder follows. Needs `SINCE.shardSplits`, and in a failure `SINCE.shardMerges`. */
+const HAS_LAYOUT = 0x80;
 const FAILURES: readonly AttemptFailure[] = [
   "not-leader",
   "busy",
@@ -90,8 +91,8 @@ export class Forwarding {
   readonly counters = { sent: 0, served: 0, redirected: 0 };
   /** Draws traces of what is served here; null: nobody does. */
   tracer: Tracer | null = null;
-  /** A responder has shards that are one of `count`. Called before its reply is delivered. */
-  onShardCount: (count: number) => void = () => {};
+  /** A responder has shards with the layout `version`. Called before its reply is delivered. */
+  onLayout: (version: number) => void = () => {};
 
   constructor(shards: Replicas, leaders: LeaderTable, clock: Pick<Clock, "nowMs">) {
     this.#shards = shards;
@@ -210,8 +211,8 @@ export class Forwarding {
     const reader = new ByteReader(body);
     const number = reader.varint();
     const flagged = reader.u8();
-    const status = flagged & ~HAS_SPLIT;
-    if (flagged !== status) this.onShardCount(readShardCount(reader));
+    const status = flagged & ~HAS_LAYOUT;
+    if (flagged !== status) this.onLayout(readLayoutVersion(reader));
     const outstanding = this.#outstanding.get(channel);
     if (outstanding === undefined) return;
     if (status === PART) {
@@ -276,7 +277,9 @@ export class Forwarding {
       // An optional trailing field: the format of cluster version 1 ends with the reply.
       writer.varint(index);
     } else {
-      writer.u8(1 + FAILURES.indexOf(failure));
+      // Nobody replies for a shard that a merge has ended.
+      if (channel.terms.protocol < SINCE.shardMerges) writer.u8(1 + FAILURES.indexOf(failure));
+      else this.#writeStatus(channel, writer, 1 + FAILURES.indexOf(failure));
       if (failure === "not-leader") {
         this.counters.redirected++;
         const hint = this.#leaders.get(groupOfShard(shard));
@@ -302,10 +305,11 @@ export class Forwarding {
   }
 
   #writeStatus(channel: Channel, writer: ByteWriter, status: number): void {
-    const count = this.#shards.newestShardCount;
-    const tellsCount = count > 0 && channel.terms.protocol >= SINCE.shardSplits;
-    writer.u8(tellsCount ? status | HAS_SPLIT : status);
-    if (tellsCount) writer.varint(count);
+    const { newestLayout } = this.#shards;
+    const { protocol } = channel.terms;
+    const tellsLayout = newestLayout > 0 && protocol >= SINCE.shardSplits;
+    writer.u8(tellsLayout ? status | HAS_LAYOUT : status);
+    if (tellsLayout) writer.varint(protocol < SINCE.shardMerges ? shardCountIn(newestLayout) : newestLayout);
   }
 
   #outstandingOn(channel: Channel): OutstandingRequests {

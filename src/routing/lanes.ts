@@ -1,13 +1,13 @@
-/** The lanes of one router, and what they share: batching, the count of outstanding requests, the clock for deadlines, and splits. */
+/** The lanes of one router, and what they share: batching, the count of outstanding requests, the clock for deadlines, splits and merges. */
 import type { CremaError, CremaErrorCode } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import type { Timer } from "../ports/clock.ts";
-import { isMisplaced, isShardSplit, type Reply } from "../shard/reply.ts";
+import { isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../shard/reply.ts";
 import { Batcher } from "./batches/batcher.ts";
 import type { LaneBatches } from "./batches/lane-batches.ts";
 import type { LaneDeps } from "./lane-deps.ts";
-import { misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
+import { deadlineError, misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { Handover, type HandoverDeps } from "./splits/handover.ts";
@@ -92,10 +92,8 @@ export class Lanes {
   of(shard: ShardId): ShardLane {
     let lane = this.#lanes.get(shard);
     if (lane === undefined) {
-      const { splitCount, isDoubling } = this.#layout;
       lane = new ShardLane(shard, this.#laneDeps);
-      // A child cannot exist before its split.
-      if (!isDoubling || 2 * shard >= splitCount) lane.routedBy = splitCount;
+      if (this.#layout.hasArrived(shard)) lane.routedBy = this.#layout.version;
       this.#lanes.set(shard, lane);
     }
     return lane;
@@ -115,6 +113,27 @@ export class Lanes {
   add(request: RoutedRequest): void {
     const lane = this.of(request.shard);
     if (!this.handover.holds(lane, request)) this.#submit(lane, request);
+  }
+
+  /**
+   * Ends the requests to shards that a merge has ended. Those in flight get their chance of a reply first. What is left for such a shard,
+   * the end of a transaction for example, was settled before the merge.
+   */
+  dropEnded(): void {
+    for (const lane of this.#lanes.values()) {
+      if (!this.#layout.isMerged(lane.shard)) continue;
+      if (!this.#layout.hasEnded(lane.shard)) {
+        if (lane.unanswered().length > 0) this.#deps.node.misplaced?.();
+        continue;
+      }
+      for (const request of lane.unanswered()) {
+        if (request.inFlight > 0) continue;
+        if (!this.handover.awaits(request)) lane.withdraw(request, null);
+        else if (request.uncertain === 0) lane.withdraw(request, SHARD_SPLIT);
+        else lane.withdraw(request, null, deadlineError(request));
+      }
+      if (lane.unanswered().length === 0) this.#lanes.delete(lane.shard);
+    }
   }
 
   /** Fails everything that waits, with what `errorFor` says. Requests that were never sent are null to it. */
@@ -153,7 +172,7 @@ export class Lanes {
       request.complete(reply);
     } else {
       counters.failures++;
-      // The session was replaced while its shard confirmed the split.
+      // The session was replaced while its shard confirmed the layout.
       if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
       if (UNDECIDED.has(error.code)) node.undecided(request.shard);
       if (isRefused) node.misplaced?.();
@@ -167,6 +186,7 @@ export class Lanes {
     this.#sweepTimer = clock.setTimer(SWEEP_MS, () => {
       this.#sweepTimer = null;
       const nowMs = clock.nowMs();
+      this.dropEnded();
       for (const lane of this.#lanes.values()) lane.sweep(nowMs);
       this.handover.sweep(nowMs);
       if (this.outstanding > 0) this.#armSweep();

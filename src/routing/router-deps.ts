@@ -14,6 +14,6 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   readonly hashModulo: HashModulo;
   /** A request failed because nobody could decide it, or answered in time. */
   undecided(shard: ShardId): void;
-  /** A shard refused a key or has split, so {@link layout} may be outdated. */
+  /** A shard refused a key, has split or has merged, so {@link layout} may be outdated. */
   misplaced?(): void;
 }

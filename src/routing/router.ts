@@ -145,7 +145,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.prefixes = new CrossShardPrefixes(clock);
     this.#done = new CompletedTransactions(this.writes, clock);
     this.#promised = new PromisedParts(this.writes, clock, node.commands);
-    node.forwarding.onShardCount = (count) => this.noteShardCount(count);
+    node.forwarding.onLayout = (version) => this.noteLayout(version);
   }
 
   get shardMap(): ShardMap {
@@ -290,10 +290,10 @@ export class Router implements EmbeddedApi, ByteRequests {
     else this.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
   }
 
-  /** A shard has said that it is one of `count`. */
-  noteShardCount(count: number): void {
-    if (!this.#layout.hear(count)) return;
-    if (count > (this.#node.layout()?.shardCount ?? count)) this.#node.misplaced?.();
+  /** A shard has said that it has the layout `version`. */
+  noteLayout(version: number): void {
+    if (!this.#layout.hear(version)) return;
+    if (this.#layout.isAhead) this.#node.misplaced?.();
     this.followLayout();
   }
 
@@ -301,10 +301,13 @@ export class Router implements EmbeddedApi, ByteRequests {
   followLayout(): void {
     this.locks.followRecovery(this.#node.layout()?.version ?? 0);
     const formerCount = this.#closed ? null : this.#layout.adopt();
-    if (formerCount === null) return;
-    this.#isPrepared = false;
-    this.handover.begin(formerCount);
-    this.locks.followSplit();
+    if (formerCount !== null) {
+      this.#isPrepared = false;
+      this.handover.begin(formerCount);
+      this.locks.followLayout();
+      this.#waits.followLayout();
+    }
+    this.#lanes.dropEnded();
   }
 
   readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
@@ -417,11 +420,11 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   #readIfHere(shard: ShardId, query: Query): Reply | undefined {
     const { shards } = this.#node;
-    const { splitCount } = this.#layout;
+    const { version } = this.#layout;
     // A replica that has yet to split still has the keys of its child.
-    const needsSplit =
-      splitCount !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
-    if (needsSplit && shards.machine(shard)?.splitCount !== splitCount) return undefined;
+    const needsLayout =
+      version !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
+    if (needsLayout && shards.machine(shard)?.cache.layoutVersion !== version) return undefined;
     return shards.readIfHere(shard, query, this.floorOf(shard));
   }
 

@@ -9,7 +9,7 @@ export function sessionRequest(
   lane: RequestOwner & { readonly shard: ShardId; readonly routedBy: number },
   { self, boot }: Pick<LaneDeps, "self" | "boot">,
 ): PendingRequest {
-  const routing = lane.routedBy === 0 ? {} : { shardCount: lane.routedBy };
+  const routing = lane.routedBy === 0 ? {} : { layoutVersion: lane.routedBy };
   const command = { type: "open-session", node: self, boot, ...routing } as const;
   return new PendingRequest(lane, "write", lane.shard, command, null, Number.POSITIVE_INFINITY, NO_SINK);
 }

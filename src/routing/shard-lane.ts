@@ -47,7 +47,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
   readonly replicaReads: ReplicaReads;
-  /** The number of shards that the shard has confirmed to this lane; 0: those of the founding. @see splits/handover.ts */
+  /** The layout version that the shard has confirmed to this lane; 0: that of the founding. @see splits/handover.ts */
   routedBy = 0;
   readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
@@ -327,9 +327,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
     for (const request of this.unanswered()) this.#finish(request, null, errorFor(request));
   }
 
-  /** Ends `request`, which has changed nothing, as if the shard had answered `reply`. */
-  withdraw(request: PendingRequest, reply: Reply): void {
-    if (!request.finished) this.#finish(request, reply, null);
+  /** Ends `request` with `error`, or else as if the shard had answered `reply`. */
+  withdraw(request: PendingRequest, reply: Reply, error: CremaError | null = null): void {
+    if (!request.finished) this.#finish(request, reply, error);
   }
 
   #stall(): void {

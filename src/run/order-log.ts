@@ -2,11 +2,13 @@
  * Who ordered what: one line for each order that changes the cluster or ends a node. Whoever finds a node gone, or a pause in force, can look up
  * where that came from.
  */
+
 import type { Address } from "../base/address.ts";
 import { formatAddress } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
 import type { SkipOrder } from "../contracts/quarantine.ts";
+import type { ReshardTarget } from "../contracts/reshard-api.ts";
 import { reshardText } from "../contracts/reshard-progress.ts";
 
 /** Orders, in the words of the log. */
@@ -18,8 +20,8 @@ export const ORDERS = Object.freeze({
   acknowledge: () => "acknowledge discarded writes",
   skip: ({ shard, index, step }: SkipOrder) => `skip step ${step} of log entry ${index} of shard ${shard}`,
   upgrade: () => "finalize the cluster upgrade",
-  reshard: reshardText,
-  split: (paused: boolean) => `${paused ? "pause" : "resume"} the split`,
+  reshard: (target: ReshardTarget) => reshardText(target),
+  split: (paused: boolean) => `${paused ? "pause" : "resume"} the split or merge`,
   rebalancing: (paused: boolean) => `${paused ? "pause" : "resume"} rebalancing`,
 });
 

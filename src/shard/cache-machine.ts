@@ -36,6 +36,7 @@ import { EffectRecorder } from "./legacy/effect-recorder.ts";
 import type { LockTable } from "./locks/lock-table.ts";
 import type { LogOp, SessionOp } from "./log-op.ts";
 import { logOpSpec } from "./log-op-table.ts";
+import { ShardMerger } from "./merge/shard-merger.ts";
 import { amplifiedBytesOf, entryShareOf } from "./metering/entry-share.ts";
 import type { ObserverList } from "./observers/observer-list.ts";
 import type { ShardObserver } from "./observers/shard-observer.ts";
@@ -75,6 +76,7 @@ export class CacheMachine {
   /** Calls that wait until somebody writes. */
   readonly waits: BlockedClients;
   readonly splitter: ShardSplitter;
+  readonly merger: ShardMerger;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
   /** Whether watchers need every change. Otherwise SETs may be applied from their bytes. */
@@ -108,7 +110,9 @@ export class CacheMachine {
     this.#sessionCommands = new SessionCommands(this.#shard, this.#transactions, this.victims);
     this.waits = shard.waits;
     this.#precomputations = shard.precomputed;
-    this.splitter = new ShardSplitter(this.#shard, this.waits, () => this.#precomputations.isBusy);
+    const isPreparing = (): boolean => this.#precomputations.isBusy;
+    this.merger = new ShardMerger(shard, this.waits, isPreparing);
+    this.splitter = new ShardSplitter(shard, this.waits, isPreparing, this.merger);
   }
 
   get commands(): ShardCommands {
@@ -167,6 +171,7 @@ export class CacheMachine {
       shard.removeDroppedGuards();
     }
     sessionCommands.end();
+    this.merger.endEntry();
     this.splitter.endEntry();
     if (!this.countsLoggedReads) {
       shard.hits = hits;
@@ -242,6 +247,16 @@ export class CacheMachine {
   /** @see ShardState.fence */
   get fence(): ShardState["fence"] {
     return this.#shard.fence;
+  }
+
+  /** @see ShardState.layoutVersion */
+  get layoutVersion(): number {
+    return this.#shard.layoutVersion;
+  }
+
+  /** The last applied entry, as the change stream numbers it. */
+  get sequence(): number {
+    return this.#shard.appliedIndex + this.#shard.merge.sequenceOffset;
   }
 
   /** Whether transactions over several shards are under way here. Nearly never. */
@@ -342,6 +357,7 @@ export class CacheMachine {
   applyRecord(record: ChangeRecord): void {
     const shard = this.#shard;
     applyRecord(shard, record);
+    this.merger.unite();
     shard.keyspace.maintain();
     this.#cursors.sweep(shard);
   }
@@ -420,7 +436,7 @@ export class CacheMachine {
   }
 
   /** The process that opened session `id`; undefined if the session is unknown. */
-  sessionOwner(id: number): Readonly<Pick<Session, "boot" | "node" | "shardCount">> | undefined {
+  sessionOwner(id: number): Readonly<Pick<Session, "boot" | "node" | "layoutVersion">> | undefined {
     return this.#shard.sessions.find(id);
   }
 

@@ -31,9 +31,13 @@ export class ChangeHistory {
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
   #count = 0;
   #bytes = 0;
+  /** The changes before a jump of the revisions, until the first one after it is forgotten. */
+  #earlier: ChangeHistory | null;
 
-  /** `revision` is that of the last change before this history begins. */
-  constructor(capacity: number, bytesMax: number, revision: number) {
+  /** `revision` is that of the last change before this history begins. No change lies between the end of `earlier` and it. */
+  constructor(capacity: number, bytesMax: number, revision: number, earlier: ChangeHistory | null = null) {
+    this.#earlier = earlier;
+    if (earlier !== null) earlier.#earlier = null;
     this.#capacity = capacity;
     this.#bytesMax = bytesMax;
     this.#ring = new Array(capacity * FIELDS).fill(undefined);
@@ -92,8 +96,10 @@ export class ChangeHistory {
   ): number {
     const ring = this.#ring;
     const at = this.#placeOf(++this.#last);
-    if (this.#count === this.#capacity) this.#bytes -= ring[at + SIZE] as number;
-    else this.#count++;
+    if (this.#count === this.#capacity) {
+      this.#bytes -= ring[at + SIZE] as number;
+      this.#earlier = null;
+    } else this.#count++;
     ring[at + TYPE] = type;
     ring[at + KEY] = key;
     ring[at + VALUE] = value;
@@ -110,9 +116,11 @@ export class ChangeHistory {
    */
   since(revision: number): readonly Change[] | "compacted" {
     if (revision >= this.#last) return [];
-    if (revision < this.#last - this.#count) return "compacted";
-    const changes: Change[] = [];
-    for (let at = revision + 1; at <= this.#last; at++) changes.push(this.#changeOf(at));
+    const start = this.#last - this.#count;
+    const earlier = revision < start ? (this.#earlier?.since(revision) ?? "compacted") : [];
+    if (earlier === "compacted") return earlier;
+    const changes = [...earlier];
+    for (let at = Math.max(revision, start) + 1; at <= this.#last; at++) changes.push(this.#changeOf(at));
     return changes;
   }
 
@@ -147,6 +155,7 @@ export class ChangeHistory {
     this.#bytes -= this.#ring[at + SIZE] as number;
     for (let field = 0; field < FIELDS; field++) this.#ring[at + field] = undefined;
     this.#count--;
+    this.#earlier = null;
   }
 
   #placeOf(revision: number): number {

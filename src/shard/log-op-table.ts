@@ -5,6 +5,7 @@ import * as locks from "./locks/lock-ops.ts";
 import type { LogOp } from "./log-op.ts";
 import { LogOpIndex } from "./log-op-index.ts";
 import type { LogOpSpec, StagedLogOpSpec } from "./log-op-spec.ts";
+import * as merges from "./merge/merge-ops.ts";
 import * as single from "./ops/all-ops.ts";
 import * as splits from "./split/split-ops.ts";
 import * as transactions from "./transactions/all-transaction-ops.ts";
@@ -12,7 +13,7 @@ import * as transactions from "./transactions/all-transaction-ops.ts";
 /** Each declaration accepts only its own commands, so look it up by the command. */
 export type AnyLogOpSpec = LogOpSpec<LogOp> | StagedLogOpSpec<LogOp>;
 
-const specs: readonly unknown[] = [single, transactions, locks, splits].flatMap((each) =>
+const specs: readonly unknown[] = [single, transactions, locks, splits, merges].flatMap((each) =>
   Object.values(each),
 );
 const index = new LogOpIndex(specs as readonly AnyLogOpSpec[]);

@@ -9,6 +9,7 @@
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import type * as locks from "./locks/lock-ops.ts";
 import type { LogOpOf } from "./log-op-spec.ts";
+import type * as merges from "./merge/merge-ops.ts";
 import type * as all from "./ops/all-ops.ts";
 import type * as splits from "./split/split-ops.ts";
 import type * as transactions from "./transactions/all-transaction-ops.ts";
@@ -19,6 +20,7 @@ export { isSingle } from "./transactions/step.ts";
 export type LogOp =
   | LogOpOf<(typeof all)[keyof typeof all]>
   | LogOpOf<(typeof locks)[keyof typeof locks]>
+  | LogOpOf<(typeof merges)[keyof typeof merges]>
   | LogOpOf<(typeof splits)[keyof typeof splits]>
   | LogOpOf<(typeof transactions)[keyof typeof transactions]>;
 

@@ -2,6 +2,7 @@ import { SINCE } from "../base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { databaseOf, nameIn } from "../base/databases.ts";
 import { versionFloor } from "../base/version-floor.ts";
+import { layoutVersionOf } from "../placement/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";
@@ -19,6 +20,7 @@ import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
 import { LockTable } from "./locks/lock-table.ts";
+import { type CopyProgress, type MergeState, NO_MERGES } from "./merge/merge-state.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
 import { ObserverList } from "./observers/observer-list.ts";
@@ -49,6 +51,12 @@ export const NO_COMPONENTS: ShardComponents = Object.freeze({
   waits: NOBODY_WAITS,
   precomputed: NOTHING_PRECOMPUTED,
 });
+
+/** The copy of a child that its parent builds before they merge. No request sees it. @see merge/child-copy.ts */
+export interface ChildCopy {
+  readonly state: ShardState;
+  progress: CopyProgress;
+}
 
 export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly options: CacheOptions;
@@ -90,11 +98,16 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly observers = new ObserverList();
   /** Machine time until which all replicas record the change stream; 0: they do not. */
   recordsUntilMs = 0;
-  /** null unless the cluster has had a placement rule or a split. */
+  /** null unless the cluster has had a placement rule, a split or a merge. */
   fence: KeyFence | null = null;
-  /** The number of shards that this one is one of; 0 until it has split, or unless a split has made it. */
+  /** The number of shards that this one is one of, or was until it retired; 0 while it is as it was founded. */
   splitCount = 0;
+  /** By which senders must route; 0 while the shard is as it was founded. @see placement/layout-version.ts */
+  layoutVersion = 0;
   split: SplitState = NO_SPLITS;
+  /** Call {@link place} after changing its `halvings` or `isRetired`. */
+  merge: MergeState = NO_MERGES;
+  childCopy: ChildCopy | null = null;
   /** Lifts the limit on keys while a transaction is applied whose client already has its replies. */
   mayOverfill = false;
   /** The key locks of cross-shard transactions. */
@@ -135,8 +148,16 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   }
 
   place(placement: ShardPlacement | null): void {
-    this.fence = placement && new KeyFence(placement, this.runner.hashModulo);
-    this.splitCount = placement?.foundingShards === undefined ? 0 : placement.shardCount;
+    const { halvings, isRetired } = this.merge;
+    this.fence = placement && new KeyFence(placement, this.runner.hashModulo, isRetired);
+    const hasChanged = placement?.foundingShards !== undefined || halvings > 0;
+    this.splitCount = hasChanged ? (placement?.shardCount ?? 0) : 0;
+    this.layoutVersion = layoutVersionOf(halvings, isRetired ? this.splitCount / 2 : this.splitCount);
+  }
+
+  /** Whether a split or a merge waits for prepared transactions to end. */
+  get isResharding(): boolean {
+    return this.split.pending !== null || this.merge.pending !== null;
   }
 
   /** The factor for the limits of this shard, in the entry that is being applied. @see limit-scale.ts */
@@ -422,11 +443,12 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.observers.historyLost();
   }
 
-  /** Makes later revisions higher than `revision`. Connected watchers continue; earlier changes can no longer be replayed. */
-  raiseRevision(revision: number): void {
+  /** Makes later revisions higher than `revision`. Connected watchers continue. Earlier changes can be replayed only with `keepsHistory`. */
+  raiseRevision(revision: number, keepsHistory = false): void {
     if (revision <= this.revision) return;
     const { changeHistoryMax, changeHistoryBytesMax } = this.options;
-    this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision);
+    const earlier = keepsHistory ? this.history : null;
+    this.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, revision, earlier);
     const change = blankChange(revision + 1);
     this.history.record(change.type, change.key, change.value, change.event);
     this.observers.revisionSkipped(change);

@@ -10,7 +10,7 @@ export function whatIsUneven(fleet: Fleet): string | null {
   const missing = whatIsMissing(fleet);
   const map = fleet.lives[0]?.node.control.map;
   if (missing !== null || map == null) return missing;
-  if (map.split !== undefined) return "shards are splitting";
+  if (map.split !== undefined) return "shards are splitting or merging";
   const nodes = new Map(fleet.lives.map(({ node }) => [node.nodeId, node]));
   for (const [shard, planned] of placementPlan(map).shards.entries()) {
     const [leader] = planned;

@@ -38,6 +38,8 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "turnover",
   "recoveries",
   "joining-programs",
+  "merge",
+  "auto-shards",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -50,6 +52,7 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   turnover: 3,
   recoveries: 2,
   "joining-programs": 3,
+  "auto-shards": 2,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

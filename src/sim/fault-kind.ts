@@ -96,6 +96,9 @@ export const FAULT_KINDS = [
   "turnover",
   "recoveries",
   "joining-programs",
+  // The shards merge; the cluster chooses their number by itself.
+  "merge",
+  "auto-shards",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -30,6 +30,7 @@ export interface BootOptions
       | "weight"
       | "shards"
       | "shardsMin"
+      | "mergeAfterMs"
       | "splitAfterMs"
       | "autoRecoverMs"
       | "trustSeedProvider"

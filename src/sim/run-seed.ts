@@ -236,7 +236,8 @@ class Run {
     this.#workload.stop();
     if (this.#judge.failure !== null) return;
     await this.#becomeWhole("the cluster is healthy after the faults");
-    if (this.#judge.failure === null && this.#enabled.includes("split")) await this.#judgeSplits();
+    if (this.#judge.failure === null && this.#splits.faults.some(({ kind }) => this.#enabled.includes(kind)))
+      await this.#judgeSplits();
     if (this.#judge.failure === null && this.#enabled.includes("reshard")) await this.#judgeReshards();
     if (this.#judge.failure !== null) return;
     await this.#fleet.clock.runUntil(
@@ -308,8 +309,8 @@ class Run {
 
   async #judgeSplits(): Promise<void> {
     const wrong = await this.#splits.check(this.#fleet);
-    if (wrong === null) await this.#becomeWhole("the cluster is healthy after a split");
-    else this.#judge.fail("split", "a split completes by itself", wrong, this.#judge.everybody());
+    if (wrong === null) await this.#becomeWhole("the cluster is healthy after a split or merge");
+    else this.#judge.fail("split", "a split or merge completes by itself", wrong, this.#judge.everybody());
   }
 
   async #judgeReshards(): Promise<void> {
@@ -436,7 +437,7 @@ class Run {
       ...feedFaults(this.#feeds),
       AMPLIFYING_WRITES,
       this.#reshards.fault,
-      this.#splits.fault,
+      ...this.#splits.faults,
       ...this.#mix.faults,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));

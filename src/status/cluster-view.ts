@@ -9,13 +9,14 @@ import type { ClusterVersion } from "../base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { capacityStatus } from "../cluster/capacity/capacity-status.ts";
 import { fleetOf, memoryNeed } from "../cluster/capacity/split-relief.ts";
-import { findMember, type MapMember } from "../cluster/cluster-map.ts";
+import { type ClusterMap, findMember, type MapMember } from "../cluster/cluster-map.ts";
 import type { GroupReport } from "../cluster/group-report.ts";
 import { workersWith } from "../cluster/machine-members.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
 import { timelineOf } from "../cluster/recovery/timeline.ts";
 import { discardReports } from "../cluster/settings/discard-reports.ts";
 import { shardModeOf } from "../cluster/settings/shard-mode.ts";
+import { isMerge } from "../cluster/split-commands.ts";
 import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../contracts/status.ts";
 import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
@@ -43,6 +44,7 @@ export interface ReportingMember extends ServingMember {
   readonly automaticBackups: Pick<AutomaticBackups, "status">;
   readonly exportProblems: ExportProblems;
   readonly health: HealthReports;
+  readonly splits: { mergeProgress(map: ClusterMap): Promise<{ readonly obstacles: readonly string[] }> };
   problems(): readonly string[];
 }
 
@@ -131,9 +133,7 @@ export class ClusterView {
       clusterVersion: this.#node.version.current,
       mapVersion: map?.version ?? 0,
       shardCount: map?.shardCount ?? 0,
-      ...(map?.split === undefined
-        ? {}
-        : { split: { target: map.split.target, paused: map.split.isPaused } }),
+      ...(map === null ? {} : await this.#reshardState(map)),
       replicationFactor: map?.replicationFactor ?? 0,
       members,
       system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
@@ -209,6 +209,18 @@ export class ClusterView {
     if (gossiped === "left") return "left";
     if (member.state === "draining") return "draining";
     return gossiped === "suspect" ? "suspect" : "alive";
+  }
+
+  async #reshardState(map: ClusterMap): Promise<Pick<ClusterStatus, "split" | "merge">> {
+    if (map.split === undefined) return {};
+    const state = { target: map.split.target, paused: map.split.isPaused };
+    if (!isMerge(map)) return { split: state };
+    return {
+      merge: {
+        ...state,
+        waitingFor: state.paused ? [] : (await this.#node.splits.mergeProgress(map)).obstacles,
+      },
+    };
   }
 }
 

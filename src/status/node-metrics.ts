@@ -1,7 +1,9 @@
 import type { AutomaticBackups } from "../backup/automatic-backups.ts";
 import type { ChangeServer } from "../changes/stream/change-server.ts";
 import type { Watches } from "../changes/watches.ts";
+import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { machineCount } from "../cluster/machine-members.ts";
+import { isMerge } from "../cluster/split-commands.ts";
 import type { MemberState, NodeMetrics } from "../contracts/status.ts";
 import type { Eventual } from "../eventual/eventual.ts";
 import type { SnapshotTransfer } from "../host/snapshot-transfer.ts";
@@ -175,8 +177,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     ...memberGauges(node),
     cluster_map_version: node.control.map?.version ?? 0,
     cluster_shards: node.control.map?.shardCount ?? 0,
-    split_target_shards: node.control.map?.split?.target ?? 0,
-    split_paused: node.control.map?.split?.isPaused === true ? 1 : 0,
+    ...reshardGauges(node.control.map),
     ...shardGauges(node),
     members_without_udp: node.portWatch.blocked("udp").length,
     members_without_tcp: node.portWatch.blocked("tcp").length,
@@ -213,4 +214,14 @@ function prefixed(prefix: string, counters: Readonly<Record<string, number>>): R
     named[`${prefix}${name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}_total`] = value;
   }
   return named;
+}
+
+function reshardGauges(map: ClusterMap | null): Record<string, number> {
+  const [split, merge] = map !== null && isMerge(map) ? [undefined, map.split] : [map?.split, undefined];
+  return {
+    split_target_shards: split?.target ?? 0,
+    split_paused: split?.isPaused === true ? 1 : 0,
+    merge_target_shards: merge?.target ?? 0,
+    merge_paused: merge?.isPaused === true ? 1 : 0,
+  };
 }

@@ -132,6 +132,7 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
           ["--shards-min", String(options.shardsMin)],
           ["--shards-max", String(options.shardsMax)],
           ["--split-after", `${options.splitAfterMs} ms`],
+          ["--merge-after", `${options.mergeAfterMs} ms`],
           ["--split-size", `${options.splitSizeBytes} bytes`],
         ] as const)
       : []),

@@ -51,6 +51,11 @@ export class Channel {
     frames.onClose = (error) => this.#closed(error);
   }
 
+  /** Where the connection comes from, which a client does not tell. */
+  get remoteHost(): string {
+    return this.#frames.remoteHost;
+  }
+
   get isOpen(): boolean {
     return this.#frames.isOpen;
   }

@@ -104,6 +104,10 @@ export class FrameStream {
     connection.onClose = (error) => this.#closed(error);
   }
 
+  get remoteHost(): string {
+    return this.#connection.remote.host;
+  }
+
   get isOpen(): boolean {
     return this.#state === "open";
   }

@@ -7,9 +7,16 @@ import { unreachable } from "../base/assert.ts";
 import { NAME_BYTES_MAX } from "../base/databases.ts";
 import type { ShardId } from "../base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../base/limits.ts";
-import type { WaitRecord } from "../shard/blocking/wait-line.ts";
+import { readWaitRecord, writeWaitRecord } from "../shard/blocking/wait-codec.ts";
 import { readLockRecord, writeLockRecord } from "../shard/locks/lock-records.ts";
+import {
+  readCopyProgress,
+  readMergeState,
+  writeCopyProgress,
+  writeMergeState,
+} from "../shard/merge/merge-state.ts";
 import { readPlacement, writePlacement } from "../shard/placement/shard-placement.ts";
+import { decodeReply, encodeReply } from "../shard/reply-codec.ts";
 import type {
   SnapshotChunk,
   SnapshotEntry,
@@ -26,7 +33,6 @@ import { decodeClockMarks, encodeClockMarks } from "./clock-marks-codec.ts";
 import { crc32 } from "./crc32.ts";
 import { readShardId } from "./id-codec.ts";
 import { decodeSessionOp, encodeSessionOp } from "./log-op-codec.ts";
-import { decodeReply, encodeReply } from "./reply-codec.ts";
 import { WireError } from "./wire-error.ts";
 
 const HEADER = 1;
@@ -46,6 +52,8 @@ const RECORDING = 100;
 const PLACEMENT = 150;
 const SPLITS = 160;
 const SPLIT_SESSION = 161;
+const MERGES = 170;
+const CHILD_COPY = 171;
 const LOCK = 80;
 const TOKENS = 81;
 const SCRIPT = 120;
@@ -100,18 +108,26 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       writer.u8(SPLITS);
       writeSplitState(writer, record.state);
       return;
+    case "merges":
+      writer.u8(MERGES);
+      writeMergeState(writer, record.state);
+      return;
+    case "child-copy":
+      writer.u8(CHILD_COPY);
+      writeCopyProgress(writer, record.progress);
+      return;
     case "recording":
       writer.u8(RECORDING);
       writer.f64(record.untilMs);
       return;
     case "session":
-      writer.u8(record.shardCount === undefined ? SESSION : SPLIT_SESSION);
+      writer.u8(record.layoutVersion === undefined ? SESSION : SPLIT_SESSION);
       writer.varint(record.id);
       writer.nodeId(record.node);
       writer.hex64(record.boot);
       writer.varint(record.lowWater);
       writer.varint(record.lastUsedIndex);
-      if (record.shardCount !== undefined) writer.varint(record.shardCount);
+      if (record.layoutVersion !== undefined) writer.varint(record.layoutVersion);
       return;
     case "reply":
       writer.u8(REPLY);
@@ -137,7 +153,7 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       return;
     case "wait":
       writer.u8(WAIT);
-      encodeWait(writer, record);
+      writeWaitRecord(writer, record);
       return;
     case "lock":
       writer.u8(LOCK);
@@ -206,6 +222,10 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
     }
     case SPLITS:
       return { type: "splits", state: readSplitState(reader) };
+    case MERGES:
+      return { type: "merges", state: readMergeState(reader) };
+    case CHILD_COPY:
+      return { type: "child-copy", progress: readCopyProgress(reader) };
     case SESSION:
     case SPLIT_SESSION:
       return {
@@ -215,7 +235,7 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
         boot: reader.bootNonce(),
         lowWater: reader.varint(),
         lastUsedIndex: reader.varint(),
-        ...(tag === SESSION ? {} : { shardCount: reader.varint() }),
+        ...(tag === SESSION ? {} : { layoutVersion: reader.varint() }),
       };
     case REPLY:
       return { type: "reply", sequence: reader.varint(), reply: decodeReply(reader) };
@@ -234,7 +254,7 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
     case DECISION:
       return decodeDecision(reader);
     case WAIT:
-      return decodeWait(reader);
+      return readWaitRecord(reader);
     case LOCK:
       return readLockRecord(reader);
     case TOKENS:
@@ -278,32 +298,6 @@ function decodeDecision(reader: ByteReader): DecisionRecord {
   const participants: ShardId[] = [];
   for (let left = reader.count(1); left > 0; left--) participants.push(readShardId(reader));
   return { type: "decision", session, sequence, sinceMs, participants };
-}
-
-function encodeWait(writer: ByteWriter, { owner, ticket, args, atMs, sinceMs, answer }: WaitRecord): void {
-  writer.hex64(owner);
-  writer.varint(ticket);
-  writer.varint(args.length);
-  for (const arg of args) writer.latin1(arg);
-  writer.varint(atMs);
-  writer.f64(sinceMs);
-  encodeReply(writer, answer);
-}
-
-function decodeWait(reader: ByteReader): WaitRecord {
-  const owner = reader.bootNonce();
-  const ticket = reader.varint();
-  const args: string[] = [];
-  for (let left = reader.count(1); left > 0; left--) args.push(reader.latin1());
-  return {
-    type: "wait",
-    owner,
-    ticket,
-    args,
-    atMs: reader.varint(),
-    sinceMs: readTime(reader),
-    answer: decodeReply(reader),
-  };
 }
 
 function encodeEntry(writer: ByteWriter, record: SnapshotEntry): void {

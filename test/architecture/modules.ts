@@ -37,7 +37,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
     `cli/operator/move-text.ts status/node-labels.ts status/health/status-problems.ts status/machine-status.ts index
-     base/ids.ts base/limits.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
+     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
@@ -101,7 +101,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client: deterministic(
-    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
+    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire raft/generations.ts placement base",
   ),
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
   node: deterministic(
@@ -109,7 +109,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      pubsub host transport scheduler ports scripts commands/command-table.ts wire shard raft swim placement base`,
   ),
   reshard: deterministic(
-    "status/cluster-view.ts routing replica contracts config cluster transport scheduler wire shard raft placement base",
+    "status/cluster-view.ts changes routing replica contracts config cluster transport scheduler wire shard store raft placement base",
   ),
   status: deterministic(
     `placement-rules/rule-suggestions.ts backup changes routing replica contracts config cluster eventual pubsub host transport scheduler ports
@@ -118,7 +118,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "placement-rules": deterministic("routing replica contracts cluster transport wire shard placement base"),
   "client-access": deterministic(
     `eventual-api/keyspace-calls.ts changes routing replica contracts cluster eventual pubsub transport scheduler ports scripts
-     commands/command-table.ts commands/permission-check.ts wire shard crdt base`,
+     commands/command-table.ts commands/permission-check.ts wire shard placement/layout-version.ts crdt base`,
   ),
   "eventual-api": deterministic(
     "services/served-streams.ts api replica contracts eventual transport ports wire shard placement crdt base",
@@ -142,12 +142,12 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   routing: deterministic(
-    "replica contracts cluster host transport ports wire shard raft swim placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
+    "replica contracts cluster host transport ports wire shard raft swim placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft placement/shard-map.ts placement/usage.ts placement/headroom.ts base",
+    "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/headroom.ts base",
   ),
-  contracts: deterministic("config cluster host transport ports shard base"),
+  contracts: deterministic("config cluster host transport ports shard placement/shard-map.ts base"),
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   config: deterministic("cluster/seeds/seed-provider.ts base"),
   net: system("transport/name-cache.ts ports wire base"),
@@ -172,7 +172,9 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "shard store raft swim placement/shard-tree.ts base",
     "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
   ),
-  shard: pure("rdb store placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base"),
+  shard: pure(
+    "rdb store placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
+  ),
   rdb: pure("store base"),
   store: pure("base"),
   raft: pure("base"),

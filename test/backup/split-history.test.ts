@@ -1,4 +1,4 @@
-/** Restores from histories in which shards split. */
+/** Restores from histories in which shards split and merge. */
 import { expect, it } from "vitest";
 import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
 import { restoredState } from "../../src/backup/history/restored-state.ts";
@@ -51,11 +51,11 @@ it("a flush or a new snapshot of one heir leaves the keys of the others alone", 
   expect(follower.snapshots()).toEqual(["start", "compacted"]);
 });
 
-it("a restore stops at a moment before, between or after splits", async () => {
+it("a restore stops at a moment before, between or after splits and merges", async () => {
   const { cluster, node, wanted, put, restored, split } = await recorded(32);
   const moments = [];
-  for (const shards of [2, 4, 8]) {
-    await put(KEYS.slice(shards * 5, shards * 10), `before ${shards}`);
+  for (const shards of [2, 4, 8, 2, 4, 1]) {
+    await put(KEYS.slice(shards * 5, shards * 10), `step ${moments.length}`);
     await cluster.run(100);
     moments.push({ atMs: node.clock.wallMs(), entries: [...wanted].sort() });
     await cluster.run(100);
@@ -63,4 +63,5 @@ it("a restore stops at a moment before, between or after splits", async () => {
   }
   await put(KEYS, "last");
   for (const { atMs, entries } of moments) expect(await restored(atMs)).toEqual(entries);
+  expect(await restored()).toEqual([...wanted].sort());
 });

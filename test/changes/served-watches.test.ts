@@ -1,10 +1,13 @@
 /** What a node tells the watchers on others, over a link that may be full. */
+
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
 import { ServedWatches } from "../../src/changes/served-watches.ts";
 import { OP_CHANGE, OP_ENDED, OP_STARTED } from "../../src/changes/watch-frames.ts";
 import type { ShardService } from "../../src/replica/shard-service.ts";
 import type { Change } from "../../src/shard/change.ts";
+import { NO_MERGES } from "../../src/shard/merge/merge-state.ts";
+import { NO_SPLITS } from "../../src/shard/split/split-state.ts";
 import type { Channel } from "../../src/transport/channel.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
@@ -35,7 +38,7 @@ beforeEach(() => {
   };
   channel = link as Channel;
   const shards = {
-    machine: () => ({ cache: { revision: 0, splitter: { state: { past: [] } } } }),
+    machine: () => ({ cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } } }),
     canReadLocally: () => true,
   };
   watches = new ServedWatches(shards as unknown as ShardService);

@@ -1,10 +1,13 @@
 /** What programs that watch are told, and what those inside a node are. */
+
 import { expect, test } from "vitest";
 import { nameIn } from "../../src/base/databases.ts";
 import { shardId } from "../../src/base/ids.ts";
 import { type WatchDeps, Watches } from "../../src/changes/watches.ts";
 import { ShardMap } from "../../src/placement/shard-map.ts";
 import type { Change } from "../../src/shard/change.ts";
+import { NO_MERGES } from "../../src/shard/merge/merge-state.ts";
+import { NO_SPLITS } from "../../src/shard/split/split-state.ts";
 
 const SHARD = shardId(0);
 
@@ -12,7 +15,9 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
   const surroundings = {
     clock: { defer: (callback: () => void) => setImmediate(callback) },
     shards: {
-      machine: () => ({ cache: { revision: 0, splitter: { state: { past: [] } } } }),
+      machine: () => ({
+        cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } },
+      }),
       canReadLocally: () => true,
     },
     shardMap: () => new ShardMap({ shardCount: 1 }, () => 0),

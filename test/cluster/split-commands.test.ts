@@ -41,7 +41,7 @@ test("a doubling begins only after the last has ended, and not while the split i
   for (const map of [founded, doubling, target(halfway, 8, true), target(halfway, 4)])
     expect(doubled(map).type).toBe("refused");
   expect(doubleShards(halfway, { from: 2, hasHappened: false })).toBe(halfway);
-  expect([target(founded, 6).type, target(halfway, 2).type]).toEqual(["refused", "refused"]);
+  expect([target(founded, 6).type, target(halfway, 3).type]).toEqual(["refused", "refused"]);
 });
 
 test("maps and commands are read back as they were written", () => {

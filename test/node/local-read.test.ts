@@ -9,9 +9,9 @@ import { RaftGroup } from "../../src/host/raft-group.ts";
 import type { ClusterNode } from "../../src/node/cluster-node.ts";
 import { OUTSTANDING_MAX } from "../../src/routing/router.ts";
 import type { Query } from "../../src/shard/query.ts";
+import { encodeReply } from "../../src/shard/reply-codec.ts";
 import { binaryFromText } from "../../src/wire/binary-text.ts";
 import { FRAME_RESPONSES } from "../../src/wire/frame-types.ts";
-import { encodeReply } from "../../src/wire/reply-codec.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const cluster = new VirtualCluster(71);

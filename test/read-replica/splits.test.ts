@@ -1,4 +1,4 @@
-/** Read replicas while the shards of their source split. */
+/** Read replicas while the shards of their source split or merge. */
 import { readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -49,30 +49,37 @@ function cutAfterFirstSplit(path: string): void {
   truncateSync(path, bytes);
 }
 
-it("keeps scans, watches, blocked reads and positions over a split, and copies nothing again", async () => {
-  const { node, redis: atSource } = await filledNode({});
-  const lines: string[] = [];
-  const replica = await openReplica(node, {}, { onLog: (_, line) => void lines.push(line) });
-  const [redis, watching, blocked] = [await redisOf(replica), await redisOf(replica), await redisOf(replica)];
-  const streams = ["s1", "s2", "s3", "s4", "s5", "s6"];
-  const reads = [];
-  for (const stream of streams) reads.push((await redisOf(replica))(`XREAD BLOCK 0 STREAMS ${stream} $`));
-  const before = await node.position();
-  const [cursor, scanned] = await blocked("SCAN 0 COUNT 7");
-  await watching("WATCH", ...KEYS);
+it.each([8, 1])(
+  "keeps scans, watches, blocked reads and positions while 2 shards become %i, and copies nothing again",
+  async (shards) => {
+    const { node, redis: atSource } = await filledNode({});
+    const lines: string[] = [];
+    const replica = await openReplica(node, {}, { onLog: (_, line) => void lines.push(line) });
+    const [redis, watching, blocked] = [
+      await redisOf(replica),
+      await redisOf(replica),
+      await redisOf(replica),
+    ];
+    const streams = ["s1", "s2", "s3", "s4", "s5", "s6"];
+    const reads = [];
+    for (const stream of streams) reads.push((await redisOf(replica))(`XREAD BLOCK 0 STREAMS ${stream} $`));
+    const before = await node.position();
+    const [cursor, scanned] = await blocked("SCAN 0 COUNT 7");
+    await watching("WATCH", ...KEYS);
 
-  await node.reshard({ shards: 8 });
-  await replica.waitFor(await node.position());
-  await replica.waitFor(before);
-  await expectAllKeys(redis);
-  expect([...new Set([...scanned, ...(await scanFrom(redis, cursor))])].sort()).toEqual(KEYS);
-  await watching("MULTI");
-  await watching("GET key1");
-  expect(await watching("EXEC")).toEqual(["key1"]);
-  for (const stream of streams) await atSource(`XADD ${stream} 1-1 f v`);
-  expect(await Promise.all(reads)).toEqual(streams.map((stream) => [[stream, [["1-1", ["f", "v"]]]]]));
-  expect(lines.filter((line) => /copied again|cannot follow/.test(line))).toEqual([]);
-});
+    await node.reshard({ shards });
+    await replica.waitFor(await node.position());
+    await replica.waitFor(before);
+    await expectAllKeys(redis);
+    expect([...new Set([...scanned, ...(await scanFrom(redis, cursor))])].sort()).toEqual(KEYS);
+    await watching("MULTI");
+    await watching("GET key1");
+    expect(await watching("EXEC")).toEqual(["key1"]);
+    for (const stream of streams) await atSource(`XADD ${stream} 1-1 f v`);
+    expect(await Promise.all(reads)).toEqual(streams.map((stream) => [[stream, [["1-1", ["f", "v"]]]]]));
+    expect(lines.filter((line) => /copied again|cannot follow/.test(line))).toEqual([]);
+  },
+);
 
 it.each(["xxhash64", "crc16"])(
   "with %s, serves a stored copy in which one shard has split, and becomes a cluster that splits again",

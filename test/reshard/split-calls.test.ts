@@ -1,4 +1,4 @@
-/** Without faults, a split fails no call and delays none for long. Two of the five nodes, and the client, have no replica of a shard. */
+/** Without faults, a split or a merge fails no call and delays none for long. Two of the five nodes, and the client, have no replica of a shard. */
 import { expect, test } from "vitest";
 import { ANY_SHARD } from "../../src/base/ids.ts";
 import { sha1 } from "../../src/base/sha1.ts";
@@ -7,7 +7,7 @@ import { CremaCache } from "../../src/crema-cache.ts";
 import { needsOtherShards } from "../../src/shard/reply.ts";
 import { amount } from "../support/amount.ts";
 import { connected } from "../support/virtual-client.ts";
-import { fleet, KEYS } from "./split-fleet.ts";
+import { fleet, halved, KEYS } from "./split-fleet.ts";
 
 const TIMEOUT_MS = 5_000;
 /** Longer than a contended call of several steps takes on disks, and shorter than any timeout that ends a stall. */
@@ -160,11 +160,17 @@ const SEEDS = Array.from(
   { length: Number(process.env.CREMA_SPLIT_SEEDS ?? amount(1, 10)) },
   (_, at) => 1 + at,
 );
-const CASES = Object.keys(CALLS).flatMap((kind) => SEEDS.map((seed) => [kind, seed]));
+const CASES = Object.keys(CALLS).flatMap((kind) =>
+  SEEDS.flatMap((seed) => [
+    [kind, 2, 16, seed],
+    [kind, 4, 2, seed],
+  ]),
+);
 
-test.each(CASES)("%s, while 2 shards become 16 (seed %i)", async (kind, seed) => {
+test.each(CASES)("%s, while %i shards become %i (seed %i)", async (kind, from, shards, seed) => {
   const options = { keyHash: seed % 4 === 0 ? "crc16" : "xxhash64" };
-  const { cluster, node } = await fleet(seed, { machines: 5, options, durable: seed % 3 === 0 });
+  const { cluster, node, split } = await fleet(seed, { machines: 5, options, durable: seed % 3 === 0 });
+  await split(from);
   const callers = [...cluster.members.map((member) => member.node), await connected(cluster, 9)].map(
     (source, name) => ({ name, cache: new Cache(() => source), router: source.router }),
   );
@@ -181,9 +187,11 @@ test.each(CASES)("%s, while 2 shards become 16 (seed %i)", async (kind, seed) =>
     }
   };
   const calling = callers.flatMap((caller) => Object.values(CALLS[kind]).map((call) => repeat(call, caller)));
-  const splitting = node.resharding.run({ shards: 16 }, {}).then(() => {
-    isSplit = true;
-  });
+  const splitting = (shards < from ? halved(cluster, shards) : node.resharding.run({ shards }, {})).then(
+    () => {
+      isSplit = true;
+    },
+  );
   await cluster.settle(Promise.all([...calling, splitting]), 60_000);
   expect(slow).toEqual([]);
 });

@@ -32,3 +32,11 @@ export async function expectKeys(cluster, extra = 0) {
   }
   expect(cluster.members.flatMap(({ log }) => log.filter((line) => / error /.test(line)))).toEqual([]);
 }
+
+/** Starts a merge, and resolves a moment after all nodes route by `shards`. The children then only wait for their end. */
+export async function halved(cluster, shards) {
+  const pause = (ms) => new Promise((resolve) => cluster.clock.setTimer(ms, resolve));
+  await cluster.living[0].node.resharding.run({ shards }, { wait: false });
+  while (cluster.living.some(({ node }) => node.router.shardMap.count !== shards)) await pause(5);
+  await pause(80);
+}

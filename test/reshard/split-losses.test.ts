@@ -1,14 +1,17 @@
-/** Splits under random crashes, after which some machines never return. `CREMA_SPLIT_SEEDS=500` runs more seeds. */
+/** Splits and merges under random crashes, after which some machines never return. `CREMA_SPLIT_SEEDS=500` runs more seeds. */
 import { expect, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
 
 const SEEDS = Array.from({ length: Number(process.env.CREMA_SPLIT_SEEDS ?? 2) }, (_, at) => at + 1);
 /** Adds seeds that have found faults. */
-const seedsWith = (...found) => [...new Set([...SEEDS, ...found])];
+const seedsWith = (splits, merges) => [
+  ...[...new Set([...SEEDS, ...splits])].map((seed) => ["split", seed]),
+  ...[...new Set([...SEEDS, ...merges])].map((seed) => ["merge", seed]),
+];
 
-/** Starts a split, then stops and restarts machines while keys are written again. Ends with exactly `lostCount` machines down. */
-async function splitUnderCrashes(seed, lostCount) {
+/** Starts a split or a merge, then stops and restarts machines while keys are written again. Ends with exactly `lostCount` machines down. */
+async function splitUnderCrashes(kind, seed, lostCount) {
   const random = new Random(0, seed);
   const pick = (items) => items[random.nextBelow(items.length)];
   const machines = pick([
@@ -19,7 +22,7 @@ async function splitUnderCrashes(seed, lostCount) {
   const { cluster, node, start } = await fleet(seed, {
     machines: machines.length,
     durable: true,
-    options: { deadGraceMs: 3_600_000 },
+    options: { deadGraceMs: 3_600_000, shards: kind === "split" ? 2 : 4 },
     host: pick([{}, { logEntriesMax: 20, logBytesMin: 1_000 }]),
   });
   const running = new Map(machines.map((machine) => [machine, cluster.members[machine - 1]]));
@@ -31,7 +34,7 @@ async function splitUnderCrashes(seed, lostCount) {
     for (const machine of machines)
       if (!down.includes(machine) && !running.has(machine)) running.set(machine, await start(machine));
   };
-  const shards = pick([4, 8]);
+  const shards = pick(kind === "split" ? [4, 8] : [2, 1]);
   await cluster.settle(node.resharding.run({ shards }, { wait: false }));
   for (let step = random.nextBelow(4); step >= 0; step--) {
     await cluster.run(random.nextBelow(pick([20, 300])));
@@ -52,10 +55,10 @@ async function splitUnderCrashes(seed, lostCount) {
   return { cluster, shards, isSplit };
 }
 
-test.each(seedsWith(296, 354))(
-  "a split ends with every key although one machine stays down (seed %i)",
-  async (seed) => {
-    const { cluster, shards, isSplit } = await splitUnderCrashes(seed, 1);
+test.each(seedsWith([296, 354], []))(
+  "a %s ends with every key although one machine stays down (seed %i)",
+  async (kind, seed) => {
+    const { cluster, shards, isSplit } = await splitUnderCrashes(kind, seed, 1);
     await cluster.run(20_000);
     expect(await cluster.until(isSplit, 120_000)).toBe(true);
     expect(cluster.living[0].node.control.map.shardCount).toBe(shards);
@@ -63,10 +66,10 @@ test.each(seedsWith(296, 354))(
   },
 );
 
-test.each(seedsWith(34, 48, 92, 109, 862))(
-  "after the loss of two machines, a forced recovery keeps what is left (seed %i)",
-  async (seed) => {
-    const { cluster, isSplit } = await splitUnderCrashes(seed, 2);
+test.each(seedsWith([34, 48, 92, 109, 862], [3, 255]))(
+  "after the loss of two machines in a %s, a forced recovery keeps what is left (seed %i)",
+  async (kind, seed) => {
+    const { cluster, isSplit } = await splitUnderCrashes(kind, seed, 2);
     await cluster.run(40_000);
     const { control, cache, groups } = cluster.living[0].node;
     const keyspaces = [...groups.groups()].flatMap(({ machine }) => machine.cache ?? []);

@@ -87,7 +87,11 @@ describe("forwarding", () => {
 
 test("a long list comes in parts, in their order, and is whole when it is told", () => {
   const kept = new KeepingChannel();
-  const channel = Object.assign(kept, { isOpen: true, bufferedBytes: 0 }) as unknown as Channel;
+  const channel = Object.assign(kept, {
+    isOpen: true,
+    bufferedBytes: 0,
+    terms: { protocol: 5 },
+  }) as unknown as Channel;
   const items = Array.from({ length: 20_000 }, (_, n) => (n % 2 === 0 ? String(n) : n));
   const shards = { read: (_shard: unknown, _query: unknown, sink: AttemptSink) => sink.answered(items, 7) };
   const newForwarding = (): Forwarding =>
@@ -113,7 +117,11 @@ test("a long list comes in parts, in their order, and is whole when it is told",
 
 test("a node that has refused a write does not let the rest of its round overtake it", () => {
   const kept = new KeepingChannel();
-  const channel = Object.assign(kept, { isOpen: true, bufferedBytes: 0 }) as unknown as Channel;
+  const channel = Object.assign(kept, {
+    isOpen: true,
+    bufferedBytes: 0,
+    terms: { protocol: 5 },
+  }) as unknown as Channel;
   let isLeader = false;
   const applied: number[] = [];
   const propose = (_shard: unknown, bytes: Uint8Array, sink: AttemptSink) => {

@@ -1,7 +1,7 @@
-/** While shards split, a pipeline gets the replies that its commands get one at a time from a node with one shard. */
+/** While shards split or merge, a pipeline gets the replies that its commands get one at a time from a node with one shard. */
 import { describe, expect, test } from "vitest";
 import { Random } from "../../src/base/random.ts";
-import { fleet } from "../reshard/split-fleet.ts";
+import { fleet, halved } from "../reshard/split-fleet.ts";
 import { amount } from "../support/amount.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 
@@ -108,6 +108,21 @@ describe.each(CASES)("%s (seed %i)", (mix, seed) => {
     const { cluster, node } = await fleet(seed, { machines: 5, options });
     const nodes = cluster.members.map((member) => member.node);
     await check(cluster, nodes, { seed, mix }, () => node.resharding.run({ shards: 8 }, {}));
+  });
+
+  test.runIf(seed % 2 === 0)("on five nodes while shards merge, one of them paused", async () => {
+    const { cluster } = await fleet(seed, { machines: 5, options: { shards: 2 * options.shards } });
+    const nodes = cluster.members.map((member) => member.node);
+    const paused = cluster.members[4];
+    await check(cluster, nodes, { seed, mix, isPaused: true }, async () => {
+      const merging = halved(cluster, options.shards);
+      while (nodes[0].control.map.split?.mergePhase === undefined) await elapse(cluster, 1);
+      paused.clock.pause();
+      while (nodes[0].router.shardMap.count > options.shards) await elapse(cluster, 10);
+      await elapse(cluster, 50);
+      paused.clock.resume();
+      await merging;
+    });
   });
 
   test("on a node that is paused for several doublings", async () => {

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { ERROR_REPLY_CODES, FAULTS, type Reply } from "../../src/shard/reply.ts";
+import { decodeReply, encodeReply } from "../../src/shard/reply-codec.ts";
 import { ByteReader } from "../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeReply, encodeReply } from "../../src/wire/reply-codec.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 import { binaryString, damaged } from "./arbitrary-bytes.ts";
 

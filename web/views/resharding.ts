@@ -1,8 +1,16 @@
 /** The number of shards and the replication factor: the progress of a change, and for users with the right, a form that previews and starts one. */
 import { SHARDS_MAX } from "../../src/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../src/base/limits.ts";
-import { reshardProgress, reshardText, splitText } from "../../src/contracts/reshard-progress.ts";
-import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
+import { mergeText, reshardProgress, reshardText, splitText } from "../../src/contracts/reshard-progress.ts";
+import type {
+  MergeStatus,
+  ReplicaAmount,
+  ReshardPlan,
+  ReshardStatus,
+  ReshardTarget,
+  SplitStatus,
+} from "../../src/index.ts";
+import { rootCountOf } from "../../src/placement/shard-tree.ts";
 import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture, type ReshardDraft } from "../picture.ts";
@@ -15,23 +23,29 @@ export function resharding({ reshard, reshardDraft }: Picture): Content {
     "section",
     { key: "resharding", class: "resharding", "aria-labelledby": "resharding" },
     html("h2", { id: "resharding" }, "Resharding"),
-    html("p", {}, `Shards: ${reshard.shardCount}. Replication factor: ${reshard.replicationFactor}.`),
+    html(
+      "p",
+      {},
+      `Shards: ${reshard.shardCount}${reshard.autoShards === true ? ", automatic" : ""}. Replication factor: ${reshard.replicationFactor}.`,
+    ),
     progress(reshard),
     reshard.mayChange && [splitActions(reshard), form(reshard, reshardDraft), preview(reshardDraft)],
   );
 }
 
 function progress(status: ReshardStatus): Content {
-  const { shardCount, split, shardsDone, replicationFactor } = status;
+  const { shardCount, split, merge, shardsDone, replicationFactor } = status;
   const bar = (value: number, label: string) =>
     html("progress", { max: shardCount, value, "aria-label": label });
-  if (split !== null)
-    return html(
+  const step = (text: string, { phase, shardsReady }: MergeStatus | SplitStatus): Content =>
+    html(
       "div",
       { key: "progress" },
-      html("p", {}, `Split: ${splitText(shardCount, split)}.`),
-      split.phase !== "paused" && bar(split.shardsReady, "Shards that have finished this phase"),
+      html("p", {}, text),
+      phase !== "paused" && phase !== "waiting" && bar(shardsReady, "Shards that have finished this phase"),
     );
+  if (merge !== undefined) return step(`Merge: ${mergeText(shardCount, merge)}.`, merge);
+  if (split !== null) return step(`Split: ${splitText(shardCount, split)}.`, split);
   if (shardsDone === shardCount) return null;
   return html(
     "div",
@@ -41,29 +55,41 @@ function progress(status: ReshardStatus): Content {
   );
 }
 
-function splitActions({ split }: ReshardStatus): Content {
-  if (split === null || split.phase === "clients") return null;
-  const isPaused = split.phase === "paused";
+function splitActions({ split, merge }: ReshardStatus): Content {
+  const phase = (merge ?? split)?.phase;
+  if (phase === undefined || phase === "clients") return null;
+  const isPaused = phase === "paused";
+  const kind = merge === undefined ? "split" : "merge";
   return html(
     "p",
     { key: "split", class: "actions" },
-    html("button", { onclick: () => askToSwitch(isPaused) }, isPaused ? "Resume split" : "Pause split"),
+    html(
+      "button",
+      { onclick: () => askToSwitch(kind, isPaused) },
+      `${isPaused ? "Resume" : "Pause"} ${kind}`,
+    ),
   );
 }
 
 function form(status: ReshardStatus, draft: ReshardDraft | null): Content {
   const present = {
-    shards: status.split?.target ?? status.shardCount,
+    shards:
+      status.autoShards === true ? "auto" : ((status.merge ?? status.split)?.target ?? status.shardCount),
     replicationFactor: status.replicationFactor,
   };
-  const counts = [];
-  for (let count = status.shardCount; count <= SHARDS_MAX; count *= 2) counts.push(count);
+  const counts: (number | "auto")[] = status.autoShards === undefined ? [] : ["auto"];
+  for (let count = rootCountOf(status.shardCount); count <= SHARDS_MAX; count *= 2) counts.push(count);
   const factors = Array.from({ length: REPLICATION_FACTOR_MAX }, (_, at) => at + 1);
-  const select = (name: keyof ReshardTarget, label: string, values: readonly number[]): Content => {
+  const select = (
+    name: keyof ReshardTarget,
+    label: string,
+    values: readonly (number | "auto")[],
+  ): Content => {
     const chosen = draft?.target[name] ?? present[name];
     const onchange = ({ target }: Event): void => {
       const { [name]: _, ...others } = draft?.target ?? {};
-      const value = Number((target as HTMLSelectElement).value);
+      const { value: text } = target as HTMLSelectElement;
+      const value = text === "auto" ? text : Number(text);
       void plan(value === present[name] ? others : { ...others, [name]: value });
     };
     const options = values.map((value) =>
@@ -101,7 +127,7 @@ function planText({ from, to, add, remove, paused }: ReshardPlan): string {
   return [
     `Rebalancing will add ${amount(add)} and remove ${amount(remove)}.`,
     ...(paused ? ["It is paused at present."] : []),
-    ...(to.shards > from.shards ? ["A split cannot be undone."] : []),
+    ...(to.shards < from.shards ? ["A merge takes half as much memory again while it copies."] : []),
     ...(to.replicationFactor < Math.min(3, from.replicationFactor)
       ? ["With fewer than 3 replicas, the failure of one node can stop shards or lose data."]
       : []),
@@ -120,7 +146,7 @@ function askToStart(target: ReshardTarget, planned: ReshardPlan): void {
   const { shards, replicationFactor } = target;
   const isCancel = shards === planned.from.shards;
   const rest = replicationFactor === undefined ? "" : ` and ${reshardText({ replicationFactor })}`;
-  const text = isCancel ? `end the split at ${shards} shards${rest}` : reshardText(target);
+  const text = isCancel ? `stay at ${shards} shards${rest}` : reshardText(target, planned.from.shards);
   change({
     question: {
       title: `${text.charAt(0).toUpperCase()}${text.slice(1)}?`,
@@ -136,18 +162,19 @@ function askToStart(target: ReshardTarget, planned: ReshardPlan): void {
   });
 }
 
-function askToSwitch(isPaused: boolean): void {
+function askToSwitch(kind: "split" | "merge", isPaused: boolean): void {
+  const [verb, step] = kind === "split" ? ["double", "doubling"] : ["halve", "halving"];
   change({
     question: {
-      title: isPaused ? "Resume the split?" : "Pause the split?",
+      title: `${isPaused ? "Resume" : "Pause"} the ${kind}?`,
       text: isPaused
-        ? "The shards double until the target is reached."
-        : "A doubling in progress finishes, and no other begins.",
+        ? `The shards ${verb} until the target is reached.`
+        : `A ${step} in progress finishes, and no other begins.`,
       yes: isPaused ? "Resume" : "Pause",
       order: async () => {
         await node.order(`/admin/reshard/${isPaused ? "resume" : "pause"}`, {});
         await askResharding();
-        return isPaused ? "The split has resumed." : "The split is paused.";
+        return `The ${kind} ${isPaused ? "has resumed" : "is paused"}.`;
       },
     },
   });

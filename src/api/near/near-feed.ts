@@ -77,8 +77,8 @@ export class NearFeed implements ChangeSink {
     this.#begin(shard, source);
   }
 
-  /** Values that were kept under the parent may belong to the child. */
-  split(): void {
+  /** Values that were kept under one shard may belong to another. */
+  resharded(): void {
     this.close();
   }
 

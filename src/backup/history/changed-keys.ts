@@ -4,7 +4,7 @@
  */
 import type { ShardId } from "../../base/ids.ts";
 import { childrenOf } from "../../placement/shard-tree.ts";
-import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { type ChangeRecord, mergedChildOf } from "../../shard/changes/change-record.ts";
 
 const HASH_BITS = 23;
 
@@ -32,6 +32,7 @@ export class ChangedKeys {
   /** `record` is from a commit. */
   note(record: ChangeRecord): void {
     if (record.type === "clear") this.#hasAll = true;
+    else if (record.type === "merge") this.#shards.delete(mergedChildOf(record));
     else if (record.type === "split") {
       const { shard, formerCount, placement } = record;
       for (const child of childrenOf(shard, formerCount, placement.shardCount)) this.beginSnapshot(child);

@@ -2,7 +2,6 @@
  * Finds the records of a history that make up the final value of each changed key: from its last whole value, or its creation, to its
  * last change. The history is replayed with record numbers in place of values, so a key takes memory only while it exists.
  */
-import { shardId } from "../../base/ids.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
 import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
@@ -69,8 +68,8 @@ export class FinalRecords {
 
   /** Call after the last event. Yields after each short step. */
   *mark(marks: RecordMarks): Generator<void, void> {
-    for (let shard = 0; shard < this.#point.shardCount; shard++)
-      for (const records of slicesOf(this.#index.shard(shardId(shard)))) {
+    for (const shard of this.#index.shards)
+      for (const records of slicesOf(shard)) {
         for (const record of records) {
           if (record.type !== "entry") continue;
           marks.add(Number(record.value), FIRST);

@@ -7,7 +7,7 @@ import type { ClusterId, ShardId } from "../../base/ids.ts";
 import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
 import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
 import { childrenOf } from "../../placement/shard-tree.ts";
-import { isSplit } from "../../shard/changes/change-record.ts";
+import { isMerge, isSplit, mergedChildOf } from "../../shard/changes/change-record.ts";
 import { ChangedKeys } from "./changed-keys.ts";
 import type { HistoryItem } from "./history-item.ts";
 
@@ -43,7 +43,7 @@ export const CLOCK_SKEW_MS = 5_000;
 
 /**
  * Selects the events up to a time. Commits are in causal order, not by time. So a commit is skipped if it is too late or touches a
- * shard that has stopped, and all its shards stop, with the children that it splits off.
+ * shard that has stopped, and all its shards stop, with the children that it splits off or absorbs.
  */
 export class EventSelection {
   readonly #atMs: number;
@@ -64,8 +64,9 @@ export class EventSelection {
     if (!isDivisible) return null;
     return events.filter((event) => {
       const records = "records" in event ? event.records : [];
-      if (!isLate(event) && !records.some(({ shard }) => this.#stopped.has(shard))) return true;
-      for (const { shard } of records) this.#stopped.add(shard);
+      const shards = [...records.map(({ shard }) => shard), ...records.filter(isMerge).map(mergedChildOf)];
+      if (!isLate(event) && !shards.some((shard) => this.#stopped.has(shard))) return true;
+      for (const shard of shards) this.#stopped.add(shard);
       for (const { shard, formerCount, placement } of records.filter(isSplit))
         for (const child of childrenOf(shard, formerCount, placement.shardCount)) this.#stopped.add(child);
       return false;

@@ -6,7 +6,7 @@ import { parseIndexMember, tagScoreOf } from "../../base/computed-keys.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
-import { tagIndexOf } from "../../placement/tag-indexes.ts";
+import { allTagIndexes } from "../../placement/tag-indexes.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
@@ -55,10 +55,10 @@ export async function repairTags(attempt: Attempt, recovered: ReadonlySet<ShardI
     }
   }
 
-  for (const shard of router.shardMap.ids) {
+  for (const index of allTagIndexes(router.shardMap)) {
     let cursor = "0";
     do {
-      const page = await read("ZSCAN", tagIndexOf(router.shardMap, shard), cursor, "COUNT", String(AT_ONCE));
+      const page = await read("ZSCAN", index, cursor, "COUNT", String(AT_ONCE));
       if (page instanceof ErrorReply) break;
       const [next, scored] = page as [string, string[]];
       await Promise.all(scored.filter((_, at) => at % 2 === 0).map(repair));

@@ -11,9 +11,9 @@ import type { StoredValue } from "../../store/value-table.ts";
 import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
 import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
-import { plainSplit } from "./plain-split.ts";
+import { plainMerge, plainSplit } from "./plain-split.ts";
 
-type DataRecord = Exclude<ChangeRecord, RedisFormRecord | { readonly type: "placement" | "split" }>;
+type DataRecord = Exclude<ChangeRecord, RedisFormRecord | { readonly type: "placement" | "split" | "merge" }>;
 type Convert = (binary: string) => string;
 
 export function plainChanges(events: readonly StreamEvent[], filter: RecordFilter | null): Change[] {
@@ -26,6 +26,7 @@ export function plainChanges(events: readonly StreamEvent[], filter: RecordFilte
       for (const record of records)
         if (isShown(record)) changes.push(plainChange(record, commit, commit !== null && record === last));
         else if (record.type === "split") changes.push(plainSplit(record));
+        else if (record.type === "merge") changes.push(plainMerge(record));
     } else if (event.type === "snapshot-end") changes.push({ op: event.type, shard: event.shard });
     else changes.push({ op: event.type, shard: event.shard, reason: event.reason });
   }

@@ -1,9 +1,9 @@
-/** A split as programs and exports see it, and how they follow it. */
+/** Splits and merges as programs and exports see them, and how they follow a split. */
 import { shardId } from "../../base/ids.ts";
-import type { ShardSplit } from "../../contracts/change-feed.ts";
+import type { ShardMerge, ShardSplit } from "../../contracts/change-feed.ts";
 import type { ShardMapCache } from "../../placement/shard-map.ts";
 import { childrenOf } from "../../placement/shard-tree.ts";
-import type { SplitRecord } from "../../shard/changes/change-record.ts";
+import { type MergeRecord, mergedChildOf, type SplitRecord } from "../../shard/changes/change-record.ts";
 import { heirAfter } from "../../shard/split/split-routing.ts";
 import { binaryFromBytes, binaryFromText } from "../../wire/binary-text.ts";
 
@@ -11,6 +11,11 @@ export function plainSplit({ shard, sequence, formerCount, placement }: SplitRec
   const { shardCount, foundingShards = formerCount, keyHash = "xxhash64", rules } = placement;
   const children = childrenOf(shard, formerCount, shardCount);
   return { op: "split", shard, sequence, children, shardCount, foundingShards, keyHash, rules };
+}
+
+export function plainMerge(merge: MergeRecord): ShardMerge {
+  const { shard, sequence, placement } = merge;
+  return { op: "merge", shard, sequence, child: mergedChildOf(merge), shardCount: placement.shardCount };
 }
 
 /** @see ChangeFeed.shardAfter */

@@ -52,6 +52,7 @@ function effectsOf(record: ChangeRecord, isOnlyShard: boolean): readonly Effect[
       return [{ database: 0, args: ["FUNCTION", "RESTORE", dumpOfLibraries(record.sources), "FLUSH"] }];
     case "placement":
     case "split":
+    case "merge":
       return [];
     case "more":
       throw new CremaError("CREMA_PROTOCOL", "a commit holds a part of a collection");

@@ -10,7 +10,7 @@ import { Crc64 } from "../../rdb/crc64.ts";
 import { libraryText } from "../../rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../rdb/rdb-file.ts";
 import { lacksPortableDump } from "../../rdb/stream-commands.ts";
-import { type ChangeRecord, isSplit, type SetRecord } from "../../shard/changes/change-record.ts";
+import { type ChangeRecord, isMerge, isSplit, type SetRecord } from "../../shard/changes/change-record.ts";
 import { Stream } from "../../store/collections/stream.ts";
 import { type Collection, collectionKindOf } from "../../store/value-table.ts";
 import { bytesFromBinary } from "../../wire/binary-text.ts";
@@ -39,7 +39,7 @@ export class StreamFeed implements Feed {
   readonly #keys: RdbKeys;
   /** By shard whose snapshot has begun: its last key if that is a collection, of which more may follow. */
   readonly #collections = new Map<ShardId, SetRecord | null>();
-  /** Whether the cluster has had one shard up to the last event. */
+  /** Whether the cluster has one shard after the last event. */
   #hasOneShard = false;
   /** Of the streams in the backlog that were left out of the file. */
   #deferredBytes = 0;
@@ -169,6 +169,7 @@ export class StreamFeed implements Feed {
 
   #queue(records: readonly ChangeRecord[]): void {
     this.#hasOneShard &&= !records.some(isSplit);
+    this.#hasOneShard ||= records.find(isMerge)?.placement.shardCount === 1;
     for (const effects of redisCommandsOf(records, this.#hasOneShard)) this.#backlog.add(effects);
   }
 

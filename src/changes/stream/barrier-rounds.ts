@@ -3,7 +3,7 @@
  * They give cuts and heartbeats, keep the shards recording, and show which pieces of transactions will never arrive.
  */
 import type { NodeId, ShardId } from "../../base/ids.ts";
-import { childrenOf, countAtBirth } from "../../placement/shard-tree.ts";
+import { childrenOf, countAtBirth, isHeldBy, rootCountOf } from "../../placement/shard-tree.ts";
 import { type Barrier, readResponses } from "./protocol.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 
@@ -25,10 +25,16 @@ export async function askBarriers(
   const left = new Set(shards);
   const included = new Set(shards);
   const take = (shard: ShardId, barrier: Barrier): void => {
-    for (const child of childrenOf(shard, countAtBirth(shard, session.founding), barrier.splitCount)) {
+    for (const child of childrenOf(
+      shard,
+      countAtBirth(shard, rootCountOf(session.founding)),
+      barrier.splitCount,
+    )) {
       if (!included.has(child)) left.add(child);
       included.add(child);
     }
+    // The barrier of a parent covers the children that it has absorbed.
+    for (const other of left) if (isHeldBy(other, shard, barrier.splitCount)) left.delete(other);
     onBarrier(shard, barrier);
   };
   for (;;) {

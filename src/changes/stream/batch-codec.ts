@@ -1,6 +1,7 @@
 /** A batch as one checksummed frame, optionally compressed, for files and buckets. @see docs/reference/change-format.md */
 import { readList } from "../../base/field-codec.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { readRecords, writeRecords } from "../../shard/changes/record-codec.ts";
 import { readShard } from "../../shard/transactions/transaction-id.ts";
 import type { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
@@ -11,7 +12,6 @@ import {
   FRAME_KINDS,
   openFrame,
 } from "../../wire/changes/change-frame.ts";
-import { readRecords, writeRecords } from "../../wire/changes/record-codec.ts";
 import { formatPosition, parsePosition } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 

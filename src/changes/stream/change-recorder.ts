@@ -7,6 +7,12 @@
 import { databaseOf } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { type Change, FIELDS_EXPIRED } from "../../shard/change.ts";
+import {
+  END_OF_RECORDS,
+  type RecordBody,
+  writeEncodedSet,
+  writeRecord,
+} from "../../shard/changes/record-codec.ts";
 import { Aftermath, type Effect, onKeyWith } from "../../shard/effects/effect.ts";
 import { replicationOf } from "../../shard/effects/replication-of.ts";
 import type { LogOp } from "../../shard/log-op.ts";
@@ -21,12 +27,6 @@ import type { Entry } from "../../store/keyspace.ts";
 import { plainBytesOf } from "../../store/value-table.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { type TransactionTag, writeGroupTag } from "../../wire/changes/entry-frame.ts";
-import {
-  END_OF_RECORDS,
-  type RecordBody,
-  writeEncodedSet,
-  writeRecord,
-} from "../../wire/changes/record-codec.ts";
 import { commandsByKey, type KeyCommands } from "./key-commands.ts";
 
 /** Keys that one command may change, such as SWAPDB. */
@@ -77,7 +77,7 @@ export class ChangeRecorder implements ShardObserver {
   /** Ends an entry and returns its groups, as a view that is valid until the next entry. null: they are too large. */
   takeGroups(): Uint8Array | null {
     this.commandEnded();
-    if (this.#state.splitCount > this.#splitCount) this.#writeSplit();
+    if (this.#state.splitCount > this.#splitCount && !this.#state.merge.isRetired) this.#writeSplit();
     const groups = this.#hasRoom(0) ? this.#writer.view() : null;
     this.#isTooLarge = false;
     if (this.#writer.roomBytes > WRITER_BYTES_KEPT) this.#writer = new ByteWriter(WRITER_BYTES);
@@ -177,6 +177,14 @@ export class ChangeRecorder implements ShardObserver {
   }
 
   partEnded(): void {
+    this.commandEnded();
+  }
+
+  merged(childSequence: number): void {
+    this.#fence = this.#state.fence;
+    this.#splitCount = this.#state.splitCount;
+    this.commandEnded();
+    this.#write({ type: "merge", childSequence, placement: (this.#fence as KeyFence).placement });
     this.commandEnded();
   }
 

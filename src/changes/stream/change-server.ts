@@ -4,6 +4,7 @@
  */
 
 import { Buffer } from "node:buffer";
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type ShardId } from "../../base/ids.ts";
 import type { ReadRights } from "../../contracts/change-feed.ts";
@@ -97,23 +98,42 @@ export class ChangeServer {
   replicaClosed(shard: ShardId): void {
     this.#taps.get(shard)?.stop();
     this.#taps.delete(shard);
+    // A later shard with this number must not wait for them.
+    for (const { holds } of this.consumers.values()) holds.delete(shard);
+    this.#deps.shards.slowed.delete(shard);
   }
 
-  /** `rights`: null if the consumer may read everything. */
+  /** The backlog of `shard`, which is led here and records from now on; null if that has failed. */
+  async backlogOf(shard: ShardId): Promise<ChangeLog | null> {
+    await this.#keepRecording(shard);
+    return this.#taps.get(shard)?.log ?? null;
+  }
+
+  /** The consumers that have asked this node about `shard` since `sinceMs`. */
+  consumersOf(shard: ShardId, sinceMs: number): readonly ServedConsumer[] {
+    return [...this.consumers.values()].filter(
+      ({ askedAtMs }) => (askedAtMs.get(shard) ?? -Infinity) >= sinceMs,
+    );
+  }
+
+  /** `rights`: null if the consumer may read everything. `speaks`: the cluster version of its connection. */
   async answer(
     request: ChangeRequest,
     rights: ReadRights | null,
+    speaks: number = SINCE.shardMerges,
   ): Promise<readonly ShardResponse[] | Uint8Array | null> {
     if (request.type === "close") {
       this.consumers.forget(request.consumer);
       return null;
     }
     const consumer = this.consumers.heard(request.consumer);
+    consumer.knowsMerges = speaks >= SINCE.shardMerges;
     if (request.type === "read") return this.#read(consumer, request, recordFilter(request.prefixes, rights));
     if (request.type === "snapshot") return this.#nextOfSnapshot(consumer, request.shard);
     if (request.type === "barrier") {
       // A new leader learns of holds here, even if the consumer reads nothing.
       for (const [at, shard] of request.shards.entries()) {
+        consumer.askedAtMs.set(shard, consumer.heardAtMs);
         const sequence = request.holds?.[at] ?? null;
         if (sequence !== null) this.#hold(consumer, shard, sequence);
       }
@@ -183,6 +203,7 @@ export class ChangeServer {
     consumer.readAtMs = clock.nowMs();
     for (const { shard, sequence } of request.shards) {
       consumer.received.set(shard, sequence);
+      consumer.askedAtMs.set(shard, consumer.readAtMs);
       if (request.slowsWriters) this.#hold(consumer, shard, sequence);
       if (sequence >= (consumer.snapshots.get(shard)?.endedAt ?? Infinity)) consumer.closeSnapshot(shard);
     }
@@ -201,7 +222,12 @@ export class ChangeServer {
     let room = RESPONSE_BYTES_MAX;
     for (const read of request.shards) {
       if (room <= 0 || this.#isUpToDate(read)) continue;
-      const response = this.#readShard(read, Math.max(1, request.bytesMax), room, filter);
+      // A release without merges takes a snapshot instead, and then drops the child as after a forced recovery.
+      const meetsMerge =
+        !consumer.knowsMerges && read.sequence < (this.#taps.get(read.shard)?.mergeSequence ?? 0);
+      const response: ShardResponse = meetsMerge
+        ? { shard: read.shard, status: "forked" }
+        : this.#readShard(read, Math.max(1, request.bytesMax), room, filter);
       if (response.status === "frames") room -= response.bytes.length;
       responses.push(response);
     }

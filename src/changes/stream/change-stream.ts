@@ -6,6 +6,7 @@
 import { assert } from "../../base/assert.ts";
 import { CremaError } from "../../base/errors.ts";
 import { type ClusterId, shardId } from "../../base/ids.ts";
+import { rootCountOf } from "../../placement/shard-tree.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { descendsFrom, type Position } from "./position.ts";
@@ -68,7 +69,10 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
       const message = `the position belongs to cluster ${from.cluster}, but this is cluster ${cluster.clusterId}`;
       throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
     }
-    if (typeof from !== "string" && !descendsFrom(from.shards, founding)) {
+    if (
+      typeof from !== "string" &&
+      !descendsFrom(from.shards, cluster.halvings ? rootCountOf(founding) : founding)
+    ) {
       const message = `the position has other shards than cluster ${cluster.clusterId} can have had`;
       throw new CremaError("CREMA_CLUSTER_MISMATCH", message);
     }
@@ -199,16 +203,17 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
     };
   }
 
-  /** Adds what can be delivered. Returns whether the batch must end: it is full, a shard has split, or the state has just become consistent. */
+  /** Adds what can be delivered. Returns whether the batch must end: it is full, shards split or merge, or the state has just become consistent. */
   #fill(draft: Draft): boolean {
     const { merger, cuts } = this.#intake;
     const { events, startBytes } = draft;
     const { recordsMax, bytesMax } = this.#options;
     const wasConsistent = cuts.isConsistent;
-    const { deliveredSplits } = merger;
+    const { deliveredReshards } = merger;
     for (;;) {
       cuts.update();
-      if ((cuts.isConsistent && !wasConsistent) || merger.deliveredSplits !== deliveredSplits) return true;
+      if ((cuts.isConsistent && !wasConsistent) || merger.deliveredReshards !== deliveredReshards)
+        return true;
       if (
         events.length > 0 &&
         (draft.records >= recordsMax || merger.deliveredBytes - startBytes >= bytesMax)
@@ -216,6 +221,7 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
         return true;
       const count = events.length;
       if (!merger.step(events)) {
+        if (merger.isMergeDue) return true;
         if (merger.queuedBytes <= HELD_BYTES_MAX) return false;
         cuts.beginCatchingUp();
       }

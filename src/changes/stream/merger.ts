@@ -5,11 +5,12 @@
  * So a commit is delivered together with its parts, which are taken from further back in their queues. A part overtakes only groups
  * that came after its locks were taken and that change none of its keys.
  *
- * The child of a split is read as soon as its parent's split is received, and delivered only after that split.
+ * The child of a split is read as soon as its parent's split is received, and delivered only after that split. A merge is delivered
+ * after all changes of its child, and in a batch of its own.
  * @see docs/decisions/0055-change-stream.md
  */
 import type { ShardId } from "../../base/ids.ts";
-import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { type ChangeRecord, type MergeRecord, mergedChildOf } from "../../shard/changes/change-record.ts";
 import { nameOfTransaction } from "../../shard/transactions/transaction-id.ts";
 import type { EntryFrame, RecordGroup } from "../../wire/changes/entry-frame.ts";
 import { type OpenTransaction, OpenTransactions } from "./open-transactions.ts";
@@ -25,8 +26,10 @@ export class Merger {
   round = 0;
   /** The size of all that was delivered, as it was on the wire. */
   deliveredBytes = 0;
-  /** The number of splits that were delivered. */
-  deliveredSplits = 0;
+  /** The number of splits and merges that were delivered. */
+  deliveredReshards = 0;
+  /** A merge was delivered, and has ended `child`. */
+  onMerged: (child: ShardId) => void = () => {};
   readonly #queues: ShardQueues;
   /** The queues that hold something. */
   readonly #filled = new Set<ShardQueue>();
@@ -35,9 +38,8 @@ export class Merger {
   /** null: transactions are not held together, because snapshots hide some of their pieces. */
   #open: OpenTransactions | null = null;
 
-  /** `founding`: the number of shards before all splits. */
-  constructor(start: readonly ShardPosition[], founding: number) {
-    this.#queues = new ShardQueues(start, founding);
+  constructor(start: readonly ShardPosition[]) {
+    this.#queues = new ShardQueues(start);
   }
 
   get watermarks(): readonly ShardPosition[] {
@@ -57,7 +59,32 @@ export class Merger {
 
   /** Whether more of `shard` should be read, given that its queue is full at `bytesMax`. */
   wants(shard: ShardId, bytesMax: number): boolean {
-    return this.#queueOf(shard).bytes < bytesMax || this.#wanted.has(shard);
+    const { bytes, merge } = this.#queueOf(shard);
+    return merge === null && (bytes < bytesMax || this.#wanted.has(shard));
+  }
+
+  /** Whether a merge can be delivered as the first event of a batch. */
+  get isMergeDue(): boolean {
+    return [...this.#filled].some((queue) => this.#isMergeDue(queue));
+  }
+
+  /** Whether delivery waits for entries of `shard` that have not been received. */
+  lacksEntries(shard: ShardId): boolean {
+    const queue = this.#queueOf(shard);
+    const merge = this.#queues.mergeOf(queue);
+    return merge === null || merge === queue.merge
+      ? this.#wanted.has(shard)
+      : queue.receivedSequence < merge.childSequence;
+  }
+
+  /** The merges that can never be delivered: changes of the child are lost, or the consumer has a later shard of that number. */
+  get brokenMerges(): readonly MergeRecord[] {
+    return [...this.#filled].flatMap(({ merge }) => {
+      const child = merge && this.#queues.find(mergedChildOf(merge));
+      const isWhole =
+        child != null && merge?.childSequence !== 0 && child.receivedSequence < (merge?.sequence ?? 0);
+      return merge === null || isWhole ? [] : merge;
+    });
   }
 
   /** True for an unknown shard, so ask about its ancestors first. */
@@ -107,6 +134,7 @@ export class Merger {
     this.#wanted.delete(entry.shard);
     this.#open?.index(queue, queue.entries.length - 1, this.round);
     const last = entry.groups.at(-1)?.records[0];
+    if (last?.type === "merge") queue.merge = last;
     return last?.type === "split" ? this.#grow(queue, last.placement.shardCount, entry) : NO_SHARDS;
   }
 
@@ -125,7 +153,7 @@ export class Merger {
   step(events: StreamEvent[]): boolean {
     for (const queue of this.#filled) if (this.#stepQueue(queue, events)) return true;
     for (const queue of this.#filled) {
-      const cut = queue.birth === null ? this.#closureOf(queue) : null;
+      const cut = queue.birth === null && !queue.isAtMerge ? this.#closureOf(queue) : null;
       if (cut === null) continue;
       this.#deliverTogether(cut, events);
       return true;
@@ -150,6 +178,7 @@ export class Merger {
       this.#rotate(queue);
       return true;
     }
+    if (queue.isAtMerge && (events.length > 0 || !this.#isMergeDue(queue))) return false;
     const entry = queue.entries[0] as EntryFrame;
     const tag = entry.groups[queue.offset]?.tag ?? null;
     const open = this.#open?.get(tag);
@@ -160,6 +189,11 @@ export class Merger {
     if (open !== undefined && tag?.role === "commit") records = records.concat(this.#takeParts(open));
     if (records.length > 0) events.push(commitOf(entry, tag && nameOfTransaction(tag.id), records));
     return true;
+  }
+
+  #isMergeDue({ merge, isAtMerge, birth, notices }: ShardQueue): boolean {
+    if (merge === null || !isAtMerge || birth !== null || notices.length > 0) return false;
+    return this.#queues.find(mergedChildOf(merge))?.hasDelivered(merge.childSequence) === true;
   }
 
   /** Whether all pieces of `open` are there or will never come, and `isReached` holds for what must precede its parts. */
@@ -176,9 +210,18 @@ export class Merger {
   /** Whether the missing piece on `shard` lies before the start or in a snapshot, or was lost in a forced recovery. If not, it is wanted. */
   #isAbsent(open: OpenTransaction, shard: ShardId): boolean {
     const queue = this.#queues.nearest(shard);
-    if (queue.passedRound > open.round) return true;
+    if (queue.passedRound > open.round || this.#hasPassedMerge(queue, open)) return true;
     this.#wanted.add(queue.shard);
     return false;
+  }
+
+  /** Whether `queue` has received everything before a merge that `open` precedes. No barrier is passed while a merge waits. */
+  #hasPassedMerge(queue: ShardQueue, open: OpenTransaction): boolean {
+    const merge = this.#queues.mergeOf(queue);
+    if (merge === null || (merge !== queue.merge && queue.receivedSequence < merge.childSequence))
+      return false;
+    const [holder = open.decider] = open.commit === null ? open.parts.keys() : [];
+    return this.#queues.nearest(holder).shardCount > merge.placement.shardCount;
   }
 
   /** Passes the next group of `queue`, and returns its records unless they were delivered early. */
@@ -195,12 +238,24 @@ export class Merger {
     this.deliveredBytes += entry.bytes / Math.max(1, entry.groups.length);
     queue.advance();
     if (group?.records[0]?.type === "split") this.#releaseChildren(queue.shard, entry.sequence);
+    if (group?.records[0]?.type === "merge") this.#absorbChild(queue, group.records[0]);
     if (queue.offset === 0) this.#rotate(queue);
     return group === undefined || wasDelivered ? [] : group.records;
   }
 
+  #absorbChild(parent: ShardQueue, merge: MergeRecord): void {
+    const child = mergedChildOf(merge);
+    this.deliveredReshards++;
+    parent.merge = null;
+    parent.shardCount = merge.placement.shardCount;
+    this.#filled.delete(this.#queueOf(child));
+    this.#wanted.delete(child);
+    this.#queues.remove(child);
+    this.onMerged(child);
+  }
+
   #releaseChildren(parent: ShardId, sequence: number): void {
-    this.deliveredSplits++;
+    this.deliveredReshards++;
     for (const child of this.#queues.unbornOf(parent))
       if (child.birth?.sequence === sequence) child.birth = null;
   }
@@ -251,7 +306,7 @@ export class Merger {
     for (const [queue, count] of counts)
       for (const entry of queue.entries.slice(0, count)) {
         if (newest === null || entry.timeMs > newest.timeMs) newest = entry;
-        while (queue.entries[0] === entry) {
+        while (queue.entries[0] === entry && !queue.isAtMerge) {
           const tag = entry.groups[queue.offset]?.tag ?? null;
           const open = this.#open?.get(tag);
           if (open !== undefined && tag?.role === "commit") committed.push(open);

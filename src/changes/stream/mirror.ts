@@ -1,7 +1,12 @@
 /** A local copy of a cluster's shards that batches of the change stream keep up to date: values, versions, expiries and libraries. */
 import { type ShardId, shardId } from "../../base/ids.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
-import type { ChangeRecord, SplitRecord } from "../../shard/changes/change-record.ts";
+import {
+  type ChangeRecord,
+  type MergeRecord,
+  mergedChildOf,
+  type SplitRecord,
+} from "../../shard/changes/change-record.ts";
 import type { Position } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 
@@ -26,6 +31,11 @@ export class Mirror {
     return machine;
   }
 
+  /** The shards that have been used. */
+  get shards(): Iterable<CacheMachine> {
+    return this.#shards.values();
+  }
+
   /** Takes over a shard that another mirror has built. */
   replace(shard: ShardId, machine: CacheMachine): void {
     this.#shards.set(shard, machine);
@@ -47,6 +57,7 @@ export class Mirror {
 
   applyRecord(record: ChangeRecord): void {
     if (record.type === "split") this.#split(record);
+    else if (record.type === "merge") this.#merge(record);
     else this.shard(record.shard).applyRecord(record);
   }
 
@@ -58,6 +69,17 @@ export class Mirror {
     const doubled = { ...placement, shardCount: 2 * formerCount };
     splitter.divide(doubled);
     return splitter.isDividedFor(doubled);
+  }
+
+  /** As {@link prepareSplit}, for a merge that is the next record of both shards. */
+  prepareMerge(merge: MergeRecord): boolean {
+    return this.shard(merge.shard).merger.prepareCopy(this.shard(mergedChildOf(merge)).merger);
+  }
+
+  #merge(merge: MergeRecord): void {
+    const child = mergedChildOf(merge);
+    this.shard(merge.shard).merger.mergeCopy(this.shard(child).merger, merge.placement);
+    this.#shards.delete(child);
   }
 
   #split({ shard, formerCount, placement }: SplitRecord): void {

@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer";
 import { readList } from "../../base/field-codec.ts";
 import { type ClusterId, SHARDS_MAX, shardId } from "../../base/ids.ts";
-import { isDoubled, parentOf } from "../../placement/shard-tree.ts";
+import { isDoubled, parentOf, rootCountOf } from "../../placement/shard-tree.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
@@ -24,7 +24,7 @@ export interface Watermark extends Mark {
   readonly ahead: Ahead | null;
 }
 
-/** Stands for a shard that has not split off yet at this position. Its keys are still those of an ancestor. */
+/** Stands for a shard that has not split off yet at this position, or has merged. Its keys are those of an ancestor. */
 export const INHERITED = "inherited";
 
 /** null: the shard needs a snapshot. */
@@ -61,10 +61,19 @@ export function descendsFrom(shards: readonly ShardPosition[], founding: number)
 export function reaches(position: Position, target: Position): boolean {
   if (!position.isConsistent || position.cluster !== target.cluster) return false;
   return target.shards.every((mark, shard) => {
-    const own = position.shards[shard] ?? null;
     if (mark === null || mark === INHERITED) return true;
-    return own !== null && own !== INHERITED && own.sequence >= (mark.ahead ?? mark).sequence;
+    // A parent is below the sequences of its child before their split, and above them after their merge.
+    const own = holderAt(position.shards, shard);
+    return own !== null && own.sequence >= (mark.ahead ?? mark).sequence;
   });
+}
+
+/** The watermark of the shard that has the keys of `shard`. */
+function holderAt(shards: readonly ShardPosition[], shard: number): Watermark | null {
+  const mark = shards[shard];
+  if (mark !== undefined && mark !== INHERITED) return mark;
+  const parent = parentOf(shardId(shard), rootCountOf(shards.length));
+  return parent === null ? null : holderAt(shards, parent);
 }
 
 /** A position as URL-safe text with a checksum. */

@@ -27,6 +27,9 @@ export class ServedConsumer {
   /** Of its last request for entries. */
   readAtMs = Number.NEGATIVE_INFINITY;
   isForgotten = false;
+  knowsMerges = true;
+  /** When it last asked for the entries or the barrier of each shard. */
+  readonly askedAtMs = new Map<ShardId, number>();
   /** The shards of the waiting read, and how to end its wait. */
   waiting: { readonly shards: ReadonlySet<ShardId>; readonly wake: () => void } | null = null;
   /** For a consumer that slows the writers: how far it has read each shard here. */

@@ -1,5 +1,6 @@
 /** What a consumer has received of one shard and not delivered yet. */
 import type { ShardId } from "../../base/ids.ts";
+import type { MergeRecord } from "../../shard/changes/change-record.ts";
 import type { EntryFrame, Mark, RecordGroup } from "../../wire/changes/entry-frame.ts";
 import type { Watermark } from "./position.ts";
 import type { StreamEvent } from "./stream-batch.ts";
@@ -21,8 +22,10 @@ export interface Birth {
 
 export class ShardQueue {
   readonly shard: ShardId;
-  /** The number of shards that this one is one of, after all that was received. */
+  /** The number of shards that this one is one of, after all splits that were received and all merges that were delivered. */
   shardCount: number;
+  /** The merge with which the received entries end. Nothing more is read until it is delivered. */
+  merge: MergeRecord | null = null;
   /** Nothing of this queue may be delivered before this entry; null once that has happened. */
   birth: Birth | null;
   /** These come before all entries. */
@@ -37,7 +40,8 @@ export class ShardQueue {
   readonly early: Set<string>;
   /** The furthest entry of which something was delivered, if that is beyond {@link delivered}. */
   #furthest: Mark | null;
-  #receivedSequence: number;
+  /** -1 while the shard has no usable state. */
+  receivedSequence: number;
   /** Barriers that the received entries have not reached yet: the oldest, and perhaps the newest. */
   #barriers: { readonly round: number; readonly sequence: number }[] = [];
   /** The newest round whose barrier the received entries have reached. */
@@ -51,7 +55,7 @@ export class ShardQueue {
     this.offset = watermark?.ahead?.groups ?? 0;
     this.early = new Set(watermark?.ahead?.transactions);
     this.#furthest = watermark?.ahead ?? null;
-    this.#receivedSequence = watermark?.sequence ?? -1;
+    this.receivedSequence = watermark?.sequence ?? -1;
   }
 
   get watermark(): Watermark | null {
@@ -64,6 +68,11 @@ export class ShardQueue {
 
   hasDelivered(sequence: number): boolean {
     return this.birth === null && this.delivered !== null && this.delivered.sequence >= sequence;
+  }
+
+  /** Whether the next group is the merge. */
+  get isAtMerge(): boolean {
+    return this.merge !== null && this.entries[0]?.groups[this.offset]?.records[0] === this.merge;
   }
 
   addEntry(entry: EntryFrame): void {
@@ -80,7 +89,7 @@ export class ShardQueue {
 
   addBarrier(round: number, sequence: number): void {
     this.#barriers.splice(1, 1, { round, sequence });
-    this.#received(this.#receivedSequence);
+    this.#received(this.receivedSequence);
   }
 
   takeNotice(): Notice | undefined {
@@ -116,7 +125,7 @@ export class ShardQueue {
   }
 
   #received(sequence: number): void {
-    this.#receivedSequence = sequence;
+    this.receivedSequence = sequence;
     for (
       let [first] = this.#barriers;
       first !== undefined && first.sequence <= sequence;

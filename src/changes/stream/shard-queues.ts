@@ -4,18 +4,20 @@
  */
 import type { ShardId } from "../../base/ids.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
-import { childrenOf, countAtBirth, parentOf } from "../../placement/shard-tree.ts";
+import { childrenOf, countAtBirth, parentOf, rootCountOf } from "../../placement/shard-tree.ts";
+import { type MergeRecord, mergedChildOf } from "../../shard/changes/change-record.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
 import { INHERITED, type ShardPosition, shardCountAt } from "./position.ts";
 import { ShardQueue } from "./shard-queue.ts";
 
 export class ShardQueues {
-  readonly #founding: number;
+  /** The fewest shards that merges can leave. */
+  readonly #rootCount: number;
   /** By shard, with holes. */
   readonly #queues: (ShardQueue | undefined)[] = [];
 
-  constructor(start: readonly ShardPosition[], founding: number) {
-    this.#founding = founding;
+  constructor(start: readonly ShardPosition[]) {
+    this.#rootCount = rootCountOf(start.length);
     for (const shard of shardsOf({ shardCount: start.length }).ids) {
       const watermark = start[shard] ?? null;
       if (watermark !== INHERITED)
@@ -31,7 +33,7 @@ export class ShardQueues {
   /** In the smallest layout that has every shard whose birth was delivered. */
   get watermarks(): readonly ShardPosition[] {
     const last = this.#queues.findLast((queue) => queue?.birth === null) as ShardQueue;
-    return Array.from({ length: countAtBirth(last.shard, this.#founding) }, (_, shard) => {
+    return Array.from({ length: countAtBirth(last.shard, this.#rootCount) }, (_, shard) => {
       const queue = this.#queues[shard];
       return queue?.birth === null ? queue.watermark : INHERITED;
     });
@@ -41,9 +43,9 @@ export class ShardQueues {
     return this.#queues[shard];
   }
 
-  /** The queue of `shard`; for an unknown shard, that of the ancestor whose entries will announce it. */
+  /** The queue of `shard`; for an unknown shard, that of the ancestor whose entries will announce it, or that has absorbed it. */
   nearest(shard: ShardId): ShardQueue {
-    return this.#queues[shard] ?? this.nearest(parentOf(shard, this.#founding) as ShardId);
+    return this.#queues[shard] ?? this.nearest(parentOf(shard, this.#rootCount) as ShardId);
   }
 
   /** Replaces the queue of `shard` by an empty one without a watermark. */
@@ -62,7 +64,7 @@ export class ShardQueues {
     for (const child of children) {
       const watermark = split && { sequence: split.sequence, check: split.check, ahead: null };
       const birth = split === null ? parent.birth : { parent: parent.shard, sequence: split.sequence };
-      this.#queues[child] = new ShardQueue(child, watermark, countAtBirth(child, this.#founding), birth);
+      this.#queues[child] = new ShardQueue(child, watermark, countAtBirth(child, this.#rootCount), birth);
     }
     return children;
   }
@@ -70,6 +72,13 @@ export class ShardQueues {
   /** The children of `parent` whose birth has not been delivered. */
   unbornOf(parent: ShardId): readonly ShardQueue[] {
     return this.all.filter(({ birth }) => birth?.parent === parent);
+  }
+
+  /** The merge that `queue` takes part in, as parent or as child, if the parent has received it. */
+  mergeOf({ shard, merge }: ShardQueue): MergeRecord | null {
+    const parent = parentOf(shard, this.#rootCount);
+    const ofParent = parent === null ? null : (this.#queues[parent]?.merge ?? null);
+    return merge ?? (ofParent !== null && mergedChildOf(ofParent) === shard ? ofParent : null);
   }
 
   remove(shard: ShardId): void {

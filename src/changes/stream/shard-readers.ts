@@ -190,6 +190,10 @@ export class ShardReaders {
       cursor.mark = { sequence: entry.sequence, check: entry.check };
       if (cursor.witness !== null && cursor.witness.sequence <= entry.sequence) cursor.witness = null;
       for (const child of this.#deps.merger.addEntry(entry)) this.follow(child, cursor.mark, null);
+      // Later entries may split off a child with the number of the one that is still being read.
+      if (entry.groups.at(-1)?.records[0]?.type !== "merge") continue;
+      cursor.frames = new FrameSplitter();
+      break;
     }
     // The leader's backlog may begin early enough by now.
     if (cursor.frames.pendingBytes === 0) cursor.fallbacks = null;

@@ -30,7 +30,10 @@ const hash = new TextHash();
 let frames = new ByteWriter();
 
 export class ShardTap implements EntryTap {
+  /** Of the last merge in the backlog; 0: there is none. */
+  mergeSequence = 0;
   readonly #deps: TapDeps;
+  #halvings = 0;
   #recording: { readonly log: ChangeLog; readonly recorder: ChangeRecorder } | null = null;
 
   constructor(deps: TapDeps) {
@@ -51,9 +54,9 @@ export class ShardTap implements EntryTap {
   /** The last applied entry. Equal on all replicas. */
   head(): EntryHead {
     const { shard, machine, termAt } = this.#deps;
-    const { appliedIndex: sequence, revision, machineTimeMs, clockMarks } = machine.cache;
+    const { appliedIndex, sequence, revision, machineTimeMs, clockMarks } = machine.cache;
     // The term distinguishes histories within Raft. The rest covers a group that was founded again, and a skipped command.
-    hash.number(termAt(sequence));
+    hash.number(termAt(appliedIndex));
     hash.number(revision);
     hash.number(machineTimeMs);
     hash.number(clockMarks?.epochMs ?? 0);
@@ -93,6 +96,7 @@ export class ShardTap implements EntryTap {
     const entryBytesMax = Math.min(ENTRY_BYTES_MAX, memory.bytesMax / 2);
     const settings = { shard, entryBytesMax, wallMsOf: (machineMs: number) => this.wallMsOf(machineMs) };
     const log = new ChangeLog(memory, this.head());
+    this.#halvings = machine.cache.merger.state.halvings;
     machine.cache.recordChanges((state) => {
       this.#recording = { log, recorder: new ChangeRecorder(state, settings) };
       return this.#recording.recorder;
@@ -101,6 +105,9 @@ export class ShardTap implements EntryTap {
 
   #append(log: ChangeLog, groups: Uint8Array | null): void {
     const head = this.head();
+    const { halvings } = this.#deps.machine.cache.merger.state;
+    if (halvings !== this.#halvings) this.mergeSequence = head.sequence;
+    this.#halvings = halvings;
     if (groups === null) {
       log.restartAt(head);
       return;

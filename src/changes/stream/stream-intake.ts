@@ -1,6 +1,7 @@
 /** Everything that fills a consumer's merger: entries, snapshots and barriers, and what happens at a gap. */
 import { CremaError } from "../../base/errors.ts";
 import { type ShardId, shardId } from "../../base/ids.ts";
+import { isHeldBy } from "../../placement/shard-tree.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
 import { askBarriers } from "./barrier-rounds.ts";
@@ -40,7 +41,8 @@ export class StreamIntake {
     this.#onNews = onNews;
     const start = typeof from === "string" ? null : from;
     const watermarks = start?.shards ?? Array.from({ length: session.founding }, () => null);
-    const merger = new Merger(watermarks, session.founding);
+    const merger = new Merger(watermarks);
+    merger.onMerged = (child) => this.#readers.drop(child);
     this.merger = merger;
     this.cuts = new Cuts(merger, start?.isConsistent === true, () => this.requestRound());
     this.#readers = new ShardReaders({
@@ -49,7 +51,10 @@ export class StreamIntake {
       prefixes,
       slowsWriters,
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
-      onEntries: onNews,
+      onEntries: () => {
+        this.#checkMerges();
+        onNews();
+      },
       onGap: (shard, reason) => this.#detach(shard, reason),
     });
     this.#loader = new ShardLoader({
@@ -131,7 +136,7 @@ export class StreamIntake {
   #continueAt(shard: ShardId, reason: GapReason, { splitCount, timeMs }: Barrier): readonly ShardId[] {
     const shardCount = splitCount || this.#session.founding;
     if (shardCount < this.merger.shardCountOf(shard)) {
-      const undone = this.#shards.filter((other) => other !== shard && other % shardCount === shard);
+      const undone = this.#shards.filter((other) => isHeldBy(other, shard, shardCount));
       for (const other of undone.sort((one, another) => another - one)) this.#retire(other, timeMs);
     }
     this.merger.restart(shard);
@@ -140,7 +145,7 @@ export class StreamIntake {
     return children;
   }
 
-  /** A forced recovery has undone the split that made `shard`, so an ancestor has its keys again. */
+  /** A merge or a forced recovery has undone the split that made `shard`, so an ancestor has its keys again. */
   #retire(shard: ShardId, timeMs: number): void {
     const { merger } = this;
     const last = { bytes: 0, mark: null, isLast: true };
@@ -160,9 +165,24 @@ export class StreamIntake {
   #attach(shard: ShardId, mark: Mark): void {
     this.#readers.follow(shard, mark, null);
     this.#detached.delete(shard);
+    this.#checkMerges();
     if (this.#detached.size === 0) this.cuts.beginCatchingUp();
     this.#readers.dispatch();
     this.#onNews();
+  }
+
+  #checkMerges(): void {
+    for (const { shard, childSequence } of this.merger.brokenMerges)
+      if (!this.#detached.has(shard)) this.#detach(shard, childSequence === 0 ? "forked" : "compacted");
+  }
+
+  /** Whether `shard`, as one of `shardCount`, has absorbed a child that no longer exists and of which entries are missing. */
+  #hasLostChild(shard: ShardId, shardCount: number): boolean {
+    if (shardCount === 0 || shardCount >= this.merger.shardCountOf(shard)) return false;
+    const present = this.#session.source.cluster()?.shardCount ?? Number.POSITIVE_INFINITY;
+    return this.#shards.some(
+      (other) => other >= present && isHeldBy(other, shard, shardCount) && this.merger.lacksEntries(other),
+    );
   }
 
   #scheduleRound(delayMs: number): void {
@@ -210,6 +230,7 @@ export class StreamIntake {
     const isLost =
       barrier.sequence === known.sequence ? barrier.check !== known.check : barrier.sequence < known.sequence;
     if (isLost) this.#detach(shard, "forked");
+    else if (this.#hasLostChild(shard, barrier.splitCount)) this.#detach(shard, "compacted");
     else this.merger.addBarrier(shard, round, barrier.sequence);
     this.#onNews();
   }

@@ -15,7 +15,7 @@ export const FAILED = Symbol("failed");
 export class StreamSession {
   readonly source: ChangeSource;
   readonly routes: ShardRoutes;
-  /** The number of shards before all splits. */
+  /** The fewest shards that the cluster had had when the consumer began. */
   readonly founding: number;
   /** Why the latest failed request failed. */
   lastFailure: Error | null = null;

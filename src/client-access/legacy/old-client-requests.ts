@@ -8,8 +8,10 @@ import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { type GroupId, groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import { mapForClient } from "../../cluster/client-map.ts";
+import { servingVersion } from "../../cluster/split-commands.ts";
 import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../../contracts/attempt.ts";
 import type { Member } from "../../contracts/member.ts";
+import { shardCountIn } from "../../placement/layout-version.ts";
 import { proposeSingly } from "../../replica/batched-requests.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
 import type { RequestTarget } from "../../routing/forwarding.ts";
@@ -66,7 +68,7 @@ export class OldClientRequests implements RequestTarget {
   readonly #order = new RelayOrder();
   readonly #recentLeaders = new Map<GroupId, readonly NodeId[]>();
   #doublingSeenMs = Number.NEGATIVE_INFINITY;
-  #shardCount = 0;
+  #layoutVersion = 0;
 
   constructor(node: RelayingNode, calls: Rpc) {
     this.#node = node;
@@ -93,7 +95,8 @@ export class OldClientRequests implements RequestTarget {
   /** Whether such a client has a map with one shard, or soon will. @see src/cluster/legacy/unsplit-map.ts */
   get hasOneShard(): boolean {
     const { control, shards } = this.#node;
-    const hasSplit = control.map?.foundingShards !== undefined || shards.newestShardCount > 0;
+    const fewest = control.map?.foundingShards ?? control.map?.shardCount ?? 0;
+    const hasSplit = control.map?.foundingShards !== undefined || shardCountIn(shards.newestLayout) > fewest;
     return hasSplit && control.map?.keyHash === "crc16";
   }
 
@@ -154,10 +157,13 @@ export class OldClientRequests implements RequestTarget {
 
   #noteLayout(): void {
     const { clock, control, shards } = this.#node;
-    const count = Math.max(control.map?.shardCount ?? 0, shards.newestShardCount);
-    if (control.map?.split?.isDoubling === true || (this.#shardCount !== 0 && count !== this.#shardCount))
+    const version = Math.max(control.map === null ? 0 : servingVersion(control.map), shards.newestLayout);
+    if (
+      control.map?.split?.isDoubling === true ||
+      (this.#layoutVersion !== 0 && version !== this.#layoutVersion)
+    )
       this.#doublingSeenMs = clock.nowMs();
-    this.#shardCount = count;
+    this.#layoutVersion = version;
   }
 
   /**
@@ -167,7 +173,7 @@ export class OldClientRequests implements RequestTarget {
   #markSession(shard: ShardId, id: number): AttemptFailure | null {
     const { shards, version } = this.#node;
     if (id === 0 || !version.allows(SINCE.shardSplits)) return null;
-    if (shards.machine(shard)?.cache.sessionOwner(id)?.shardCount === ANY_SHARD_COUNT) return null;
+    if (shards.machine(shard)?.cache.sessionOwner(id)?.layoutVersion === ANY_SHARD_COUNT) return null;
     const writer = new ByteWriter(32);
     encodeSessionOp(writer, { session: 0, sequence: 0, lowWater: 0, command: { type: "relay-session", id } });
     let failure: AttemptFailure | null = null;
@@ -288,7 +294,8 @@ export class OldClientRequests implements RequestTarget {
   /** The position of the client's scan is a cursor over all shards. */
   #scanAll(query: ScanQuery, answer: (reply: Reply) => void): void {
     const { router, options } = this.#node;
-    const { shard, position } = router.shardMap.parseCursor(BigInt(query.position)) ?? {
+    const { shardMap } = router;
+    const { shard, position } = shardMap.parseCursor(BigInt(query.position)) ?? {
       shard: router.shardMap.first,
       position: 0,
     };
@@ -300,7 +307,9 @@ export class OldClientRequests implements RequestTarget {
         }
         const [reached, keys] = reply as readonly [number, Reply];
         const next = reached === 0 ? router.shardMap.next(shard) : shard;
-        const cursor = next === null ? 0 : Number(router.shardMap.formatCursor(next, reached));
+        const hasMerged = router.shardMap.hasMergedSince(shardMap);
+        const onward = next === null ? "0" : router.shardMap.formatCursor(next, reached);
+        const cursor = Number(hasMerged ? router.shardMap.formatCursor(shardMap.first, 0) : onward);
         answer(
           Number.isSafeInteger(cursor)
             ? [cursor, keys]

@@ -6,10 +6,10 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Reply } from "../../shard/reply.ts";
+import { decodeReply, encodeReply } from "../../shard/reply-codec.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
-import { decodeReply, encodeReply } from "../../wire/reply-codec.ts";
 
 const METHOD = "node.relayed-write";
 const CALL = { timeoutMs: 2_000, needs: SINCE.shardSplits };

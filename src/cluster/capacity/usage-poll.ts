@@ -100,6 +100,7 @@ function isSamePhase(before: ClusterMap, now: ClusterMap): boolean {
   return (
     before.shardCount === now.shardCount &&
     before.split?.isDoubling === now.split?.isDoubling &&
+    before.split?.mergePhase === now.split?.mergePhase &&
     before.settings.rebalancePaused === now.settings.rebalancePaused
   );
 }

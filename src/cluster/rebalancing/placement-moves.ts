@@ -171,15 +171,16 @@ function nextSystemVoters(
   return changeOf(current, target, movement, facts)?.wanted ?? withLiveLeader(current, target, facts);
 }
 
-/** What is planned for a shard, or as much of it as may be done while rebalancing is paused or shards split. */
+/** What is planned for a shard, or as much of it as may be done while rebalancing is paused or shards split or merge. */
 export function intended(
   current: readonly NodeId[],
   planned: readonly NodeId[],
   map: ClusterMap,
   facts: MemberFacts,
 ): readonly NodeId[] {
-  // A replica that moves during a split would have to divide its keys again.
-  if (!map.settings.rebalancePaused && !isSplitting(map)) return planned;
+  // A replica that moves during a split would have to divide its keys again, and one that moves during a merge is about to end or to double.
+  if (!map.settings.rebalancePaused && !isSplitting(map) && map.split?.mergePhase === undefined)
+    return planned;
   return repairOnly(current, planned, facts, repairedCount(current, planned, map));
 }
 

@@ -17,6 +17,8 @@ export interface ReplicaFacts {
   readonly votersOutgoing: readonly NodeId[];
   /** @see StateMachine.splitCount. Absent rather than 0, which keeps the report readable for nodes that predate splits. */
   readonly splitCount?: number;
+  /** @see StateMachine.sequenceOffset. Likewise absent rather than 0. */
+  readonly sequenceOffset?: number;
 }
 
 export interface RecoveryFacts {
@@ -45,20 +47,27 @@ function replicaFacts(group: RaftGroup<unknown>): ReplicaFacts {
   const { lastIndex, lastTerm, configuration } = group.raft.status();
   const { voters, votersOutgoing } = configuration;
   const facts = { group: group.id, leads: group.isLeader, lastIndex, lastTerm, voters, votersOutgoing };
-  const { splitCount = 0 } = group.machine;
-  return splitCount === 0 ? facts : { ...facts, splitCount };
+  const { splitCount = 0, sequenceOffset = 0 } = group.machine;
+  return {
+    ...facts,
+    ...(splitCount === 0 ? {} : { splitCount }),
+    ...(sequenceOffset === 0 ? {} : { sequenceOffset }),
+  };
 }
 
 export function encodeFacts({ mapVersion, hears, replicas }: RecoveryFacts): unknown {
-  const rows = replicas.map(({ group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount }) => [
-    group,
-    leads,
-    lastIndex,
-    lastTerm,
-    voters,
-    votersOutgoing,
-    ...(splitCount === undefined ? [] : [splitCount]),
-  ]);
+  const rows = replicas.map(
+    ({ group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount, sequenceOffset }) => [
+      group,
+      leads,
+      lastIndex,
+      lastTerm,
+      voters,
+      votersOutgoing,
+      ...(splitCount === undefined ? [] : [splitCount]),
+      ...(sequenceOffset === undefined ? [] : [sequenceOffset]),
+    ],
+  );
   return [mapVersion, hears, rows];
 }
 
@@ -71,9 +80,9 @@ export function decodeFacts(value: unknown): RecoveryFacts {
 }
 
 function decodeReplica(row: unknown): ReplicaFacts {
-  const [group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount] = tuple(
+  const [group, leads, lastIndex, lastTerm, voters, votersOutgoing, splitCount, sequenceOffset] = tuple(
     row,
-    Array.isArray(row) && row.length === 7 ? 7 : 6,
+    Array.isArray(row) && (row.length === 7 || row.length === 8) ? row.length : 6,
   );
   return {
     group: groupId(natural(group, SHARDS_MAX)),
@@ -83,6 +92,7 @@ function decodeReplica(row: unknown): ReplicaFacts {
     voters: nodes(voters),
     votersOutgoing: nodes(votersOutgoing),
     ...(splitCount === undefined ? {} : { splitCount: natural(splitCount, SHARDS_MAX) }),
+    ...(sequenceOffset === undefined ? {} : { sequenceOffset: natural(sequenceOffset) }),
   };
 }
 

@@ -114,14 +114,15 @@ export function childrenToCome(
   return [...groups.keys()].filter((group) => forced.has(unsplitAncestorOf(group, map, groups)));
 }
 
-/** The last surviving log index of each shard of `steps`, and of the descendants that they will split off. */
+/** The last surviving entry, as the change stream numbers it, of each shard of `steps`, and of the descendants that they will split off. */
 export function survivingIndexes(
   map: ClusterMap,
   answers: ReadonlyMap<NodeId, RecoveryFacts>,
   steps: readonly RecoveryStep[],
 ): ReadonlyMap<ShardId, number> {
   const groups = replicasByGroup(map, answers);
-  const forced = new Map(steps.map(({ group, lastIndex }) => [group, lastIndex]));
+  const offsetOf = (group: GroupId): number => furthestOf(groups.get(group) ?? [])?.sequenceOffset ?? 0;
+  const forced = new Map(steps.map(({ group, lastIndex }) => [group, lastIndex + offsetOf(group)]));
   return new Map(
     shardsOf(map).groups.flatMap((group) => {
       const lastIndex = forced.get(unsplitAncestorOf(group, map, groups) ?? group);
@@ -143,12 +144,13 @@ function replicasByGroup(
 /** For a shard without a replica, the ancestor whose surviving replica still has its keys, and will split them off. */
 function unsplitAncestorOf(
   group: GroupId,
-  { foundingShards }: ClusterMap,
+  { foundingShards, split }: ClusterMap,
   groups: ReadonlyMap<GroupId, readonly HeldReplica[]>,
 ): GroupId | null {
   const furthestIn = (shard: ShardId): HeldReplica | null =>
     furthestOf(groups.get(groupOfShard(shard)) ?? []);
-  if (foundingShards === undefined || group === SYSTEM_GROUP) return null;
+  // During a halving, a parent that has the keys of its child has absorbed them.
+  if (foundingShards === undefined || group === SYSTEM_GROUP || split?.mergePhase === "halving") return null;
   for (let shard = shardOfGroup(group); furthestIn(shard) === null; ) {
     const parent = parentOf(shard, foundingShards);
     if (parent === null) return null;

@@ -387,7 +387,11 @@ export class Recovery {
     const { clock } = this.#parts;
     const deadlineMs = clock.nowMs() + SETTLE_MS;
     for (;;) {
-      const open = await this.#notLed(steps);
+      // A merge that was under way may end some.
+      const { shardCount = SHARDS_MAX } = this.#parts.map() ?? {};
+      const open = await this.#notLed(
+        steps.filter(({ group }) => group === SYSTEM_GROUP || shardOfGroup(group) < shardCount),
+      );
       if (open.length === 0) return;
       if (clock.nowMs() >= deadlineMs)
         throw new CremaError("CREMA_TIMEOUT", `${open.map(nameOf).join(", ")} still without a leader`, {

@@ -12,7 +12,7 @@ import type { CommandContext } from "../command-context.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { plainForm, replyArray, replyNumber } from "../replies/reply-forms.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+import { gatherAll, sumOf } from "../shared/scatter-gather.ts";
 
 /** Keys in one answer. */
 const KEYS_REPLY_MAX = 1_000_000;
@@ -43,14 +43,8 @@ export const KEYS = defineCommand({
       return;
     }
     // All keys are counted sooner than listed.
-    const { shardApi, consistency, timeoutMs } = context;
     const count = inDatabase(context, { type: "count" });
-    gather(
-      context,
-      allShards(shardApi),
-      (shard, sink) => shardApi.read(shard, count, consistency, timeoutMs, sink),
-      (counts) => (sumOf(counts) > KEYS_REPLY_MAX ? walk.refuse() : walk.begin()),
-    );
+    gatherAll(context, count, (counts) => (sumOf(counts) > KEYS_REPLY_MAX ? walk.refuse() : walk.begin()));
   },
 });
 
@@ -107,7 +101,7 @@ class KeysWalk implements ReplySink {
     this.#context.fail(error);
   }
 
-  /** After a split the walk would meet keys twice. */
+  /** After a split the walk would meet keys twice, and after a merge it would miss some. */
   #restart(): void {
     const { shardMap } = this.#context.shardApi;
     this.#shardMap = shardMap;

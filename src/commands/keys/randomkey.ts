@@ -6,7 +6,7 @@ import type { CommandContext } from "../command-context.ts";
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { bulkForm, replyNumber } from "../replies/reply-forms.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+import { gatherAll, sumOf } from "../shared/scatter-gather.ts";
 
 const DRAWS_MAX = 10;
 
@@ -29,25 +29,19 @@ export const RANDOMKEY = defineCommand({
 function draw(context: CommandContext, draws: number): void {
   const { shardApi, consistency, timeoutMs } = context;
   const count = inDatabase(context, { type: "count" });
-  gather(
-    context,
-    allShards(shardApi),
-    (shard, sink) => shardApi.read(shard, count, consistency, timeoutMs, sink),
-    (counts) => {
-      const keys = sumOf(counts);
-      if (keys === 0) {
-        context.answer(bulkForm, null);
-        return;
-      }
-      const shard = shardId(shardHolding(counts, shardApi.randomU32() % keys));
-      const query = inDatabase(context, { type: "random-key", pick: shardApi.randomU32() });
-      shardApi.read(shard, query, consistency, timeoutMs, {
-        reply: (key) =>
-          key === null && draws > 1 ? draw(context, draws - 1) : context.answer(bulkForm, key),
-        fail: (error) => context.fail(error),
-      });
-    },
-  );
+  gatherAll(context, count, (counts) => {
+    const keys = sumOf(counts);
+    if (keys === 0) {
+      context.answer(bulkForm, null);
+      return;
+    }
+    const shard = shardId(shardHolding(counts, shardApi.randomU32() % keys));
+    const query = inDatabase(context, { type: "random-key", pick: shardApi.randomU32() });
+    shardApi.read(shard, query, consistency, timeoutMs, {
+      reply: (key) => (key === null && draws > 1 ? draw(context, draws - 1) : context.answer(bulkForm, key)),
+      fail: (error) => context.fail(error),
+    });
+  });
 }
 
 /** The index of the count that contains number `pick` when all are laid end to end. */

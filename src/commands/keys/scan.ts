@@ -6,6 +6,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -38,7 +39,7 @@ export const SCAN = defineCommand({
   syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
   summary: "Iterates over the key names in the database.",
   differences:
-    "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan ends regardless of writes, unless its requests go to different nodes after READONLY.",
+    "A cursor is valid on every node. A [cluster client](#cluster-clients) gets the keys of the node's slots. Shards are scanned one after another. A request may return more than COUNT keys; it examines at most 100,000 keys of a shard and returns at most 16 MiB. A scan begins again when shards merge. It ends regardless of writes, unless its requests go to different nodes after READONLY.",
   listsKeys: true,
   run(context) {
     const cursor = parseCursor(context.arg(1));
@@ -105,6 +106,7 @@ class ScanWalk implements ReplySink {
   readonly #options: ScanOptions;
   readonly #filter: ((key: string) => boolean) | null;
   readonly #keys: Reply[] = [];
+  readonly #shardMap: ShardMap;
   #shard: ShardId;
   #shardsLeft = SHARDS_PER_CALL_MAX;
   /** Keys of this shard that the client still wants looked at. */
@@ -117,7 +119,8 @@ class ScanWalk implements ReplySink {
     this.#filter = filter;
     this.#context = context;
     this.#options = options;
-    this.#shard = context.shardApi.shardMap.first;
+    this.#shardMap = context.shardApi.shardMap;
+    this.#shard = this.#shardMap.first;
     this.#wanted = options.count;
   }
 
@@ -145,7 +148,9 @@ class ScanWalk implements ReplySink {
     const shards = this.#context.shardApi.shardMap;
     const nextShard = shards.next(this.#shard);
     const isFull = this.#keys.length >= this.#options.count || this.#bytes >= ANSWER_BYTES_MAX;
-    if (position !== 0 && this.#wanted > 0 && this.#bytes < ANSWER_BYTES_MAX) {
+    if (shards.hasMergedSince(this.#shardMap)) {
+      this.#finish(shards.formatCursor(shards.first, 0));
+    } else if (position !== 0 && this.#wanted > 0 && this.#bytes < ANSWER_BYTES_MAX) {
       this.#askOn(this.#shard, position);
     } else if (position !== 0) {
       this.#finish(shards.formatCursor(this.#shard, position));

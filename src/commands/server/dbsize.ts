@@ -3,7 +3,7 @@
 import { inDatabase } from "../database-arguments.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
 import { integerForm } from "../replies/reply-forms.ts";
-import { allShards, gather, sumOf } from "../shared/scatter-gather.ts";
+import { gatherAll, sumOf } from "../shared/scatter-gather.ts";
 
 export const DBSIZE = defineCommand({
   name: "dbsize",
@@ -19,13 +19,8 @@ export const DBSIZE = defineCommand({
   summary: "Returns the number of keys in the database.",
   differences: "Counts the shards one after another, not at one moment.",
   run(context) {
-    const { shardApi, consistency, timeoutMs } = context;
-    const query = inDatabase(context, { type: "count" });
-    gather(
-      context,
-      allShards(shardApi),
-      (shard, sink) => shardApi.read(shard, query, consistency, timeoutMs, sink),
-      (counts) => context.answer(integerForm, sumOf(counts)),
+    gatherAll(context, inDatabase(context, { type: "count" }), (counts) =>
+      context.answer(integerForm, sumOf(counts)),
     );
   },
 });

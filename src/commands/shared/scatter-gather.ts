@@ -7,6 +7,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
+import type { Query } from "../../shard/query.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
@@ -92,6 +93,26 @@ export function shardOfCall({ shardApi, spec, args }: CommandContext): ShardId |
 /** Every shard of the cluster. */
 export function allShards(shardApi: ShardApi): readonly ShardId[] {
   return shardApi.shardMap.ids;
+}
+
+/** Asks every shard `query`, as {@link gather} does. After a merge it asks again, because a parent may have answered for its child too. A
+ * transaction asks each key once by itself. */
+export function gatherAll(
+  context: CommandContext,
+  query: Query,
+  merge: (values: readonly Reply[]) => void,
+): void {
+  const { shardApi, consistency, timeoutMs } = context;
+  const { shardMap } = shardApi;
+  gather(
+    context,
+    shardMap.ids,
+    (shard, sink) => shardApi.read(shard, query, consistency, timeoutMs, sink),
+    (values) =>
+      shardApi.transact !== null && shardApi.shardMap.hasMergedSince(shardMap)
+        ? gatherAll(context, query, merge)
+        : merge(values),
+  );
 }
 
 /**

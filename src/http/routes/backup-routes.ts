@@ -17,6 +17,7 @@ import type { ClusterId, ShardId } from "../../base/ids.ts";
 import { versionFloor } from "../../base/version-floor.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
 import { allShards } from "../../commands/shared/scatter-gather.ts";
+import { askEveryShard } from "../../contracts/every-shard.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import { type ShardSet, shardsOf } from "../../placement/shard-map.ts";
 import {
@@ -271,10 +272,8 @@ async function contents({
   shardApi,
   requestTimeoutMs,
 }: HttpServices): Promise<{ keys: number; bytes: number }> {
-  const replies = await Promise.all(
-    allShards(shardApi).map((shard) =>
-      promisedReply((sink) => shardApi.readStats(shard, requestTimeoutMs, sink)),
-    ),
+  const replies = await askEveryShard(shardApi, (shard) =>
+    promisedReply((sink) => shardApi.readStats(shard, requestTimeoutMs, sink)),
   );
   let [keys, bytes] = [0, 0];
   for (const reply of replies) {

@@ -1,11 +1,13 @@
 /**
  * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
  */
+
 import { inspect } from "node:util";
 import { SINCE } from "../../base/cluster-version.ts";
 import { nameIn } from "../../base/databases.ts";
 import { type ShardId, shardId } from "../../base/ids.ts";
 import { replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import { askEveryShard } from "../../contracts/every-shard.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
@@ -81,7 +83,8 @@ class KeyBrowser {
     const match = request.query("match") ?? "*";
     const pattern = match === "*" ? null : binaryFromText(match);
     const found: string[] = [];
-    const [start, startPosition] = cursorIn(request.query("cursor") ?? "0.0");
+    const { halvings = 0 } = shardMap.layout;
+    const [start, startPosition] = cursorIn(request.query("cursor") ?? "0.0", halvings);
     let shard: ShardId | null = shardMap.has(start) ? start : null;
     let position = startPosition;
     for (let asked = 0; asked < QUESTIONS_MAX && shard !== null && found.length < KEYS_WANTED; asked++) {
@@ -94,11 +97,13 @@ class KeyBrowser {
       const [next, keys] = replyArray(reply);
       found.push(...(replyArray(keys ?? []) as readonly string[]));
       position = replyNumber(next);
+      // The cursor is then outdated, and leads to the start.
+      if (this.#services.shardApi.shardMap.hasMergedSince(shardMap)) break;
       if (position === 0) shard = this.#services.shardApi.shardMap.next(shard);
     }
     return {
       keys: await Promise.all(found.map((key) => this.#listed(key, database, request))),
-      cursor: shard === null ? null : `${shard}.${position}`,
+      cursor: shard === null ? null : `${shard}.${position}${halvings === 0 ? "" : `.${halvings}`}`,
       searched: shard === null ? 1 : shardMap.rankOf(shardId(shard % shardMap.count)) / shardMap.count,
     };
   }
@@ -107,9 +112,7 @@ class KeyBrowser {
   async databases({ caller }: HttpRequest): Promise<DatabaseList> {
     const { shardApi } = this.#services;
     const query: Query = { type: shardApi.allows(SINCE.databases) ? "key-counts" : "count" };
-    const replies = await Promise.all(
-      shardApi.shardMap.ids.map((shard) => this.#keys.readShard(shard, query, "local")),
-    );
+    const replies = await askEveryShard(shardApi, (shard) => this.#keys.readShard(shard, query, "local"));
     const sums: number[] = [];
     for (const reply of replies)
       for (const [database, keys] of [reply].flat().entries())
@@ -182,10 +185,11 @@ class KeyBrowser {
   }
 }
 
-function cursorIn(text: string): [shard: number, position: number] {
-  const [, shard, position] = /^(\d{1,9})\.(\d{1,15})$/.exec(text) ?? [];
+/** A cursor from before the last of `halvings` leads to the start. */
+function cursorIn(text: string, halvings: number): [shard: number, position: number] {
+  const [, shard, position, since = 0] = /^(\d{1,9})\.(\d{1,15})(?:\.(\d{1,9}))?$/.exec(text) ?? [];
   if (shard === undefined) throw badRequest("cursor must be the value from the previous response");
-  return [Number(shard), Number(position)];
+  return Number(since) === halvings ? [Number(shard), Number(position)] : [0, 0];
 }
 
 function isCollection(type: string): type is keyof typeof COLLECTIONS {

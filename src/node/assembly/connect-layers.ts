@@ -6,6 +6,7 @@
 import { formatAddress } from "../../base/address.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { timelineOf } from "../../cluster/recovery/timeline.ts";
+import { servingVersion } from "../../cluster/split-commands.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -100,8 +101,11 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     shardMachine: (group) => createShardMachine(node, shardOfGroup(group), initial),
     onMap: (map, previous) => {
       followRepairs(node);
+      if (map.halvings !== undefined)
+        node.shards.newestLayout = Math.max(node.shards.newestLayout, servingVersion(map));
       node.memberEvents.mapChanged();
       node.splitWatch.mapChanged(map, previous);
+      if (map.split?.mergePhase !== previous?.split?.mergePhase) node.splits.mapChanged();
       node.router.followLayout();
       node.splits.replicas.look();
       node.automaticBackups.mapChanged();

@@ -189,6 +189,10 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps): Multi
           "warn",
           `group ${group} lost writes in a power loss or a forced recovery; this replica will be restored from its leader: ${error.message}`,
         ),
+      onOutdated: (group) => {
+        base.log("info", `group ${group}: this replica was closed, because a merge has ended its shard`);
+        above.listener.control.onReplicaClosed(group);
+      },
       onCheckpoint: (taken) => base.events.emit({ type: "checkpoint-taken", ...taken }),
       onCheckpointFailed: (group, error) =>
         base.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),

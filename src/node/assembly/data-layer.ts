@@ -3,7 +3,7 @@
 import type { CloseStack } from "../../base/close-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { groupOfShard, SHARDS_MAX } from "../../base/ids.ts";
+import { groupOfShard, SHARDS_MAX, term } from "../../base/ids.ts";
 import { splitRelief } from "../../cluster/capacity/split-relief.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
 import { lacksCopy } from "../../cluster/rebalancing/group-movement.ts";
@@ -13,6 +13,7 @@ import { Eventual } from "../../eventual/eventual.ts";
 import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
 import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
+import { generationOf } from "../../raft/generations.ts";
 import { Capacity } from "../../replica/capacity/capacity.ts";
 import { ownUsage } from "../../replica/capacity/own-usage.ts";
 import { workerShare } from "../../replica/capacity/worker-share.ts";
@@ -72,8 +73,10 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     bulk: node.bulk,
     background,
     addressOf: (peer) => node.links.addressOf(peer),
-    admit: (group) => {
-      if (groups.get(group) === undefined) node.control.openFor(group, { type: "install-snapshot" });
+    admit: (group, leaderTerm) => {
+      if (!groups.enterGeneration(group, generationOf(leaderTerm))) return null;
+      if (groups.get(group) === undefined)
+        node.control.openFor(group, { type: "install-snapshot", term: term(leaderTerm) });
       return groups.get(group) ?? null;
     },
     isUrgent: (voters, receiver) =>

@@ -6,6 +6,7 @@ import type { CloseStack } from "../../base/close-stack.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { OldClientRequests } from "../../client-access/legacy/old-client-requests.ts";
+import { OlderClients } from "../../client-access/older-clients.ts";
 import { Listening } from "../../cluster/founding/listening.ts";
 import { SystemRecovery } from "../../cluster/recovery/system-recovery.ts";
 import type { Usage } from "../../placement/usage.ts";
@@ -76,6 +77,7 @@ export interface MembershipLayer {
   readonly splits: SplitDriver;
   readonly splitWatch: SplitWatch;
   readonly oldClients: OldClientRequests;
+  readonly olderClients: OlderClients;
   readonly sweep: NodeSweep;
   readonly repairs: Repairs;
   readonly usages: Resharding["usages"];
@@ -178,12 +180,16 @@ export function createMembershipLayer({
   const exportProblems = new ExportProblems(node, calls);
   const health = new HealthReports({ ...serving, relays, portWatch }, calls);
   const startGate = new StartGate(node);
+  const oldClients = new OldClientRequests(node, calls);
+  const olderClients = new OlderClients(clock);
+  const splits = new SplitDriver(node, calls, () => ({
+    awaitsClients: oldClients.connections > 0 && oldClients.mayBeOutdated,
+    olderClients: olderClients.names,
+  }));
   const view = new ClusterView(
-    { ...serving, releases, settings, suggestions, problems, health, exportProblems },
+    { ...serving, releases, settings, suggestions, problems, health, exportProblems, splits },
     calls,
   );
-  const oldClients = new OldClientRequests(node, calls);
-  const splits = new SplitDriver(node, calls, () => oldClients.connections > 0 && oldClients.mayBeOutdated);
   const resharding = new Resharding({ ...node, view, splits });
   const meter = new LoadMeter({
     ...node,
@@ -191,7 +197,7 @@ export function createMembershipLayer({
     hashModulo: ports.keyHash.modulo,
     busyMs: ports.busyMs ?? (() => 0),
   });
-  const autoSplit = new AutoSplit(node, { calls, resharding, meter });
+  const autoSplit = new AutoSplit(node, { calls, resharding, meter, splits });
   return {
     membership,
     memberAddresses,
@@ -220,6 +226,7 @@ export function createMembershipLayer({
     splits,
     splitWatch,
     oldClients,
+    olderClients,
     sweep: resources.add(
       new NodeSweep({
         ...serving,

@@ -94,10 +94,10 @@ export function createRequestLayer({
   );
   const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
   const changeServer = resources.add(new ChangeServer(node));
-  calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, _speaks, login) =>
+  calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, speaks, login) =>
     login === undefined
-      ? changeServer.answer(readRequest(params), null)
-      : answerUser(changeServer, readRequest(params), login),
+      ? changeServer.answer(readRequest(params), null, speaks)
+      : answerUser(changeServer, readRequest(params), login, speaks),
   );
   const changes = resources.add(
     new Changes(

@@ -79,10 +79,10 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
       node.shards.beganLeading(shard);
     },
     onSplit: (half) => openChild(node, shard, half),
-    onShardCount: (count) => {
-      node.shards.newestShardCount = Math.max(node.shards.newestShardCount, count);
-      node.router.noteShardCount(count);
-      watches.onSplit(shard);
+    onLayout: (layoutVersion) => {
+      node.shards.newestLayout = Math.max(node.shards.newestLayout, layoutVersion);
+      node.router.noteLayout(layoutVersion);
+      watches.onLayout(shard);
     },
   };
 }
@@ -103,13 +103,20 @@ export function followRepairs({ control, groups }: HoldingNode): void {
 function openChild(node: HoldingNode, parent: ShardId, half: ShardHalf): void {
   const child = shardId(half.placement.shard);
   const index = logIndex(half.parent.appliedIndex);
-  const isOpened = node.groups.splits.found(groupOfShard(parent), index, groupOfShard(child), () => {
-    const machine = createShardMachine(node, child);
-    machine.cache.splitter.adopt(half);
-    return machine;
-  });
+  const { halvings, sequenceOffset } = half.parent.merge;
+  const isOpened = node.groups.splits.found(
+    groupOfShard(parent),
+    index,
+    groupOfShard(child),
+    halvings,
+    () => {
+      const machine = createShardMachine(node, child);
+      machine.cache.splitter.adopt(half);
+      return machine;
+    },
+  );
   if (!isOpened) return;
   const opened = node.shards.machine(child);
   if (opened !== undefined) node.capacity.changed(child, opened.cache);
-  node.changeServer.inheritHolds(parent, child, index);
+  node.changeServer.inheritHolds(parent, child, index + sequenceOffset);
 }

@@ -7,7 +7,9 @@ import type { NodeOptions } from "../../config/options.ts";
 export function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): readonly string[] {
   const founded = {
     shards:
-      options.shards === "auto" || options.shards === map.foundingShards ? options.shards : map.shardCount,
+      options.shards === "auto" || options.shards === map.foundingShards || map.halvings !== undefined
+        ? options.shards
+        : map.shardCount,
     replicationFactor: map.replicationFactor,
     keyHash: map.keyHash ?? "xxhash64",
   };

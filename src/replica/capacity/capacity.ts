@@ -315,7 +315,9 @@ export class Capacity {
   }
 
   #count(shard: ShardId, cache: CacheMachine): void {
-    this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes);
+    // The keys of a retired shard count in its parent, and a merge must not cause eviction.
+    if (cache.merger.state.isRetired) this.held.update(shard, 0, 0, 0);
+    else this.held.update(shard, cache.accountedBytes, cache.entryCount, cache.heapBytes);
     if (this.limits.volatile !== null) this.#expiring.update(shard, cache);
   }
 

@@ -1,4 +1,4 @@
-/** The blocked calls of one node or client, by shard. After a split, a call follows its keys and keeps its place in their queue. */
+/** The blocked calls of one node or client, by shard. After a split or a merge, a call follows its keys and keeps its place in their queue. */
 import type { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { commonAncestorOf } from "../../placement/shard-tree.ts";
@@ -45,7 +45,7 @@ export class BlockingCalls implements WaitingLines {
 
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean {
     const { shardMap } = this.#writes;
-    if (shardMap.layout.foundingShards === undefined) return false;
+    if (!shardMap.hasChanged) return false;
     const owners = ownersOf(
       { shard, command: { type: "call", ...client.call }, query: null },
       shardMap,
@@ -57,6 +57,10 @@ export class BlockingCalls implements WaitingLines {
     else if (owners.size > 1 && !mayStillWait) this.continueAcross(client);
     else return false;
     return true;
+  }
+
+  followLayout(): void {
+    for (const line of [...this.#lines.values()]) line.followMerge();
   }
 
   continueAcross(client: BlockedClient): void {

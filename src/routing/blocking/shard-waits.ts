@@ -42,7 +42,7 @@ export interface WaitingLines {
   /** Tickets are unique in the process, so a call keeps its ticket when a split moves it. */
   nextTicket(): number;
   /**
-   * Hands `client` to the line of its keys if a split has taken them from `shard`, and returns whether it did. A call whose keys are on several
+   * Hands `client` to the line of its keys if a split or a merge has taken them from `shard`, and returns whether it did. A call whose keys are on several
    * shards now stays if the shard `mayStillWait` for it.
    */
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean;
@@ -70,6 +70,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   #question: PendingRequest | null = null;
   #timer: Timer | null = null;
   #tries = 0;
+  /** It waits until the parent of its shard has the calls. */
+  #awaitsMerge = false;
 
   constructor(
     shard: ShardId,
@@ -127,7 +129,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
         if (isShardSplit(value)) this.#lines.continueAcross(client);
         else if (value !== null || isCurrent) client.reply(value);
         // Its time was over before the shard said that it waits, and the shard may not have heard.
-        const isMoved = value === null && isCurrent && !this.#ending.has(ticket) && this.#handOver(client);
+        const mayMove = value === null && isCurrent && !this.#ending.has(ticket) && !this.#isMerged;
+        const isMoved = mayMove && this.#handOver(client);
         if (value === null && isCurrent && !isMoved && !client.isAwaited) this.fetch(client);
         this.#ask();
       },
@@ -136,7 +139,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     });
   }
 
-  /** Takes over a call that a split has moved to this shard under its ticket. If the shard does not know it, it begins again. */
+  /** Takes over a call that a split or a merge has moved to this shard under its ticket. If the shard does not know it, it begins again. */
   adopt(client: BlockedClient): void {
     client.line = this;
     client.waits = true;
@@ -147,7 +150,26 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#ask();
   }
 
-  /** A split may have sent the call to a child. */
+  /** If a merge ends this shard, hands its calls to the line of the parent as soon as the parent knows them. */
+  followMerge(): void {
+    const movable = (): BlockedClient[] =>
+      [...this.#waiting.values()].filter(({ waits, ticket }) => waits && !this.#ending.has(ticket));
+    if (!this.#isMerged || this.#awaitsMerge || movable().length === 0) return;
+    this.#awaitsMerge = true;
+    // The router holds this until the parent has absorbed the child.
+    this.#putBacks.send({ type: "end-waits", owner: this.#node.boot, tickets: [], givesBack: true }, () => {
+      this.#awaitsMerge = false;
+      for (const client of movable()) this.#handOver(client);
+      this.#ask();
+    });
+  }
+
+  get #isMerged(): boolean {
+    const { count, layout } = this.#writes.shardMap;
+    return layout.halvings !== undefined && this.#shard >= count;
+  }
+
+  /** A split or a merge may have moved the call to another shard. */
   #handOver(client: BlockedClient): boolean {
     const isMoved = this.#lines.relocate(this.#shard, client, true);
     if (isMoved) this.#waiting.delete(client.ticket);
@@ -214,7 +236,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   }
 
   onReply(request: PendingRequest, reply: Reply): void {
-    if (request !== this.#question) return;
+    if (reply instanceof ErrorReply) this.onAttemptFailed(request);
+    if (request !== this.#question || reply instanceof ErrorReply) return;
     this.#question = null;
     this.#tries = 0;
     this.#checkSilence();
@@ -304,7 +327,9 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
 
   /** Asks for news, unless that is under way or nobody waits. */
   #ask(): void {
-    if (this.#question !== null || this.#waiting.size === 0) return;
+    if (this.#waiting.size === 0) return;
+    this.followMerge();
+    if (this.#question !== null || this.#isMerged) return;
     const { boot: owner, self, shards, forwarding } = this.#node;
     const oldest = [...this.#waiting.values()].find(
       ({ waits, ticket }) => waits && !this.#ending.has(ticket),

@@ -45,7 +45,7 @@ export class Attempt {
   readonly #usualDeadlineMs: number;
   readonly #staging: Staging | null;
   #rounds = 0;
-  readonly #shardCount: number;
+  readonly #layoutVersion: number;
   #holds: Holds | null;
 
   /** Takes `holds` over: they end with {@link commit} or {@link abandon}. */
@@ -57,7 +57,7 @@ export class Attempt {
       : null;
     this.#holds = holds;
     const { router, shards } = deps;
-    this.#shardCount = router.shardMap.count;
+    this.#layoutVersion = router.shardMap.version;
     // A busy node always has writes that its replicas lack. Only those before the attempt matter.
     const floors = new Map<ShardId, number>();
     const source: KeySource = {
@@ -153,7 +153,7 @@ export class Attempt {
   }
 
   #throwIfSplit(): void {
-    if (this.#deps.router.shardMap.count !== this.#shardCount) throw misplacedError(ANY_SHARD);
+    if (this.#deps.router.shardMap.version !== this.#layoutVersion) throw misplacedError(ANY_SHARD);
   }
 
   /**
@@ -175,7 +175,7 @@ export class Attempt {
   #read(shard: ShardId, query: Query, consistency: Consistency): Promise<Reply> {
     const { router, clock } = this.#deps;
     // The read would wait for its shard to split, which may wait for the locks of this attempt.
-    if (router.shardMap.count !== this.#shardCount) return Promise.reject(misplacedError(shard));
+    if (router.shardMap.version !== this.#layoutVersion) return Promise.reject(misplacedError(shard));
     const timeoutMs = Math.max(1, this.#deadlineMs - clock.nowMs());
     return new Promise((reply, fail) =>
       router.readStep(shard, query, consistency, timeoutMs, {

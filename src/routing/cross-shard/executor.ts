@@ -117,24 +117,24 @@ export class CrossShardExecutor implements CrossShardApi {
     let extraMs = 0;
     for (let attempts = 1; ; attempts++) {
       if (clock.nowMs() >= deadlineMs) throw timedOut();
-      const { count } = router.shardMap;
-      const hasSplit = (): boolean => router.shardMap.count !== count;
-      const isSplitError = (error: unknown): boolean =>
-        error instanceof CremaError && error.code === "CREMA_MISPLACED" && hasSplit();
+      const { version } = router.shardMap;
+      const isOutdated = (): boolean => router.shardMap.version !== version;
+      const isLayoutError = (error: unknown): boolean =>
+        error instanceof CremaError && error.code === "CREMA_MISPLACED" && isOutdated();
       const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
       let holds: Holds | null = null;
       try {
         if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs, extraMs);
       } catch (error) {
-        if (isSplitError(error)) continue;
+        if (isLayoutError(error)) continue;
         throw error;
       }
       const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
       try {
-        // The locks are those of the former shards, which cannot split until they are released.
-        if (hasSplit()) continue;
+        // The locks are those of the former shards, which cannot split or merge until they are released.
+        if (isOutdated()) continue;
         const replies = await this.#try(attempt, batch, [...keys]);
-        if (hasSplit()) continue;
+        if (isOutdated()) continue;
         const parts = attempt.trial.parts();
         const needsNoCheck = batch.every((job) => job.mayBeStale);
         if (needsNoCheck || (await attempt.commit(parts))) {
@@ -142,7 +142,7 @@ export class CrossShardExecutor implements CrossShardApi {
           return { replies, applied: attempt.applied };
         }
       } catch (error) {
-        if (isSplitError(error)) continue;
+        if (isLayoutError(error)) continue;
         // A larger batch fails, and its jobs are then tried singly.
         if (error instanceof LimitExceeded && batch.length === 1)
           return { replies: [error.reply], applied: null };
@@ -178,10 +178,9 @@ export class CrossShardExecutor implements CrossShardApi {
     await attempt.drive(trial.prefetch(keys));
     const replies: Reply[] = [];
     for (const queued of batch) {
-      const plan =
-        shardMap.layout.foundingShards === undefined
-          ? null
-          : replanJob(queued, queued.shardCount, shardMap, this.#deps.commands);
+      const plan = shardMap.hasChanged
+        ? replanJob(queued, queued.shardCount, shardMap, this.#deps.commands)
+        : null;
       const reply = await attempt.drive(trial.run(plan?.job ?? queued));
       replies.push(plan === null || reply === null ? reply : plan.merge(reply));
       if (trial.isFull) break;

@@ -45,7 +45,7 @@ export class Holds {
       ...ShardId[],
     ];
     const deciding = lower.at(-1) ?? highest;
-    const { count } = writes.shardMap;
+    const { version } = writes.shardMap;
     const send = (shard: ShardId, command: LogOp): Promise<Reply> =>
       promisedReply((sink) => writes.send(shard, command, deadlineMs, sink));
     let holds: Holds | null = null;
@@ -57,7 +57,7 @@ export class Holds {
       created.#extraMs = extraMs;
       holds = created;
       const lock = async (shard: ShardId, waits: boolean): Promise<boolean> => {
-        if (writes.shardMap.count !== count) throw misplacedError(shard);
+        if (writes.shardMap.version !== version) throw misplacedError(shard);
         const vote = await send(shard, created.#prepareOn(shard, waits));
         if (waits && vote !== VOTE.yes) throw inUse();
         return vote === VOTE.yes;

@@ -26,13 +26,13 @@ export interface StagingDeps {
 export class Staging {
   readonly #writes: ShardWrites;
   readonly #deps: StagingDeps;
-  readonly #shardCount: number;
+  readonly #layoutVersion: number;
   readonly #begun: { readonly shard: ShardId; readonly id: number }[] = [];
 
   constructor(writes: ShardWrites, deps: StagingDeps) {
     this.#writes = writes;
     this.#deps = deps;
-    this.#shardCount = writes.shardMap.count;
+    this.#layoutVersion = writes.shardMap.version;
   }
 
   isNeeded(part: ShardPart): boolean {
@@ -52,7 +52,7 @@ export class Staging {
     let pieces = 0;
     for (const content of piecesOf(steps, Math.ceil(partBytesMax * PIECE_SHARE))) {
       // The piece would wait for its shard to split, which may wait for the locks of this attempt.
-      if (this.#writes.shardMap.count !== this.#shardCount) throw misplacedError(shard);
+      if (this.#writes.shardMap.version !== this.#layoutVersion) throw misplacedError(shard);
       const keepMs = Math.max(1, Math.ceil(deadlineMs - this.#writes.nowMs));
       const op: StageOp = { type: "stage", id, piece: pieces++, keepMs, growth, ...content };
       const reply = await new Promise<Reply>((resolve, reject) =>

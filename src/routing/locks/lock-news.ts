@@ -4,7 +4,7 @@
  */
 import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Reply } from "../../shard/reply.ts";
+import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { ByteWriter } from "../../wire/byte-writer.ts";
 import { encodeQuery } from "../../wire/query-codec.ts";
@@ -26,11 +26,18 @@ export interface TicketListener {
   dropped(): void;
 }
 
+export interface NewsOwner {
+  /** The shard has granted a ticket that this process has given up. */
+  onOrphan(id: number): void;
+  /** Whether a merge has given the locks of the shard to its parent. */
+  isMerged(): boolean;
+}
+
 export class LockNews implements RequestOwner, RequestEncoder {
   readonly #shard: ShardId;
   readonly #node: NewsSurroundings;
   readonly #clock: Clock;
-  readonly #onOrphan: (id: number) => void;
+  readonly #locks: NewsOwner;
   readonly #listeners = new Map<number, TicketListener>();
   /** Tickets that the shard has queued. The first is the next probe. */
   readonly #queued = new Set<number>();
@@ -39,12 +46,11 @@ export class LockNews implements RequestOwner, RequestEncoder {
   #timer: Timer | null = null;
   #failures = 0;
 
-  /** `onOrphan`: the shard has granted a ticket that this process has given up. */
-  constructor(shard: ShardId, node: NewsSurroundings, clock: Clock, onOrphan: (id: number) => void) {
+  constructor(shard: ShardId, node: NewsSurroundings, clock: Clock, locks: NewsOwner) {
     this.#shard = shard;
     this.#node = node;
     this.#clock = clock;
-    this.#onOrphan = onOrphan;
+    this.#locks = locks;
   }
 
   get owner(): BootNonce {
@@ -87,13 +93,14 @@ export class LockNews implements RequestOwner, RequestEncoder {
   /** Grants are committed facts, so the answer to a superseded query counts too. */
   onReply(request: PendingRequest, reply: Reply): void {
     const news = reply as readonly (readonly [id: number, token: number, isOffer: number])[];
-    if (this.#listeners.size === 0) return;
+    if (reply instanceof ErrorReply) this.onAttemptFailed(request);
+    if (this.#listeners.size === 0 || reply instanceof ErrorReply) return;
     for (const [id, token, isOffer] of news) {
       if (token === 0) continue;
       this.#afterToken = Math.max(this.#afterToken, token);
       this.#queued.delete(id);
       const listener = this.#listeners.get(id);
-      if (listener === undefined) this.#onOrphan(id);
+      if (listener === undefined) this.#locks.onOrphan(id);
       else listener.granted(token, isOffer === 1);
     }
     if (request === this.#question) {
@@ -109,7 +116,8 @@ export class LockNews implements RequestOwner, RequestEncoder {
   onAttemptFailed(request: PendingRequest): void {
     if (request !== this.#question) return;
     this.#failures++;
-    this.#askAgainIn(RETRY_MS);
+    if (this.#locks.isMerged()) this.dropAll();
+    else this.#askAgainIn(RETRY_MS);
   }
 
   /** Has all waiting tickets sent again. The shard drops the waiters of an owner together. */

@@ -65,13 +65,16 @@ export class ProcessLocks {
   newsOf(shard: ShardId): LockNews {
     const news =
       this.#news.get(shard) ??
-      new LockNews(shard, this.#node, this.#clock, (id) => this.#releaseOrphan(shard, id));
+      new LockNews(shard, this.#node, this.#clock, {
+        onOrphan: (id) => this.#releaseOrphan(shard, id),
+        isMerged: () => shard >= this.#writes.shardMap.count,
+      });
     this.#news.set(shard, news);
     return news;
   }
 
-  /** The shards have split. Waiting tickets ask again, each at the shard that has its lock now. */
-  followSplit(): void {
+  /** The shards have split or merged. Waiting tickets ask again, each at the shard that has its lock now. */
+  followLayout(): void {
     for (const news of this.#news.values()) news.dropAll();
   }
 

@@ -1,19 +1,20 @@
 /**
- * Carries the requests of a router over a split. A write that may have reached its shard waits for that shard's reply, which is its
+ * Carries the requests of a router over a split or a merge. A write that may have reached its shard waits for that shard's reply, which is its
  * result or a refusal that is final. Everything else is addressed again at once.
  *
  * Invariants:
  * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
  * - A transaction that a split has interrupted begins again only behind the requests that are held here.
- * - A routed request is sent to a shard only when that shard has confirmed the number of shards by which it was addressed. Otherwise a
- *   count would include the keys of a child twice, and a transaction could hold the parent while it waits for the child.
- * @see docs/decisions/0062-shard-splits.md
+ * - A routed request is sent to a shard only when that shard has confirmed the layout by which it was addressed. Otherwise a
+ *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
+ * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
  */
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import type { LogOp } from "../../shard/log-op.ts";
 import { isMisplaced, isShardSplit, OUT_OF_TURN, type Reply, SHARD_SPLIT } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { isRouted } from "../../shard/split/split-routing.ts";
@@ -24,7 +25,7 @@ import type { RoutingLayout } from "./routing-layout.ts";
 import { gathered, spreadJob } from "./spread-requests.ts";
 
 const CONFIRMATION_TIMEOUT_MS = 5_000;
-/** Between two questions to a shard that has not split yet. */
+/** Between two questions to a shard that has not split or merged yet. */
 const PAUSE_MS = Object.freeze({ first: 2, max: 100 });
 
 export interface HandoverDeps {
@@ -50,7 +51,7 @@ interface HeldJob {
 
 interface Held {
   request: RoutedRequest | HeldJob;
-  /** The number of shards by which it was addressed; 0: by an unknown, lower one. */
+  /** The number of shards by which it was addressed; 0: by an unknown one. */
   readonly count: number;
   /** `sent`: its shard may have it. `running`: it has become a transaction. */
   state: "sent" | "waiting" | "running" | "done";
@@ -82,7 +83,7 @@ export class Handover {
 
   /** Whether an ordered request may enter `lane` now. */
   admits(lane: ShardLane): boolean {
-    if (lane.routedBy !== this.#deps.layout.splitCount) return false;
+    if (lane.routedBy !== this.#deps.layout.version) return false;
     return (
       this.#held.length === 0 || (!this.#isDraining && !this.#blocked.has(lane.shard % this.#familyCount))
     );
@@ -90,9 +91,9 @@ export class Handover {
 
   /** Takes `request` if it has to wait, and returns whether it did. */
   holds(lane: ShardLane, request: RoutedRequest): boolean {
-    if (this.admits(lane) || !waitsForSplits(request)) return false;
-    if (!request.isOrdered && lane.routedBy === this.#deps.layout.splitCount) return false;
-    this.#hold(request, this.#deps.layout.map.count);
+    if (this.admits(lane) || !this.#needsLayout(request)) return false;
+    if (!request.isOrdered && lane.routedBy === this.#deps.layout.version) return false;
+    this.#hold(request, this.#deps.layout.isMerged(lane.shard) ? 0 : this.#deps.layout.map.count);
     return true;
   }
 
@@ -108,7 +109,7 @@ export class Handover {
     return true;
   }
 
-  /** Takes a request that was addressed by `count` shards, which may be fewer than there are. */
+  /** Takes a request that was addressed by `count` shards, which may no longer be their number. */
   readdress(request: RoutedRequest | HeldJob, count: number): void {
     this.#hold(request, count);
   }
@@ -119,17 +120,24 @@ export class Handover {
     const unsent: (readonly [ShardLane, PendingRequest])[] = [];
     for (const lane of this.#deps.lanes())
       for (const pending of lane.unanswered()) {
-        if (this.#sent.has(pending) || (pending.command !== null && !isRouted(pending.command))) continue;
+        if (this.#sent.has(pending) || (pending.command !== null && !this.#isRouted(pending.command)))
+          continue;
         const held: Held = { request: pending.asRouted(), count: formerCount, state: "sent" };
         taken.push(held);
         this.#sent.set(pending, held);
         if (pending.kind !== "write" || pending.uncertain === 0) unsent.push([lane, pending]);
       }
-    if (this.#held.length === 0) this.#familyCount = formerCount;
+    const formerFamilies = this.#held.length === 0 ? formerCount : this.#familyCount;
+    this.#familyCount = Math.min(formerFamilies, this.#deps.layout.map.count);
     this.#held = [...taken, ...this.#held];
-    for (const held of taken) this.#block(held);
+    for (const held of this.#held) this.#block(held);
     for (const [lane, pending] of unsent) lane.withdraw(pending, SHARD_SPLIT);
     this.#drainSoon();
+  }
+
+  /** Whether `pending` was addressed by an earlier layout, and is sent again unless its shard has applied it. */
+  awaits(pending: PendingRequest): boolean {
+    return this.#sent.has(pending);
   }
 
   /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
@@ -163,7 +171,7 @@ export class Handover {
   #followsKeys(pending: PendingRequest): boolean {
     const { layout, commands } = this.#deps;
     const request = pending.asRouted();
-    if (layout.splitCount === 0 || !request.isOrdered) return false;
+    if (layout.version === 0 || !request.isOrdered) return false;
     if (ownerOf(request, layout.map, commands) === request.shard) return false;
     this.#hold(request, 0);
     return true;
@@ -210,7 +218,7 @@ export class Handover {
     this.#isDraining = false;
   }
 
-  /** Adds to `kept` what has to wait. `busyShards` have writes in flight that were addressed by fewer shards. */
+  /** Adds to `kept` what has to wait. `busyShards` have writes in flight that were addressed by an earlier layout. */
   #pass(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
     const { layout } = this.#deps;
     const { request, count } = held;
@@ -218,7 +226,8 @@ export class Handover {
     if (held.state === "waiting" && !this.#isBehind(request)) {
       held.state = "done";
       if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink, false);
-      else if (count !== layout.map.count) parts = this.#replan(held, request);
+      else if (count !== layout.map.count || layout.isMerged(request.shard))
+        parts = this.#replan(held, request);
       else this.#sendIfConfirmed(held, request, busyShards);
     }
     if (held.state !== "done") {
@@ -235,7 +244,7 @@ export class Handover {
 
   #sendIfConfirmed(held: Held, request: RoutedRequest, busyShards: ReadonlySet<ShardId>): void {
     const lane = this.#deps.lane(request.shard);
-    if (lane.routedBy === this.#deps.layout.splitCount || !waitsForSplits(request)) {
+    if (lane.routedBy === this.#deps.layout.version || !this.#needsLayout(request)) {
       this.#deps.submit(request);
       return;
     }
@@ -298,29 +307,50 @@ export class Handover {
     );
   }
 
-  /** Tells the shard of `lane` the number of shards, until it has split into as many. */
+  /**
+   * A local read of keys has no order among writes in flight, but a parent lacks the keys of its child until they have merged. One of a
+   * whole shard must count those keys once.
+   */
+  #needsLayout(request: RoutedRequest): boolean {
+    const { layout } = this.#deps;
+    if (request.kind !== "local-read") return request.command === null || this.#isRouted(request.command);
+    return (
+      mergeOf(request) !== undefined ||
+      (layout.map.layout.halvings !== undefined && !layout.hasArrived(request.shard))
+    );
+  }
+
+  /** A split leaves an answer for each blocked call that it moves. A merge moves them all, so their ends have to follow. */
+  #isRouted(command: LogOp): boolean {
+    return (
+      isRouted(command) ||
+      (command.type === "end-waits" && this.#deps.layout.map.layout.halvings !== undefined)
+    );
+  }
+
+  /** Tells the shard of `lane` the layout, until it has reached it. */
   #confirm(lane: ShardLane, pauseMs: number = PAUSE_MS.first): void {
     const { clock, layout } = this.#deps;
     const { shard } = lane;
     if (this.#confirming.has(shard)) return;
     this.#confirming.set(shard, null);
-    const shardCount = layout.splitCount;
+    const layoutVersion = layout.version;
     const again = (): void => {
       const ask = (): void => {
         this.#confirming.delete(shard);
-        if (shardCount !== layout.splitCount) this.#drainSoon();
+        if (layoutVersion !== layout.version) this.#drainSoon();
         else if (this.#held.length > 0) this.#confirm(lane, Math.min(2 * pauseMs, PAUSE_MS.max));
       };
       if (this.#confirming.has(shard)) this.#confirming.set(shard, clock.setTimer(pauseMs, ask));
     };
     const sink: ReplySink = {
       reply: (reply) => {
-        if (typeof reply !== "number" || reply < shardCount) {
+        if (typeof reply !== "number" || reply < layoutVersion) {
           again();
           return;
         }
         this.#confirming.delete(shard);
-        lane.routedBy = shardCount;
+        lane.routedBy = layoutVersion;
         this.#drainSoon();
       },
       fail: (error) => {
@@ -331,7 +361,7 @@ export class Handover {
       },
     };
     const deadlineMs = clock.nowMs() + CONFIRMATION_TIMEOUT_MS;
-    const command = { type: "follow-split", shardCount } as const;
+    const command = { type: "follow-split", layoutVersion } as const;
     this.#deps.submit({
       shard,
       kind: "write",
@@ -360,12 +390,6 @@ export class Handover {
 
 function isOrdered(request: RoutedRequest | HeldJob): boolean {
   return "job" in request || request.isOrdered;
-}
-
-/** A local read of keys has no order among writes in flight. One of a whole shard must not include the keys of a child. */
-function waitsForSplits(request: RoutedRequest): boolean {
-  if (request.kind === "local-read") return mergeOf(request) !== undefined;
-  return request.command === null || isRouted(request.command);
 }
 
 function unsplitError(): CremaError {

@@ -1,5 +1,5 @@
-/** Where a request belongs that was addressed by fewer shards than there are now, and how the replies of several shards make one. */
-import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+/** Where a request belongs that was addressed by another number of shards than there are now, and how the replies of several shards make one. */
+import { ANY_SHARD, type ShardId, shardId } from "../../base/ids.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { heirsOf } from "../../placement/shard-tree.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
@@ -84,11 +84,13 @@ export function replan<Request extends Addressed>(
   const merge = mergeOf(request);
   if (merge === undefined)
     return { requests: [readdress(request, formerCount, map, commands)], merge: first };
+  const heirs = heirsOf(
+    shardId(request.shard % map.count),
+    Math.min(formerCount || map.count, map.count),
+    map.count,
+  );
   return {
-    requests: heirsOf(request.shard, formerCount || map.count, map.count).map((shard) => ({
-      ...request,
-      shard,
-    })),
+    requests: heirs.map((shard) => ({ ...request, shard })),
     merge: unlessRefused(merge),
   };
 }
@@ -145,7 +147,9 @@ function readdress<Request extends Addressed>(
   if (command?.type === "run-script" || command?.type === "call-function") {
     const { order } = command;
     const own =
-      order.keys[0] === undefined ? order.shard : heirOf(map, order.shard as ShardId, order.keys[0]);
+      order.keys[0] === undefined
+        ? order.shard % map.count
+        : heirOf(map, order.shard as ShardId, order.keys[0]);
     const moved = { ...command, order: { ...order, ...map.layout, shard: own } };
     return { ...request, command: moved, shard };
   }
@@ -162,11 +166,13 @@ export function replanJob(
   // Cross-shard execution cannot run SWAPDB or FUNCTION, so a step beside them must not come to need it.
   const divides = steps.some((step) => step.query?.type !== "stats" && !isSupported(step, { commands }));
   const plans = withoutRevisions(
-    steps.map(
-      (step) =>
-        (divides && step.shard !== ANY_SHARD ? divide(step, formerCount, map) : null) ??
-        replan<TransactionStep>(step, formerCount, map, commands),
-    ),
+    steps.map((step) => {
+      // A transaction on whole shards has the same step for the parent of a merged one.
+      const merge = step.shard !== ANY_SHARD && step.shard >= map.count ? mergeOf(step) : undefined;
+      if (merge !== undefined) return { requests: [], merge };
+      const divided = divides && step.shard !== ANY_SHARD ? divide(step, formerCount, map) : null;
+      return divided ?? replan<TransactionStep>(step, formerCount, map, commands);
+    }),
   );
   return {
     job: {
@@ -206,7 +212,7 @@ export function ownerOf(
   const called = command ?? query;
   const patterns =
     called?.type === "call" ? commands.find(called.args[0] ?? "")?.findPatterns?.(called.args) : [];
-  const [owner = shard] = owners;
+  const [owner = shardId(shard % map.count)] = owners;
   return owners.size > 1 || (patterns?.length ?? 0) > 0 ? ANY_SHARD : owner;
 }
 

@@ -1,26 +1,23 @@
 /**
  * The shard map by which a router sends. Its number of shards changes only in {@link RoutingLayout.adopt}, so the router can hand over
- * its requests in the same step. It may be ahead of the cluster map, because a shard that has split says so in its responses.
+ * its requests in the same step. It may be ahead of the cluster map, because a shard that has split or merged says so in its responses.
  */
-import {
-  type HashModulo,
-  type ShardLayout,
-  type ShardMap,
-  ShardMapCache,
-} from "../../placement/shard-map.ts";
-import { isDoubled } from "../../placement/shard-tree.ts";
+import type { ShardId } from "../../base/ids.ts";
+import { layoutAt, type MapLayout, servingVersion } from "../../cluster/split-commands.ts";
+import { shardCountIn } from "../../placement/layout-version.ts";
+import { type HashModulo, type ShardMap, ShardMapCache } from "../../placement/shard-map.ts";
+import { rootCountOf } from "../../placement/shard-tree.ts";
 import { notReady } from "../pending-request.ts";
 
 /** The fields of the cluster map that routing needs. */
-export interface KnownLayout extends ShardLayout {
+export interface KnownLayout extends MapLayout {
   /** Of the cluster map. */
   readonly version?: number;
-  readonly split?: { readonly isDoubling: boolean };
 }
 
 export class RoutingLayout {
-  /** The number of shards once the cluster has split; 0 before. */
-  splitCount = 0;
+  /** The layout version once the cluster has split or merged; 0 before. */
+  version = 0;
   readonly #source: () => KnownLayout | null;
   readonly #maps: ShardMapCache;
   #known: KnownLayout | null = null;
@@ -37,46 +34,62 @@ export class RoutingLayout {
     const known = this.#source();
     if (known === null) throw notReady();
     if (known === this.#known && this.#map !== null) return this.#map;
-    return this.#use(known, this.#map?.count ?? this.#newestCount(known));
+    return this.#use(known, this.#map?.version ?? this.#newestVersion(known));
   }
 
-  /** Whether some shard may not have split into {@link splitCount} yet. */
-  get isDoubling(): boolean {
+  /** Whether the cluster map lacks a split or a merge that a shard has announced. */
+  get isAhead(): boolean {
     const known = this.#source();
-    return known !== null && (known.split?.isDoubling === true || known.shardCount < this.splitCount);
+    return known !== null && this.#newestVersion(known) > servingVersion(known);
   }
 
-  /** A shard has said that it is one of `count`. Returns whether that is news. */
-  hear(count: number): boolean {
-    if (count <= this.#heard) return false;
-    this.#heard = count;
+  /** Whether `shard` is known to have reached {@link version}. */
+  hasArrived(shard: ShardId): boolean {
+    const known = this.#source();
+    if (known === null || this.version === 0) return true;
+    const { count, layout } = this.map;
+    if (shard >= count || layout.halvings !== known.halvings || known.split?.mergePhase === "halving")
+      return false;
+    // A child cannot exist before its split.
+    return (known.split?.isDoubling !== true && known.shardCount >= count) || 2 * shard >= count;
+  }
+
+  /** Whether a merge gives the keys of `shard` to its parent, or has done so. */
+  isMerged(shard: ShardId): boolean {
+    return this.#map?.layout.halvings !== undefined && shard >= this.#map.count;
+  }
+
+  /** Whether that merge is over, so that `shard` has no replicas any more. */
+  hasEnded(shard: ShardId): boolean {
+    return this.isMerged(shard) && shard >= (this.#source()?.shardCount ?? 0);
+  }
+
+  /** A shard has said that it has `version`. Returns whether that is news. */
+  hear(version: number): boolean {
+    if (version <= this.#heard) return false;
+    this.#heard = version;
     return true;
   }
 
-  /** Changes to the newest number of shards. Returns the former one, or null if nothing has changed. */
+  /** Changes to the newest layout. Returns the former number of shards, or null if nothing has changed. */
   adopt(): number | null {
     const known = this.#source();
-    const former = this.#map?.count;
-    if (known === null || former === undefined || this.#newestCount(known) <= former) return null;
-    this.#use(known, this.#newestCount(known));
-    return former;
+    const former = this.#map;
+    if (known === null || former === null || this.#newestVersion(known) <= former.version) return null;
+    this.#use(known, this.#newestVersion(known));
+    return former.count;
   }
 
-  #newestCount({ shardCount }: KnownLayout): number {
-    return isDoubled(shardCount, this.#heard) ? this.#heard : shardCount;
+  #newestVersion(known: KnownLayout): number {
+    const fits =
+      this.#heard !== 0 && rootCountOf(shardCountIn(this.#heard)) === rootCountOf(known.shardCount);
+    return Math.max(servingVersion(known), fits ? this.#heard : 0);
   }
 
-  #use(known: KnownLayout, shardCount: number): ShardMap {
-    const founding = known.foundingShards ?? known.shardCount;
-    const foundingShards = shardCount > founding ? founding : undefined;
-    this.splitCount = foundingShards === undefined ? 0 : shardCount;
+  #use(known: KnownLayout, version: number): ShardMap {
     this.#known = known;
-    this.#map = this.#maps.of({
-      shardCount,
-      foundingShards,
-      keyHash: known.keyHash,
-      keyRules: known.keyRules,
-    });
+    this.#map = this.#maps.of(layoutAt(known, version));
+    this.version = this.#map.hasChanged ? version : 0;
     return this.#map;
   }
 }

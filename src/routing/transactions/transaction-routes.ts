@@ -129,7 +129,7 @@ export function restartTransaction(
   if (refused !== null) sink.fail(refused);
 }
 
-/** A sink that starts `job` again if a split has made a shard refuse it. */
+/** A sink that starts `job` again if a split or a merge has made a shard refuse it. */
 function overSplits(
   router: RouteDeps,
   job: Job,
@@ -138,12 +138,14 @@ function overSplits(
   isExclusive: boolean,
 ): ReplySink {
   const { writes, commands } = router;
-  const { count } = writes.shardMap;
+  const { count, version } = writes.shardMap;
   const hasMoved = (): boolean => {
     const shardsOf = ({ steps, conditions }: Job): string =>
       [...steps, ...conditions].map(({ shard }) => shard).join();
     const { shardMap } = writes;
-    return shardMap.count !== count || shardsOf(replanJob(job, 0, shardMap, commands).job) !== shardsOf(job);
+    return (
+      shardMap.version !== version || shardsOf(replanJob(job, 0, shardMap, commands).job) !== shardsOf(job)
+    );
   };
   return {
     reply: (reply) => sink.reply(reply),

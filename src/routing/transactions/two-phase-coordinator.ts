@@ -63,7 +63,7 @@ export class TwoPhaseCoordinator {
   readonly #options: Partial<PartOptions>;
   readonly #tried: TriedTransaction | null;
   /** By which the parts were made. After a split, a step on all shards would miss the new ones. */
-  readonly #shardCount: number;
+  readonly #layoutVersion: number;
 
   /** `parts`: two at least, by ascending shards. If keys are held already: the deciding part, and then any others. */
   constructor(
@@ -85,7 +85,7 @@ export class TwoPhaseCoordinator {
     this.#sink = sink;
     this.#tried = tried;
     this.#options = options;
-    this.#shardCount = writes.shardMap.count;
+    this.#layoutVersion = writes.shardMap.version;
     for (const shard of tried?.held ?? []) this.#prepared.add(shard);
     this.#predicts =
       tried === null &&
@@ -176,7 +176,7 @@ export class TwoPhaseCoordinator {
 
   #prepare(part: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {
     const { shard, conditions } = part;
-    if (this.#hasSplit) {
+    if (this.#isOutdated) {
       voted(misplacedError(shard));
       return;
     }
@@ -203,7 +203,7 @@ export class TwoPhaseCoordinator {
 
   #commit(): void {
     const { shard } = this.#deciding;
-    if (this.#hasSplit) {
+    if (this.#isOutdated) {
       this.#giveUp(misplacedError(shard));
       return;
     }
@@ -307,8 +307,8 @@ export class TwoPhaseCoordinator {
     this.#prepared.clear();
   }
 
-  get #hasSplit(): boolean {
-    return this.#writes.shardMap.count !== this.#shardCount;
+  get #isOutdated(): boolean {
+    return this.#writes.shardMap.version !== this.#layoutVersion;
   }
 
   get #freeingDeadlineMs(): number {

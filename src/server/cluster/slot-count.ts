@@ -3,6 +3,7 @@ import type { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { slotOf } from "../../base/slots.ts";
 import { integerForm, replyArray, replyNumber } from "../../commands/replies/reply-forms.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { Request } from "../request.ts";
@@ -15,13 +16,15 @@ export class SlotCount implements ReplySink {
   readonly #slot: number;
   /** A key that is replaced meanwhile may be told again. */
   readonly #found = new Set<string>();
+  #shardMap: ShardMap;
   #shard: ShardId;
   #position = 0;
 
   constructor(request: Request, slot: number) {
     this.#request = request;
     this.#slot = slot;
-    this.#shard = request.shardApi.shardMap.first;
+    this.#shardMap = request.shardApi.shardMap;
+    this.#shard = this.#shardMap.first;
   }
 
   /** Answers the request, sooner or later. */
@@ -39,8 +42,12 @@ export class SlotCount implements ReplySink {
     const [position, keys] = replyArray(value);
     for (const key of replyArray(keys ?? []) as readonly string[])
       if (slotOf(key) === this.#slot) this.#found.add(key);
-    this.#position = replyNumber(position);
-    const next = this.#position === 0 ? this.#request.shardApi.shardMap.next(this.#shard) : this.#shard;
+    const { shardMap } = this.#request.shardApi;
+    const hasMerged = shardMap.hasMergedSince(this.#shardMap);
+    this.#shardMap = shardMap;
+    this.#position = hasMerged ? 0 : replyNumber(position);
+    let next: ShardId | null = this.#shard;
+    if (this.#position === 0) next = hasMerged ? shardMap.first : shardMap.next(next);
     if (next === null) {
       this.#request.answer(integerForm, this.#found.size);
       return;

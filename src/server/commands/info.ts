@@ -6,6 +6,7 @@ import type { CremaError } from "../../base/errors.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { replyArray, replyNumber, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { allShards } from "../../commands/shared/scatter-gather.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import {
@@ -78,6 +79,7 @@ function reply(
 class KeyCount implements ReplySink {
   readonly #request: Request;
   readonly #sections: ReadonlySet<InfoSection>;
+  readonly #shardMap: ShardMap;
   #left: number;
   /** By database. */
   #keys: DatabaseCounts[] | null;
@@ -89,6 +91,7 @@ class KeyCount implements ReplySink {
     }));
     this.#request = request;
     this.#sections = sections;
+    this.#shardMap = request.client.services.shardApi.shardMap;
     this.#left = shards;
   }
 
@@ -115,6 +118,8 @@ class KeyCount implements ReplySink {
 
   #ended(): void {
     if (--this.#left > 0) return;
-    reply(this.#request, this.#sections, this.#keys ?? "unknown");
+    // A parent may have counted the keys of its child too.
+    const hasMerged = this.#request.client.services.shardApi.shardMap.hasMergedSince(this.#shardMap);
+    reply(this.#request, this.#sections, (hasMerged ? null : this.#keys) ?? "unknown");
   }
 }

@@ -39,12 +39,12 @@ export class HeardWrites extends CurrentRequestApi {
     // Keys of eventual keyspaces lie on none.
     shards.delete(NO_SHARD);
     if (shards.size === 0) return sink;
-    const { count } = this.shardMap;
+    const { version } = this.shardMap;
     return {
       reply: (value) => {
         let left = shards.size;
-        // After a split the write may have gone to a child.
-        let isAllHeard = this.shardMap.count === count;
+        // After a split or a merge the write may have gone to another shard.
+        let isAllHeard = this.shardMap.version === version;
         for (const shard of shards)
           this.#changes.catchUp(shard, (isHeard) => {
             isAllHeard &&= isHeard;

@@ -85,13 +85,13 @@ export class OwnWrites extends CurrentRequestApi {
     }
     const questions = shards.map((shard) => ({ shard, command: null, query: { type: "stats" } }) as const);
     for (const shard of shards) this.#unanswered.set(shard, (this.#unanswered.get(shard) ?? 0) + 1);
-    const { count } = this.shardMap;
+    const { version } = this.shardMap;
     super.transact([...questions, ...steps, ...questions], conditions, timeoutMs, {
       reply: (value) => {
         const answers = value === null || value instanceof ErrorReply ? null : replyArray(value);
         const after = steps.length + shards.length;
-        // After a split the revisions may be those of a child.
-        const revisions = this.shardMap.count === count ? answers : null;
+        // After a split or a merge the revisions may be those of another shard.
+        const revisions = this.shardMap.version === version ? answers : null;
         for (const [at, shard] of shards.entries())
           this.#answered(shard, revisionOf(revisions?.[at]), revisionOf(revisions?.[after + at]));
         sink.reply(answers === null ? value : answers.slice(shards.length, after));

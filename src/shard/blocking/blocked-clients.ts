@@ -133,6 +133,16 @@ export class BlockedClients implements WaitLine, ShardObserver {
     return leaving;
   }
 
+  /** For a merge: takes over the calls of the child. They replace the answers {@link SHARD_SPLIT} that its split had left here. */
+  absorb(records: readonly WaitRecord[]): void {
+    const all = new Map(this.records().map((record) => [nameOf(record.owner, record.ticket), record]));
+    for (const record of records) {
+      const name = nameOf(record.owner, record.ticket);
+      if (!all.has(name) || !isShardSplit(record.answer)) all.set(name, record);
+    }
+    this.restore([...all.values()]);
+  }
+
   news({ owner, oldest, ending }: NewsWanted): number[] {
     const news: number[] = [];
     for (const record of this.#answered.values())

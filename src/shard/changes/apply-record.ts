@@ -78,6 +78,7 @@ export function applyRecord(shard: ShardState, record: ChangeRecord): void {
       shard.place(record.placement);
       return;
     case "split":
+    case "merge":
       throw misfit(record, "it concerns more than one shard");
     case "redis":
       return;

@@ -4,7 +4,7 @@
  * @see docs/reference/change-format.md
  */
 
-import type { ShardId } from "../../base/ids.ts";
+import { type ShardId, shardId } from "../../base/ids.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { Effect } from "../effects/effect.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
@@ -12,7 +12,7 @@ import type { ShardPlacement } from "../placement/shard-placement.ts";
 /** Where a record comes from. */
 export interface RecordOrigin {
   readonly shard: ShardId;
-  /** The index of the log entry that made the change, or at which the snapshot was taken. */
+  /** The index of the log entry that made the change, or at which the snapshot was taken, plus what merges have added. */
   readonly sequence: number;
 }
 
@@ -93,6 +93,26 @@ export function isSplit(record: ChangeRecord): record is SplitRecord {
   return record.type === "split";
 }
 
+/**
+ * The shard has taken over the keys of its child, and has `placement` now. This record is alone in the last group of its entry, and is
+ * delivered after all changes of the child.
+ */
+export interface MergeRecord extends RecordOrigin {
+  readonly type: "merge";
+  /** The child has no changes after this sequence. 0: a forced recovery has lost some. */
+  readonly childSequence: number;
+  readonly placement: ShardPlacement;
+}
+
+export function isMerge(record: ChangeRecord): record is MergeRecord {
+  return record.type === "merge";
+}
+
+/** The shard that ends with `merge`. */
+export function mergedChildOf({ shard, placement }: MergeRecord): ShardId {
+  return shardId(shard + placement.shardCount);
+}
+
 /** What a Redis replica is sent instead of the next `covers` records. Other consumers ignore it. */
 export interface RedisFormRecord extends RecordOrigin {
   readonly type: "redis";
@@ -110,4 +130,5 @@ export type ChangeRecord =
   | LibrariesRecord
   | PlacementRecord
   | SplitRecord
+  | MergeRecord
   | RedisFormRecord;

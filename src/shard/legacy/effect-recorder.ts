@@ -121,6 +121,10 @@ export class EffectRecorder implements ShardObserver {
     this.lose(`shard ${shard} has split`);
   }
 
+  merged(): void {
+    this.lose("shards have merged");
+  }
+
   /** Makes all listeners start again from a snapshot. */
   lose(reason: string): void {
     for (const listener of this.listeners) listener.lost(reason);

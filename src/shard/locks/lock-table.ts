@@ -270,6 +270,17 @@ export class LockTable {
     this.#nextExpiryMs = Number.NEGATIVE_INFINITY;
   }
 
+  /** Adds one of the {@link records} of another shard, whose times are already those of this one. */
+  absorb(record: LockTableRecord): void {
+    if (record.type === "tokens") this.tokens.last = Math.max(this.tokens.last, record.lastToken);
+    // Only the pause has the same name on two shards.
+    else if (!this.#locks.has(record.name))
+      this.restore({
+        ...record,
+        tickets: record.tickets.filter(({ owner, id }) => !owner || !this.find({ owner, id })),
+      });
+  }
+
   get #isPaused(): boolean {
     return this.#locks.get(GRANT_PAUSE)?.standIn != null;
   }

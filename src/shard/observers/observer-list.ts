@@ -118,6 +118,10 @@ export class ObserverList implements Required<ShardObserver> {
     for (const observer of this.#all) observer.split?.(shard);
   }
 
+  merged(childSequence: number): void {
+    for (const observer of this.#all) observer.merged?.(childSequence);
+  }
+
   #replace(all: readonly ShardObserver[]): void {
     this.#all = all;
     this.#acceptsEncodedSets = all.every((observer) => observer.appliedEncodedSet !== undefined);

@@ -66,4 +66,6 @@ export interface ShardObserver {
   keyspaceWrapped?(keyspace: Keyspace, wrapper: Keyspace): void;
   /** This shard, number `shard`, has given half of its keys to its child. */
   split?(shard: number): void;
+  /** This shard has absorbed its child. @see MergeRecord.childSequence */
+  merged?(childSequence: number): void;
 }

@@ -5,6 +5,7 @@ import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
+import { followLayout } from "../sessions/session-layout.ts";
 
 /**
  * Opens a session for one life of one node. Reply: the session id, which is the revision-independent index of the entry.
@@ -15,8 +16,8 @@ export interface OpenSessionOp {
   readonly type: "open-session";
   readonly node: NodeId;
   readonly boot: BootNonce;
-  /** The number of shards by which the sender routes. Only in a cluster that has split, which needs `SINCE.shardSplits`. */
-  readonly shardCount?: number;
+  /** By which the sender routes. Only in a cluster that has split or merged, which needs `SINCE.shardSplits`. */
+  readonly layoutVersion?: number;
 }
 
 const OPEN_SESSION = 17;
@@ -26,23 +27,23 @@ export const openSessionOp: LogOpSpec<OpenSessionOp> = {
   type: "open-session",
   tags: [OPEN_SESSION, OPEN_SPLIT_SESSION],
   applied: "idempotent",
-  write(writer, { node, boot, shardCount }) {
-    writer.u8(shardCount === undefined ? OPEN_SESSION : OPEN_SPLIT_SESSION);
+  write(writer, { node, boot, layoutVersion }) {
+    writer.u8(layoutVersion === undefined ? OPEN_SESSION : OPEN_SPLIT_SESSION);
     writer.hex64(node);
     writer.hex64(boot);
-    if (shardCount !== undefined) writer.varint(shardCount);
+    if (layoutVersion !== undefined) writer.varint(layoutVersion);
   },
   read(reader, tag) {
     const op = { type: "open-session", node: reader.nodeId(), boot: reader.bootNonce() } as const;
-    return tag === OPEN_SESSION ? op : { ...op, shardCount: reader.varint() };
+    return tag === OPEN_SESSION ? op : { ...op, layoutVersion: reader.varint() };
   },
   carry: () => {},
   growth: neverGrows,
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply(shard, { node, boot, shardCount = 0 }, index) {
+  apply(shard, { node, boot, layoutVersion = 0 }, index) {
     const session = shard.sessions.open(node, boot, index, shard.limitScale);
-    session.shardCount = shardCount;
+    followLayout(shard, session, layoutVersion);
     return session.id;
   },
 };

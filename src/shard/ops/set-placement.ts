@@ -31,7 +31,7 @@ export const setPlacementOp: LogOpSpec<SetPlacementOp> = {
   apply(shard, { placement }) {
     const own = shard.fence?.placement;
     if (placement.epoch <= (own?.epoch ?? 0)) return null;
-    // Only a split changes the number of shards.
+    // Only a split or a merge changes the number of shards.
     const { epoch, rules, next, movedRevision } = placement;
     shard.place({ ...(own ?? placement), epoch, rules, next, movedRevision });
     // The versions of a key keep rising on its new shard.

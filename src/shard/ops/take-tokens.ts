@@ -1,3 +1,4 @@
+import { SINCE } from "../../base/cluster-version.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -36,8 +37,10 @@ interface Outcome {
 const TAKE_TOKENS = 60;
 /** Only extended at the end, because a position is an encoding. */
 const WAYS = ["bucket", "window"] as const;
-/** Three numbers with all their digits. */
-const STATE_BYTES = 60;
+/** Four numbers with all their digits. */
+const STATE_BYTES = 80;
+/** The numbers in the state of each way. From `SINCE.shardMerges` the machine time follows at which the key was to expire. */
+const NUMBERS = Object.freeze({ bucket: 2, window: 3 });
 
 export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   type: "take-tokens",
@@ -69,11 +72,28 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
     const numbers = value === "" ? [] : value.split(" ").map(Number);
     if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
     const take = op.way === "bucket" ? takeFromBucket : takeFromWindow;
-    const { state, left, waitMs, ttlMs } = take(op, numbers, shard.machineTimeMs);
+    // A key that comes from another shard has kept its time to live, so its expiry shows how far the two machine times are apart.
+    const plannedMs = shard.entry.allows(SINCE.shardMerges) ? numbers[NUMBERS[op.way]] : undefined;
+    const isMoved = plannedMs !== undefined && entry?.hasExpiry === true;
+    const shiftMs = isMoved ? shard.keyspace.expiryOf(entry) - plannedMs : 0;
+    const own = shiftMs === 0 ? numbers : shifted(op, numbers, plannedMs as number, shiftMs);
+    const { state, left, waitMs, ttlMs } = take(op, own, shard.machineTimeMs);
     if (state !== null) keep(shard, key, state, ttlMs);
     return [state === null ? 0 : 1, Math.max(0, Math.floor(left)), Math.ceil(waitMs)];
   },
 };
+
+/** The state as if it had been written `shiftMs` later. `plannedMs`: the expiry that it was written with. */
+function shifted(
+  { way, periodMs }: TakeTokensOp,
+  numbers: readonly number[],
+  plannedMs: number,
+  shiftMs: number,
+): readonly number[] {
+  const [first = 0, second = 0, third = 0] = numbers;
+  if (way === "bucket") return [first, second + shiftMs];
+  return [Math.floor((plannedMs + shiftMs) / periodMs) - 2, second, third];
+}
 
 /** `numbers`: what has to come back until the bucket is full, in tokens times `periodMs`, which is a whole number, and when that was so. */
 function takeFromBucket(op: TakeTokensOp, numbers: readonly number[], nowMs: number): Outcome {
@@ -111,6 +131,7 @@ function takeFromWindow(op: TakeTokensOp, numbers: readonly number[], nowMs: num
 }
 
 function keep(shard: ShardState, key: string, state: string, ttlMs: number): void {
-  const entry = store(shard, key, shard.live(key), state);
-  shard.setExpiry(key, entry, shard.machineTimeMs + Math.ceil(ttlMs));
+  const expiresAtMs = shard.machineTimeMs + Math.ceil(ttlMs);
+  const value = shard.entry.allows(SINCE.shardMerges) ? `${state} ${expiresAtMs}` : state;
+  shard.setExpiry(key, store(shard, key, shard.live(key), value), expiresAtMs);
 }

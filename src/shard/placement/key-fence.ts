@@ -18,6 +18,8 @@ interface Carrier<Request, Commands> {
 export class KeyFence {
   readonly placement: ShardPlacement;
   readonly map: ShardMap;
+  /** The shard has handed all its keys to its parent, and refuses every request. */
+  readonly isRetired: boolean;
   readonly #next: ShardMap | null;
   #isRefused = false;
   readonly #check: Payload = {
@@ -27,8 +29,9 @@ export class KeyFence {
     value: () => {},
   };
 
-  constructor(placement: ShardPlacement, hashModulo: HashModulo) {
+  constructor(placement: ShardPlacement, hashModulo: HashModulo, isRetired = false) {
     const { rules, next } = placement;
+    this.isRetired = isRetired;
     this.placement = placement;
     this.map = new ShardMap({ ...placement, keyRules: rules }, hashModulo);
     this.#next = next === null ? null : new ShardMap({ ...placement, keyRules: next }, hashModulo);
@@ -41,7 +44,7 @@ export class KeyFence {
   }
 
   admits(key: string): boolean {
-    if (!fitsKeyLimit(key)) return false;
+    if (this.isRetired || !fitsKeyLimit(key)) return false;
     const { shard } = this.placement;
     if (this.shardOf(key) === shard) return true;
     // The name of a load guard does not always hash to the shard of its key.

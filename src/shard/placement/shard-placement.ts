@@ -1,4 +1,4 @@
-/** What a shard knows of the shard map. It is replicated state, and absent in a cluster that never had a placement rule or a split. */
+/** What a shard knows of the shard map. It is replicated state, and absent in a cluster that never had a placement rule, a split or a merge. */
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { SHARDS_MAX } from "../../base/ids.ts";
 import { RULES_BYTES_MAX, type RuleState } from "../../placement/key-rules.ts";
@@ -7,7 +7,7 @@ import { isDoubled } from "../../placement/shard-tree.ts";
 export interface ShardPlacement extends RuleState {
   readonly shard: number;
   readonly shardCount: number;
-  /** Absent until the first split. */
+  /** @see ShardLayout.foundingShards */
   readonly foundingShards?: number | undefined;
   readonly keyHash: "crc16" | undefined;
 }
@@ -17,6 +17,12 @@ const REVISION_MAX = 2 ** 52;
 /** Flags. */
 const CRC16 = 1;
 const SPLIT = 2;
+
+/** `placement` with the rules of `own` if these are newer. Whoever has proposed it may have had an old cluster map. */
+export function withNewestRules(placement: ShardPlacement, own: ShardPlacement | undefined): ShardPlacement {
+  if (own === undefined || own.epoch <= placement.epoch) return placement;
+  return { ...own, shardCount: placement.shardCount, foundingShards: placement.foundingShards };
+}
 
 export function writePlacement(writer: FieldWriter, placement: ShardPlacement): void {
   writer.varint(placement.shard);

@@ -8,9 +8,10 @@ import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
 import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
 import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { concernsAllShards, isStale } from "../split/split-routing.ts";
+import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import { ANY_SHARD_COUNT, type Session } from "./session.ts";
+import { followLayout } from "./session-layout.ts";
 
 export class SessionCommands {
   commandsApplied = 0;
@@ -67,8 +68,7 @@ export class SessionCommands {
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
     shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
-    if (command.type === "follow-split")
-      session.shardCount = Math.max(session.shardCount, command.shardCount);
+    if (command.type === "follow-split") followLayout(shard, session, command.layoutVersion);
     const refused = shard.fence === null ? null : this.#refusalOf(session, sent.sequence, spec, command);
     if (refused !== null) return refused;
     const reply =
@@ -86,7 +86,7 @@ export class SessionCommands {
     if (session === undefined) return this.#refuse("session-expired");
     const known = this.#knownReply(index, session, sent);
     if (known !== undefined) return known;
-    const version = session.shardCount < this.#shard.splitCount ? 0 : this.#sets.apply(sent);
+    const version = session.layoutVersion < this.#shard.layoutVersion ? 0 : this.#sets.apply(sent);
     if (version === 0) return this.#applyOne(index, sent);
     session.remember(sent.sequence, version);
     this.commandsApplied++;
@@ -96,6 +96,10 @@ export class SessionCommands {
   #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {
     const { session: id, sequence, command } = sent;
     if (spec.applied !== "staged") {
+      if (this.#shard.merge.isRetired && isRefusedWhenRetired(command)) {
+        this.commandsApplied++;
+        return SHARD_SPLIT;
+      }
       if (command.type === "open-session") this.sessionsOpened++;
       if (command.type === "evict" && command.reason === "memory")
         this.#victims.keepPace(command.items.length);
@@ -120,11 +124,12 @@ export class SessionCommands {
   #refusalOf(session: Session | undefined, sequence: number, spec: AnyLogOpSpec, command: LogOp): Reply {
     const shard = this.#shard;
     let reply: Reply;
-    if (session !== undefined && isStale(shard, session, command)) reply = SHARD_SPLIT;
+    if (shard.merge.isRetired && isRefusedWhenRetired(command)) reply = SHARD_SPLIT;
+    else if (session !== undefined && isStale(shard, session, command)) reply = SHARD_SPLIT;
     else if (shard.fence?.refuses(spec, command, shard.commands)) reply = MISPLACED;
     else if (session !== undefined && concernsAllShards(shard, session, command)) reply = MISPLACED;
     else return null;
-    session?.remember(sequence, session.shardCount === ANY_SHARD_COUNT ? MISPLACED_BEFORE : reply);
+    session?.remember(sequence, session.layoutVersion === ANY_SHARD_COUNT ? MISPLACED_BEFORE : reply);
     this.commandsApplied++;
     return reply;
   }

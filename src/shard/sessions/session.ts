@@ -8,7 +8,7 @@ import { type BootNonce, type NodeId, SHARDS_MAX } from "../../base/ids.ts";
 import { LateResult } from "../../base/late-result.ts";
 import { type LateReply, type Reply, replyMemoryBytes } from "../reply.ts";
 
-/** The shard count of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
+/** The layout version of a session whose sender cannot follow splits. Only the keys of its commands are checked. */
 export const ANY_SHARD_COUNT = SHARDS_MAX + 1;
 
 /** From `SINCE.scaledLimits`, a session's window is this much larger, so that one shard takes all outstanding requests of a node. */
@@ -37,8 +37,8 @@ export class Session {
   readonly boot: BootNonce;
   /** Index of the last entry with a command of this session. */
   lastUsedIndex: number;
-  /** The number of shards by which its sender routes; 0: those of the founding. @see split/split-routing.ts */
-  shardCount = 0;
+  /** By which its sender routes; 0: by the shards of the founding. @see split/split-routing.ts */
+  layoutVersion = 0;
   #lowWater = 1;
   #ring: (Reply | LateReply | undefined)[] = new Array(RING_MIN).fill(undefined);
   #head = 0;

@@ -1,6 +1,6 @@
 /**
  * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
- * header; clock marks; recording; placement; splits; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
+ * header; clock marks; recording; placement; splits; merges; the copy of a child, with all records of a snapshot; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */
 
@@ -10,6 +10,7 @@ import type { KeyBlock } from "../../store/keyspace.ts";
 import type { Collection, StoredValue } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
+import type { CopyProgress, MergeState } from "../merge/merge-state.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import type { Reply } from "../reply.ts";
 import type { SplitState } from "../split/split-state.ts";
@@ -47,6 +48,18 @@ export interface SnapshotSplits {
   readonly state: SplitState;
 }
 
+/** Only in a cluster that has merged or is about to, which needs `SINCE.shardMerges`. */
+export interface SnapshotMerges {
+  readonly type: "merges";
+  readonly state: MergeState;
+}
+
+/** The records of the copy follow, from their header to their end. Needs `SINCE.shardMerges`. */
+export interface SnapshotChildCopy {
+  readonly type: "child-copy";
+  readonly progress: CopyProgress;
+}
+
 export interface SnapshotSession {
   readonly type: "session";
   readonly id: number;
@@ -55,7 +68,7 @@ export interface SnapshotSession {
   readonly lowWater: number;
   readonly lastUsedIndex: number;
   /** Only if its sender has named one, which needs `SINCE.shardSplits`. */
-  readonly shardCount?: number;
+  readonly layoutVersion?: number;
 }
 
 /** A stored reply of the session before it. */
@@ -117,6 +130,8 @@ export type SnapshotRecord =
   | SnapshotRecording
   | SnapshotPlacement
   | SnapshotSplits
+  | SnapshotMerges
+  | SnapshotChildCopy
   | SnapshotSession
   | SnapshotReply
   | TransactionRecord

@@ -13,6 +13,8 @@ import type { WaitRecord } from "../blocking/wait-line.ts";
 import { ChangeHistory } from "../change-history.ts";
 import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import { LockTable } from "../locks/lock-table.ts";
+import { createCopyState } from "../merge/child-copy.ts";
+import { type MergeState, NO_MERGES } from "../merge/merge-state.ts";
 import type { CacheOptions } from "../options.ts";
 import type { ShardPlacement } from "../placement/shard-placement.ts";
 import { ErrorReply } from "../reply.ts";
@@ -21,7 +23,7 @@ import type { Library } from "../scripts/script-runner.ts";
 import { ScriptStore } from "../scripts/script-store.ts";
 import { Session, WINDOW_SCALE } from "../sessions/session.ts";
 import { SessionTable } from "../sessions/session-table.ts";
-import type { ShardState } from "../shard-state.ts";
+import type { ChildCopy, ShardState } from "../shard-state.ts";
 import { NO_SPLITS, type SplitState } from "../split/split-state.ts";
 import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
 import type {
@@ -38,10 +40,12 @@ import type {
   TransactionRecord,
 } from "./snapshot-record.ts";
 
+type Transactions = Pick<TwoPhaseParticipant, "restore">;
+
 /** Takes the chunks of one snapshot in order. Without `finish` it changes nothing. */
 export class ShardSnapshotSink {
   readonly #shard: ShardState;
-  readonly #transactions: TwoPhaseParticipant;
+  readonly #transactions: Transactions;
   readonly #options: CacheOptions;
   readonly #keyspace: Keyspace;
   readonly #sessions: SessionTable;
@@ -56,6 +60,10 @@ export class ShardSnapshotSink {
   #recordsUntilMs = 0;
   #placement: ShardPlacement | null = null;
   #split: SplitState = NO_SPLITS;
+  #merge: MergeState = NO_MERGES;
+  #childCopy: ChildCopy | null = null;
+  /** Takes the records of the child's copy, until their end. */
+  #copySink: ShardSnapshotSink | null = null;
   #session: Session | null = null;
   #lastSequence = 0;
   #lastCreated = 0;
@@ -64,7 +72,7 @@ export class ShardSnapshotSink {
   #key = "";
   #ended = false;
 
-  constructor(shard: ShardState, transactions: TwoPhaseParticipant) {
+  constructor(shard: ShardState, transactions: Transactions) {
     this.#shard = shard;
     this.#transactions = transactions;
     this.#options = shard.options;
@@ -81,7 +89,7 @@ export class ShardSnapshotSink {
     for (const record of chunk.records) this.#take(record);
     // Not counted before, so that nothing can follow a chunk that failed.
     this.#chunks++;
-    this.#keyspace.maintain();
+    (this.#copySink ?? this).#keyspace.maintain();
   }
 
   /** Replaces the shard's whole state. Throws `CREMA_PROTOCOL` when the snapshot is not complete. */
@@ -98,6 +106,8 @@ export class ShardSnapshotSink {
     shard.machineTimeMs = header.machineTimeMs;
     shard.clockMarks = this.#marks;
     shard.recordsUntilMs = this.#recordsUntilMs;
+    shard.merge = this.#merge;
+    shard.childCopy = this.#childCopy;
     shard.place(this.#placement);
     shard.split = this.#split;
     shard.appliedIndex = header.appliedIndex;
@@ -110,6 +120,10 @@ export class ShardSnapshotSink {
 
   #take(record: SnapshotRecord): void {
     if (this.#ended) throw damaged("records follow its end");
+    if (this.#copySink !== null) {
+      this.#takeOfCopy(this.#copySink, record);
+      return;
+    }
     if ((this.#header === null) !== (record.type === "header")) throw damaged("its header is not first");
     switch (record.type) {
       case "header":
@@ -124,6 +138,13 @@ export class ShardSnapshotSink {
         return;
       case "splits":
         this.#split = record.state;
+        return;
+      case "merges":
+        this.#merge = record.state;
+        return;
+      case "child-copy":
+        this.#childCopy = { state: createCopyState(this.#shard, 0), progress: record.progress };
+        this.#copySink = new ShardSnapshotSink(this.#childCopy.state, { restore() {} });
         return;
       case "recording":
         this.#recordsUntilMs = record.untilMs;
@@ -171,6 +192,14 @@ export class ShardSnapshotSink {
     }
   }
 
+  #takeOfCopy(sink: ShardSnapshotSink, record: SnapshotRecord): void {
+    if (record.type === "child-copy") throw damaged("the copy of a child has a copy");
+    sink.#take(record);
+    if (record.type !== "end") return;
+    sink.finish();
+    this.#copySink = null;
+  }
+
   #takeLibrary({ source }: SnapshotLibrary): void {
     const library = this.#shard.runner.readLibrary(source);
     if (library instanceof ErrorReply) throw damaged(`invalid function library: ${library.text}`);
@@ -184,7 +213,7 @@ export class ShardSnapshotSink {
     }
     const session = new Session(record.id, record.node, record.boot, record.lastUsedIndex);
     session.acknowledge(record.lowWater);
-    session.shardCount = record.shardCount ?? 0;
+    session.layoutVersion = record.layoutVersion ?? 0;
     this.#sessions.restore(session);
     this.#session = session;
     this.#lastSequence = record.lowWater - 1;

@@ -8,6 +8,7 @@ import { NEVER_MS } from "../../store/keyspace.ts";
 import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
+import { type CopyProgress, type MergeState, NO_MERGES } from "../merge/merge-state.ts";
 import type { ShardObserver } from "../observers/shard-observer.ts";
 import { type Reply, replyBytes } from "../reply.ts";
 import type { Library } from "../scripts/script-runner.ts";
@@ -53,6 +54,8 @@ export class ShardSnapshotSource implements ShardObserver {
   readonly #recordsUntilMs: number;
   readonly #fence: ShardState["fence"];
   readonly #split: SplitState;
+  readonly #merge: MergeState;
+  readonly #childCopy: { readonly progress: CopyProgress; readonly source: ShardSnapshotSource } | null;
   readonly #transactions: readonly TransactionRecord[];
   readonly #waits: readonly WaitRecord[];
   readonly #locks: readonly LockTableRecord[];
@@ -87,6 +90,13 @@ export class ShardSnapshotSource implements ShardObserver {
     this.#recordsUntilMs = shard.recordsUntilMs;
     this.#fence = shard.fence;
     this.#split = shard.split;
+    this.#merge = shard.merge;
+    // Readers of the plain form want only the keys that the shard serves.
+    const copy = form === "plain" ? null : shard.childCopy;
+    this.#childCopy = copy && {
+      progress: copy.progress,
+      source: new ShardSnapshotSource(copy.state, [], form),
+    };
     this.#locks = shard.locks.records();
     this.#entries = shard.keyspace.snapshot();
     this.#scripts = shard.scripts.entries();
@@ -130,6 +140,7 @@ export class ShardSnapshotSource implements ShardObserver {
     this.#open = false;
     this.#shard.observers.remove(this);
     this.#entries.close();
+    this.#childCopy?.source.close();
     this.#frozen.clear();
     this.#sessionsLeft.clear();
   }
@@ -146,6 +157,8 @@ export class ShardSnapshotSource implements ShardObserver {
     if (this.#recordsUntilMs !== 0 && this.#add({ type: "recording", untilMs: this.#recordsUntilMs })) yield;
     if (this.#fence !== null && this.#add({ type: "placement", placement: this.#fence.placement })) yield;
     if (this.#split !== NO_SPLITS && this.#add({ type: "splits", state: this.#split })) yield;
+    if (this.#merge !== NO_MERGES && this.#add({ type: "merges", state: this.#merge })) yield;
+    yield* this.#addChildCopy();
     for (const [name, source] of this.#scripts) if (this.#add({ type: "script", name, source })) yield;
     for (const { source } of this.#libraries) if (this.#add({ type: "library", source })) yield;
     const sessions = this.#sessionsLeft.size;
@@ -175,6 +188,17 @@ export class ShardSnapshotSource implements ShardObserver {
       else if (this.#add(record)) yield;
     }
     if (this.#add({ type: "end", sessions, entries })) yield;
+  }
+
+  /** Each slice of the copy ends a slice here, because its blocks are valid only until the next one. */
+  *#addChildCopy(): Generator<undefined, void> {
+    if (this.#childCopy === null) return;
+    const { progress, source } = this.#childCopy;
+    if (this.#add({ type: "child-copy", progress })) yield;
+    for (let chunk = source.next(this.#room); chunk !== null; chunk = source.next(this.#room)) {
+      for (const record of chunk.records) this.#slice.push(record);
+      yield;
+    }
   }
 
   /** Adds an entry, in parts if it is large. */
@@ -220,7 +244,7 @@ function entryRecord({
 }
 
 function freeze(session: Session): FrozenSession {
-  const { id, node, boot, lowWater, lastUsedIndex, shardCount } = session;
+  const { id, node, boot, lowWater, lastUsedIndex, layoutVersion } = session;
   return {
     record: {
       type: "session",
@@ -229,7 +253,7 @@ function freeze(session: Session): FrozenSession {
       boot,
       lowWater,
       lastUsedIndex,
-      ...(shardCount === 0 ? {} : { shardCount }),
+      ...(layoutVersion === 0 ? {} : { layoutVersion }),
     },
     replies: [...session.replies()],
   };

@@ -7,6 +7,7 @@ import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { TextHash } from "../../store/text-hash.ts";
 import { kindOf } from "../../store/value-table.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
+import { NO_MERGES } from "../merge/merge-state.ts";
 import type { Reply } from "../reply.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -27,6 +28,14 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(JSON.stringify([shard.fence.placement.epoch, shard.fence.placement.rules]));
   if (shard.splitCount !== 0) hash.text(JSON.stringify([shard.splitCount, shard.split.past]));
   if (shard.split.pending !== null) hash.number(shard.split.pending.placement.shardCount);
+  if (shard.merge !== NO_MERGES)
+    hash.text(JSON.stringify([shard.layoutVersion, shard.merge.sequenceOffset, shard.merge.past]));
+  if (shard.merge.pending !== null) hash.text(shard.merge.pending.role);
+  if (shard.childCopy !== null) {
+    const { ticket, batches, baseRevision, position } = shard.childCopy.progress;
+    for (const number of [ticket, batches, baseRevision, position?.sequence ?? -1]) hash.number(number);
+    hash.text(stateDigest(shard.childCopy.state, []));
+  }
   sums.add(hash);
   for (const [at, [name]] of shard.scripts.entries().entries()) {
     hash.number(at);
@@ -44,7 +53,7 @@ export function stateDigest(shard: ShardState, transactions: readonly Transactio
     hash.text(session.boot);
     hash.number(session.lowWater);
     hash.number(session.lastUsedIndex);
-    if (session.shardCount !== 0) hash.number(session.shardCount);
+    if (session.layoutVersion !== 0) hash.number(session.layoutVersion);
     for (const [sequence, reply] of session.replies()) {
       hash.number(sequence);
       hashReply(hash, reply);

@@ -16,8 +16,10 @@ import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { LockTable } from "../locks/lock-table.ts";
 import type { SessionOp } from "../log-op.ts";
+import { NO_MERGES } from "../merge/merge-state.ts";
+import type { ShardMerger } from "../merge/shard-merger.ts";
 import { EncodedSet } from "../ops/encoded-set.ts";
-import type { ShardPlacement } from "../placement/shard-placement.ts";
+import { type ShardPlacement, withNewestRules } from "../placement/shard-placement.ts";
 import type { ShardState } from "../shard-state.ts";
 import { heirOf } from "./split-routing.ts";
 import { childOf, NO_SPLITS, type SplitOrder, type SplitState } from "./split-state.ts";
@@ -46,10 +48,18 @@ export class ShardSplitter {
   readonly #waits: BlockedClients;
   /** Whether a prepared entry holds entries of the keyspace, which moving their keys would invalidate. */
   readonly #isPreparing: () => boolean;
+  /** The keys of the last merge are united before they are divided again. */
+  readonly #merger: Pick<ShardMerger, "unite">;
   #division: Division | null = null;
   #half: ShardHalf | null = null;
 
-  constructor(shard: ShardState, waits: BlockedClients, isPreparing: () => boolean) {
+  constructor(
+    shard: ShardState,
+    waits: BlockedClients,
+    isPreparing: () => boolean,
+    merger: Pick<ShardMerger, "unite">,
+  ) {
+    this.#merger = merger;
     this.#shard = shard;
     this.#waits = waits;
     this.#isPreparing = isPreparing;
@@ -71,13 +81,15 @@ export class ShardSplitter {
 
   /** One step of dividing the keys for a split to `placement`. No replica can tell from the results of commands. */
   divide(placement: ShardPlacement): void {
-    if (!this.#isPreparing()) this.#divisionFor(placement).keyspace.advance(STEP_BYTES);
+    if (!this.#isPreparing() && this.#merger.unite())
+      this.#divisionFor(placement).keyspace.advance(STEP_BYTES);
   }
 
   /** Divides the keys until `isTimeUp`, if the entry with `commands` may split the shard. Returns whether nothing is left to do. */
   prepare(commands: readonly SessionOp[], isTimeUp: () => boolean): boolean {
     const placement = (this.#shard.split.pending ?? orderAmong(commands))?.placement;
     if (placement === undefined || placement.shardCount <= this.count) return true;
+    while (!this.#merger.unite(false)) if (isTimeUp()) return false;
     const { keyspace } = this.#divisionFor(placement);
     while (!keyspace.isDivided) {
       keyspace.advance(STEP_BYTES);
@@ -104,6 +116,7 @@ export class ShardSplitter {
     const lockLeaves = (record: LockTableRecord): boolean => record.type === "lock" && leaves(record.name);
     this.#restoreLocks(locks.filter((record) => !lockLeaves(record)));
     this.#division = null;
+    shard.childCopy = null;
     shard.keyspace = keyspace.staying;
     shard.place(placement);
     shard.observers.split(placement.shard);
@@ -141,6 +154,8 @@ export class ShardSplitter {
     const shard = this.#shard;
     const { changeHistoryMax, changeHistoryBytesMax } = shard.options;
     shard.keyspace = keyspace;
+    const { halvings, sequenceOffset } = parent.merge;
+    if (halvings > 0) shard.merge = { ...NO_MERGES, halvings, sequenceOffset };
     shard.place(placement);
     shard.history = new ChangeHistory(changeHistoryMax, changeHistoryBytesMax, parent.revision);
     shard.appliedIndex = parent.appliedIndex;
@@ -164,11 +179,8 @@ export class ShardSplitter {
     this.#shard.locks = locks;
   }
 
-  /** The leader's map may be older than the rules that the shard has. */
   #withNewestRules(placement: ShardPlacement): ShardPlacement {
-    const own = this.#shard.fence?.placement;
-    if (own === undefined || own.epoch <= placement.epoch) return placement;
-    return { ...own, shardCount: placement.shardCount, foundingShards: placement.foundingShards };
+    return withNewestRules(placement, this.#shard.fence?.placement);
   }
 
   /** A flush or a snapshot replaces the keyspace, and the division begins again. */
@@ -182,6 +194,7 @@ export class ShardSplitter {
     const placement = this.#withNewestRules(wanted);
     const known = this.#divisionIfFor(placement);
     if (known !== null) return known;
+    while (!this.#merger.unite(false));
     const shard = this.#shard;
     const map = new ShardMap({ ...placement, keyRules: placement.rules }, shard.runner.hashModulo);
     const leaves = (key: string): boolean => heirOf(map, shardId(placement.shard), key) !== placement.shard;

@@ -1,10 +1,11 @@
 /** The log operations of a split; every export is one. All need `SINCE.shardSplits`, and none can be part of a transaction. */
+import { halvingsIn, shardCountIn } from "../../placement/layout-version.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { ANY_SHARD_COUNT } from "../sessions/session.ts";
-import { readShardCount, readSplitOrder, type SplitOrder, writeSplitOrder } from "./split-state.ts";
+import { readLayoutVersion, readSplitOrder, type SplitOrder, writeSplitOrder } from "./split-state.ts";
 
 /**
  * Proposed only by the leader. The shard splits at the end of the first entry after which no transaction holds keys, usually this one.
@@ -15,12 +16,12 @@ export interface SplitOp extends SplitOrder {
 }
 
 /**
- * Declares that the later commands of its session are routed by `shardCount` shards. Reply: the number of shards that this shard is
- * one of, or 0 if it has never split.
+ * Declares that the later commands of its session are routed by `layoutVersion`. Reply: that of this shard, or 0 while it is as it
+ * was founded. A sender that knows of no merge gets only the number of shards.
  */
 export interface FollowSplitOp {
   readonly type: "follow-split";
-  readonly shardCount: number;
+  readonly layoutVersion: number;
 }
 
 /**
@@ -55,7 +56,7 @@ export const splitOp: LogOpSpec<SplitOp> = {
   },
   read: (reader) => ({ type: "split", ...readSplitOrder(reader) }),
   apply(shard, { placement, foundsChild }) {
-    if (shard.split.pending === null && placement.shardCount > shard.splitCount)
+    if (!shard.isResharding && placement.shardCount > shard.splitCount)
       shard.split = { ...shard.split, pending: { placement, foundsChild } };
     return null;
   },
@@ -66,12 +67,13 @@ export const followSplitOp: LogOpSpec<FollowSplitOp> = {
   type: "follow-split",
   tags: [FOLLOW_SPLIT],
   applied: "once",
-  write(writer, { shardCount }) {
+  write(writer, { layoutVersion }) {
     writer.u8(FOLLOW_SPLIT);
-    writer.varint(shardCount);
+    writer.varint(layoutVersion);
   },
-  read: (reader) => ({ type: "follow-split", shardCount: readShardCount(reader) }),
-  apply: (shard) => shard.splitCount,
+  read: (reader) => ({ type: "follow-split", layoutVersion: readLayoutVersion(reader) }),
+  apply: (shard, { layoutVersion }) =>
+    halvingsIn(layoutVersion) === 0 ? shardCountIn(shard.layoutVersion) : shard.layoutVersion,
 };
 
 export const relaySessionOp: LogOpSpec<RelaySessionOp> = {
@@ -86,7 +88,7 @@ export const relaySessionOp: LogOpSpec<RelaySessionOp> = {
   read: (reader) => ({ type: "relay-session", id: reader.varint() }),
   apply(shard, { id }) {
     const session = shard.sessions.find(id);
-    if (session !== undefined) session.shardCount = ANY_SHARD_COUNT;
+    if (session !== undefined) session.layoutVersion = ANY_SHARD_COUNT;
     return null;
   },
 };

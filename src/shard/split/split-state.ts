@@ -1,6 +1,7 @@
 /** What a shard remembers of its splits. It is replicated state, and empty in a shard that has never split. */
 import { type FieldReader, type FieldWriter, readList } from "../../base/field-codec.ts";
 import { SHARDS_MAX, type ShardId, shardId } from "../../base/ids.ts";
+import { isLayoutVersion } from "../../placement/layout-version.ts";
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
 
 export interface SplitOrder {
@@ -19,7 +20,7 @@ export interface PastSplit {
 export interface SplitState {
   /** The split that waits for prepared transactions to end. */
   readonly pending: SplitOrder | null;
-  /** The splits in which this shard was the parent, the oldest first. */
+  /** The splits in which this shard was the parent and that no merge has undone, the oldest first. */
   readonly past: readonly PastSplit[];
 }
 
@@ -33,6 +34,11 @@ export function childOf({ shard, shardCount }: Pick<ShardPlacement, "shard" | "s
 export function readShardCount(reader: FieldReader): number {
   const count = reader.varint();
   return count >= 1 && count <= SHARDS_MAX ? count : reader.fail(`invalid number of shards ${count}`);
+}
+
+export function readLayoutVersion(reader: FieldReader): number {
+  const version = reader.varint();
+  return isLayoutVersion(version) ? version : reader.fail(`invalid version of the shards ${version}`);
 }
 
 export function writeSplitOrder(writer: FieldWriter, { placement, foundsChild }: SplitOrder): void {

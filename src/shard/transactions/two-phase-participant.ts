@@ -200,7 +200,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const name = nameOfTransaction(command.id);
     const held = this.#prepared.get(name);
     if (held !== undefined && holdOf(held) !== null) return this.#upgrade(held, command, keys, index);
-    if (held === undefined && this.#shard.split.pending !== null) return SHARD_SPLIT;
+    if (held === undefined && this.#shard.isResharding) return SHARD_SPLIT;
     if (held !== undefined || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
     const claim = new KeyLock(session, sequence, command, keys);
     this.claims.add(claim);

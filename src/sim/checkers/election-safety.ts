@@ -22,7 +22,7 @@ export class ElectionSafety implements Checker {
   ready(life: Life, group: RaftGroup<unknown>, { leadership }: Ready): void {
     if (leadership?.role !== "leader") return;
     const { term } = leadership;
-    const leaders = this.#leaders.of(life, group.id);
+    const leaders = this.#leaders.of(life, group);
     const other = leaders.get(term);
     if (other === undefined) leaders.set(term, life);
     else if (other !== life) {

@@ -93,7 +93,7 @@ export class Evictions implements Checker {
 
   ready(life: Life, group: RaftGroup<unknown>, { persist }: Ready): void {
     if (persist === null || !(group.machine instanceof ShardMachine)) return;
-    const { proposals } = this.#groups.of(life, group.id);
+    const { proposals } = this.#groups.of(life, group);
     for (const { index, term } of persist.entries) {
       const terms = proposals.get(index) ?? new Map<number, number>();
       if (terms.has(term)) continue;
@@ -111,7 +111,7 @@ export class Evictions implements Checker {
     if (!(machine instanceof ShardMachine)) return;
     const before = this.#revisions.get(life, group.id) ?? 0;
     this.#noteRevision(life, group);
-    const history = this.#groups.of(life, group.id);
+    const history = this.#groups.of(life, group);
     if (entry.index <= history.appliedIndex) return;
     history.appliedIndex = entry.index;
     const { lasting } = history;

@@ -7,7 +7,7 @@
  * @see docs/decisions/0007; src/host/machine-clock.ts
  */
 
-import { groupOfShard, shardOfGroup } from "../../base/ids.ts";
+import { groupOfShard, shardId, shardOfGroup } from "../../base/ids.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import { parentOf } from "../../placement/shard-tree.ts";
@@ -17,6 +17,7 @@ import { ShardMachine } from "../../replica/shard-machine.ts";
 import { UNVERSIONED_RULES } from "../../shard/current-entry.ts";
 import { EXPIRED_FIELDS } from "../../shard/field-expiry.ts";
 import type { LogOp } from "../../shard/log-op.ts";
+import type { CopyBatch } from "../../shard/merge/child-copy.ts";
 import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
@@ -39,23 +40,32 @@ export class ExpiryNeverEarly implements Checker {
   /** What a node's clock may count in one real millisecond. */
   readonly #rateMax: number;
   readonly #times = new PerGroup(() => new GroupTime());
+  /** By cluster and group, of its latest generation. */
+  readonly #newest = new Map<string, GroupTime>();
 
   constructor(context: CheckerContext, options: ExpiryNeverEarlyOptions = {}) {
     this.#context = context;
     this.#rateMax = 1 + (options.clockDriftMax ?? 0);
   }
 
-  opened(life: Life, { id, machine }: RaftGroup<unknown>): void {
+  opened(life: Life, group: RaftGroup<unknown>): void {
+    const { id, machine } = group;
+    const time = this.#times.of(life, group);
+    const name = `${life.node.clusterId} ${id}`;
+    if (!time.wasOpened) this.#newest.set(name, time);
+    time.wasOpened = true;
+    time.timeOf = (shard) => this.#newest.get(`${life.node.clusterId} ${groupOfShard(shardId(shard))}`);
     const founding =
       machine instanceof ShardMachine ? machine.cache.fence?.placement.foundingShards : undefined;
     const parent = founding === undefined ? null : parentOf(shardOfGroup(id), founding);
-    if (parent !== null) this.#times.of(life, id).parent = this.#times.of(life, groupOfShard(parent));
+    const ofParent = parent === null ? undefined : life.node.groups.get(groupOfShard(parent));
+    if (ofParent !== undefined) time.parent ??= this.#times.of(life, ofParent);
   }
 
   /** Whoever proposes an entry is the first to persist it: followers get it in messages that leave afterwards. */
   ready(life: Life, group: RaftGroup<unknown>, { persist }: Ready): void {
     if (persist === null || persist.entries.length === 0 || !(group.machine instanceof ShardMachine)) return;
-    const time = this.#times.of(life, group.id);
+    const time = this.#times.of(life, group);
     for (const entry of persist.entries) {
       if (entry.kind !== "data" || isSkipRecord(entry.data) || time.isKnown(entry)) continue;
       const proposal = time.propose(entry, this.#context.nowMs());
@@ -69,7 +79,7 @@ export class ExpiryNeverEarly implements Checker {
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
     const { machine } = group;
     if (!(machine instanceof ShardMachine)) return;
-    const time = this.#times.of(life, group.id);
+    const time = this.#times.of(life, group);
     time.isDelayed ||= machine.cache.hasTransactions;
     time.applied(entry, this.#rateMax);
   }
@@ -147,6 +157,11 @@ class GroupTime {
   isDelayed = false;
   /** Of the shard that this one was split from, which has set the expiries of its first keys. */
   parent: GroupTime | null = null;
+  wasOpened = false;
+  /** Of another shard of the cluster. */
+  timeOf: (shard: number) => GroupTime | undefined = () => undefined;
+  /** Of the child that this one is copying. */
+  #child: GroupTime | undefined;
 
   isKnown({ index, term }: DataEntry): boolean {
     return this.#proposalOf(index, term) !== null;
@@ -205,11 +220,29 @@ class GroupTime {
           if (expiresAtMs > this.#machineTimeMs) this.#add(command.to, expiresAtMs, proposedAtMs, ttlMs);
         }
         return;
+      case "begin-copy":
+        this.#child = this.timeOf(command.placement.shard + command.placement.shardCount / 2);
+        return;
+      case "copy-batch":
+        this.#copy(command);
+        return;
       case "transaction":
         for (const step of command.steps) if (step.command !== null) this.#apply(step.command, atMs);
         return;
       default:
         return;
+    }
+  }
+
+  /** A copied key must live as long as it would have in the child, so its deadline may only move by the distance of the two machine times. */
+  #copy({ records, deadlines, nowMs }: CopyBatch): void {
+    const keys = records.flatMap((record) =>
+      "expiresAtMs" in record && record.expiresAtMs !== 0 ? record.key : [],
+    );
+    for (const [at, key] of keys.entries()) {
+      const deadlineMs = deadlines[at] as number;
+      const { proposedAtMs = 0, ttlMs = 0 } = this.#child?.expiryOf(key, deadlineMs) ?? {};
+      this.#add(key, Math.max(0, deadlineMs + (this.#machineTimeMs - nowMs + 1)), proposedAtMs, ttlMs);
     }
   }
 

@@ -36,7 +36,7 @@ export class FreshReads implements Checker {
   }
 
   opened(life: Life, { id, raft }: RaftGroup<unknown>): void {
-    const knowledge = this.#knowledge.of(life, id);
+    const knowledge = this.#knowledge.of(life, { id, raft });
     knowledge.replicas.add(raft);
     this.#reads.set(life, id, { knowledge, raft, asked: new Map() });
   }

@@ -47,7 +47,7 @@ export class LeaderCompleteness implements Checker {
 
   opened(life: Life, group: RaftGroup<unknown>): void {
     const { lastIndex, lastTerm, baseIndex } = group.raft.status();
-    const history = this.#histories.of(life, group.id);
+    const history = this.#histories.of(life, group);
     this.#logs.set(life, group.id, { history, lastIndex, lastTerm, notedTo: baseIndex, ledTerm: 0 });
   }
 

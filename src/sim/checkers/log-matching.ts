@@ -32,7 +32,7 @@ export class LogMatching implements Checker {
 
   opened(life: Life, group: RaftGroup<unknown>): void {
     const { lastIndex, lastTerm } = group.raft.status();
-    this.#logs.set(life, group.id, { links: this.#links.of(life, group.id), lastIndex, lastTerm });
+    this.#logs.set(life, group.id, { links: this.#links.of(life, group), lastIndex, lastTerm });
   }
 
   ready(life: Life, group: RaftGroup<unknown>, { persist }: Ready): void {

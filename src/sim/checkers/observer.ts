@@ -80,6 +80,10 @@ export class Observer {
       removed: (group, tombstone) => {
         this.#each(this.#removed, life(), (checker) => checker.removed(life(), group, tombstone));
       },
+      outdated: (_group, replica, tombstone) => {
+        if (replica !== undefined)
+          this.#each(this.#removed, life(), (checker) => checker.removed(life(), replica, tombstone));
+      },
       buried: (group, tombstone) => {
         this.#each(this.#buried, life(), (checker) => checker.buried(life(), group, tombstone));
       },

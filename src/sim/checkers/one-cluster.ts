@@ -49,7 +49,7 @@ export class OneCluster implements Checker {
   opened(life: Life, { id, raft }: RaftGroup<unknown>): void {
     this.#look(life);
     if (raft.applied !== 1 || raft.lastIndex !== 1 || raft.configuration.voters.length === 0) return;
-    const founding = this.#foundings.of(life, id);
+    const founding = this.#foundings.of(life, { id, raft });
     const voters = raft.configuration.voters.join(" ");
     if (founding.voters === null || founding.by === null) {
       founding.voters = voters;

@@ -1,9 +1,10 @@
 /**
- * Every key has exactly one owner, also while shards split. Two things are watched:
+ * Every key has exactly one owner, also while shards split and merge. Three things are watched:
  *   - after every entry, the shards that the logs have made so far cover each hash value once;
- *   - a split gives each key of the parent to the parent or to the child, and adds none.
+ *   - a split gives each key of the parent to the parent or to the child, and adds none;
+ *   - a merge gives the parent each key that the child had when it retired, with its value, version and time of expiry.
  * That each replica stores only keys which hash to it is left to `keys-on-their-shard`.
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
  */
 import { type ShardId, shardOfGroup } from "../../base/ids.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
@@ -22,11 +23,19 @@ interface Before {
   readonly contents: ReadonlyMap<string, string>;
 }
 
+interface Layout {
+  readonly version: number;
+  /** 0: a merge has ended the shard. */
+  readonly count: number;
+}
+
 export class OneOwner implements Checker {
   readonly name = "one-owner";
   readonly #context: CheckerContext;
-  /** By cluster and shard, the highest number of shards that any replica has been one of. Shards that have never split are absent. */
-  readonly #counts = new Map<string, Map<ShardId, number>>();
+  /** By cluster and shard, the newest layout that any replica has had. */
+  readonly #layouts = new Map<string, Map<number, Layout>>();
+  /** By cluster, shard and layout version. */
+  readonly #retired = new Map<string, ReadonlyMap<string, string>>();
   readonly #before = new PerReplica<Before>();
   /** The contents of the child that the entry being applied has opened. */
   #child: ReadonlyMap<string, string> | null = null;
@@ -37,7 +46,7 @@ export class OneOwner implements Checker {
 
   opened(life: Life, { id, machine, raft }: RaftGroup<unknown>): void {
     if (!(machine instanceof ShardMachine) || machine.splitCount === 0) return;
-    this.#note(life, shardOfGroup(id), machine.splitCount);
+    this.#note(life, shardOfGroup(id), machine.cache);
     if (raft.applied === machine.cache.appliedIndex) this.#child = contentsOf(machine.cache);
   }
 
@@ -51,9 +60,9 @@ export class OneOwner implements Checker {
     if (!(machine instanceof ShardMachine)) return;
     const { cache, splitCount: count } = machine;
     const before = this.#before.get(life, id);
-    if (before?.cache === cache && before.count !== count && child !== null)
+    if (before?.cache === cache && before.count < count && child !== null)
       this.#compare(life, shardOfGroup(id), before, child);
-    if (count > 0 && this.#note(life, shardOfGroup(id), count)) this.#checkCover(life, cache);
+    if (count > 0 && this.#note(life, shardOfGroup(id), cache)) this.#checkCover(life);
     if (life.node.control.map?.split === undefined) this.#before.delete(life, id);
     else this.#before.set(life, id, { cache, count, revision: cache.revision, contents: contentsOf(cache) });
   }
@@ -62,28 +71,49 @@ export class OneOwner implements Checker {
     this.#before.dropLife(life);
   }
 
-  #countsOf({ node }: Life): Map<ShardId, number> {
-    const counts = this.#counts.get(node.clusterId ?? "") ?? new Map<ShardId, number>();
-    this.#counts.set(node.clusterId ?? "", counts);
-    return counts;
+  /** `founding`: the number of shards if this is the first change of the cluster. */
+  #layoutsOf({ node }: Life, founding = 0): Map<number, Layout> {
+    const layouts =
+      this.#layouts.get(node.clusterId ?? "") ??
+      new Map(Array.from({ length: founding }, (_, shard) => [shard, { version: 0, count: founding }]));
+    this.#layouts.set(node.clusterId ?? "", layouts);
+    return layouts;
   }
 
-  /** Returns whether it is news. */
-  #note(life: Life, shard: ShardId, count: number): boolean {
-    const counts = this.#countsOf(life);
-    const isNews = count > (counts.get(shard) ?? 0);
-    if (isNews) counts.set(shard, count);
-    return isNews;
+  /** Returns whether the layout of `cache` is news. */
+  #note(life: Life, shard: ShardId, cache: CacheMachine): boolean {
+    const { layoutVersion: version, splitter, merger, fence } = cache;
+    const { count } = splitter;
+    const name = (child: number): string => `${life.node.clusterId} ${child} ${version}`;
+    if (merger.state.isRetired && !this.#retired.has(name(shard)))
+      this.#retired.set(name(shard), contentsOf(cache));
+    if (merger.state.isRetired) return false;
+    const hasMerged = merger.state.past.at(-1)?.shardCount === count;
+    const layouts = this.#layoutsOf(life, fence?.placement.foundingShards ?? 2 * count);
+    if (version <= (layouts.get(shard)?.version ?? 0)) return false;
+    layouts.set(shard, { version, count });
+    if (!hasMerged) return true;
+    layouts.set(shard + count, { version, count: 0 });
+    const parent = contentsOf(cache);
+    const child = this.#retired.get(name(shard + count));
+    const lost =
+      child === undefined
+        ? ["", "it has not retired"]
+        : [...child].find(([key, content]) => parent.get(key) !== content);
+    if (lost !== undefined)
+      this.#context.report(
+        "a merge gives the parent each key of its child",
+        { shard, lost, found: parent.get(lost[0] as string) },
+        [life],
+      );
+    return true;
   }
 
-  #checkCover(life: Life, { fence }: CacheMachine): void {
-    const counts = this.#countsOf(life);
-    const founding = fence?.placement.foundingShards ?? 1;
-    const shards = new Map<number, number>(Array.from({ length: founding }, (_, shard) => [shard, founding]));
-    for (const [shard, count] of counts) shards.set(shard, count);
-    const finest = Math.max(...counts.values());
+  #checkCover(life: Life): void {
+    const layouts = [...this.#layoutsOf(life)];
+    const finest = Math.max(...layouts.map(([, { count }]) => count));
     for (let hash = 0; hash < finest; hash++) {
-      const owners = [...shards].flatMap(([shard, count]) => (hash % count === shard ? shard : []));
+      const owners = layouts.flatMap(([shard, { count }]) => (hash % count === shard ? shard : []));
       if (owners.length === 1) continue;
       this.#context.report("every key has exactly one owner", { hash, modulo: finest, owners }, [life]);
       return;

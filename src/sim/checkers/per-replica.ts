@@ -3,7 +3,9 @@
  * lives). Two clusters number their groups alike, so a group is told apart by the cluster id of the node that holds it.
  * Must stay cheap: notes are looked up for every entry that is applied.
  */
-import type { GroupId } from "../../base/ids.ts";
+import { type GroupId, SHARDS_MAX } from "../../base/ids.ts";
+import type { RaftGroup } from "../../host/raft-group.ts";
+import { generationOf } from "../../raft/generations.ts";
 import type { Life } from "../life.ts";
 
 /** One note per replica. A life's notes are dropped together when it ends. */
@@ -48,17 +50,18 @@ export class PerReplica<Note> {
   }
 }
 
-/** One note per group, made when it is first asked for and kept for ever. */
+/** One note per group and generation, made when it is first asked for and kept for ever. */
 export class PerGroup<Note> {
   readonly #make: (group: GroupId) => Note;
-  readonly #clusters = new Map<string, Map<GroupId, Note>>();
+  readonly #clusters = new Map<string, Map<number, Note>>();
 
   constructor(make: (group: GroupId) => Note) {
     this.#make = make;
   }
 
   /** The note on `group` of the cluster that `life` belongs to. */
-  of(life: Life, group: GroupId): Note {
+  of(life: Life, { id, raft }: Pick<RaftGroup<unknown>, "id" | "raft">): Note {
+    const group = generationOf(raft.term) * (SHARDS_MAX + 1) + id;
     const cluster = life.node.clusterId ?? "";
     let notes = this.#clusters.get(cluster);
     if (notes === undefined) {
@@ -67,7 +70,7 @@ export class PerGroup<Note> {
     }
     let note = notes.get(group);
     if (note === undefined) {
-      note = this.#make(group);
+      note = this.#make(id);
       notes.set(group, note);
     }
     return note;

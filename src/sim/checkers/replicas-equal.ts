@@ -49,19 +49,19 @@ export class ReplicasEqual implements Checker {
   /** A child begins with the state of its parent's split entry. */
   opened(life: Life, group: RaftGroup<unknown>): void {
     const { applied } = group.raft;
-    const history = this.#histories.of(life, group.id);
+    const history = this.#histories.of(life, group);
     if ((group.machine.splitCount ?? 0) === 0) return;
     if (history.machineIndexes.last < 1) history.machineIndexes.set(applied, applied);
     this.#sample(life, group, history, applied);
   }
 
   rebuilt(life: Life, group: RaftGroup<unknown>): void {
-    this.#sample(life, group, this.#histories.of(life, group.id), group.raft.applied);
+    this.#sample(life, group, this.#histories.of(life, group), group.raft.applied);
   }
 
   applied(life: Life, group: RaftGroup<unknown>, entry: Entry): void {
     const { index } = entry;
-    const history = this.#histories.of(life, group.id);
+    const history = this.#histories.of(life, group);
     const { machineIndexes, samples } = history;
     if (index > machineIndexes.last) {
       const last = entry.kind === "data" ? index : (machineIndexes.get(index - 1) ?? 0);
@@ -74,7 +74,7 @@ export class ReplicasEqual implements Checker {
 
   installed(life: Life, group: RaftGroup<unknown>): void {
     const index = group.raft.applied;
-    const history = this.#histories.of(life, group.id);
+    const history = this.#histories.of(life, group);
     const expected = history.machineIndexes.get(index);
     if (group.machine instanceof ShardMachine && expected !== undefined) {
       const { appliedIndex } = group.machine.cache;
@@ -91,7 +91,7 @@ export class ReplicasEqual implements Checker {
     for (const life of lives) {
       for (const group of life.node.groups.groups()) {
         if (group.raft.applied > 0) {
-          this.#sample(life, group, this.#histories.of(life, group.id), group.raft.applied);
+          this.#sample(life, group, this.#histories.of(life, group), group.raft.applied);
         }
       }
     }
@@ -127,6 +127,6 @@ function digestOf({ machine }: RaftGroup<unknown>): string | null {
   if (map === null) return "no map";
   // A decoded map has its optional fields in another order than a computed one.
   const sorted = (value: object) => Object.entries(value).sort(([left], [right]) => (left < right ? -1 : 1));
-  const fields = sorted({ ...map, members: map.members.map(sorted) });
+  const fields = sorted({ ...map, members: map.members.map(sorted), split: sorted(map.split ?? {}) });
   return `map ${map.version} ${textChecksum(JSON.stringify(fields))}`;
 }

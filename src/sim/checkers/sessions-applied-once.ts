@@ -20,8 +20,8 @@ import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";
 import { PerGroup, PerReplica } from "./per-replica.ts";
 
-/** What a leader proposes by itself, in no session. */
-const LEADERS_OWN: ReadonlySet<string> = new Set([
+/** What is applied whatever its session. */
+const WITHOUT_SESSION: ReadonlySet<string> = new Set([
   "remove-expired",
   "evict",
   "ask",
@@ -30,6 +30,10 @@ const LEADERS_OWN: ReadonlySet<string> = new Set([
   "sweep-locks",
   "begin-token-era",
   "split",
+  "begin-copy",
+  "copy-batch",
+  "discard-copy",
+  "merge",
 ]);
 
 /** What an entry does, in commands. */
@@ -85,6 +89,7 @@ export class SessionsAppliedOnce implements Checker {
     counted.cache = cache;
     counted.statistics = now;
     const expected = counted.books.outcomeOf(entry);
+    counted.books.followMerges(cache);
     if (expected === undefined) return;
     const applied = now.commandsApplied - before.commandsApplied;
     const replayed = now.commandsReplayed - before.commandsReplayed;
@@ -109,11 +114,12 @@ export class SessionsAppliedOnce implements Checker {
 
   #begin(life: Life, group: RaftGroup<unknown>): void {
     if (!(group.machine instanceof ShardMachine)) return;
-    const books = this.#books.of(life, group.id);
+    const books = this.#books.of(life, group);
     const { cache } = group.machine;
     const founding = cache.fence?.placement.foundingShards;
     const parent = founding === undefined ? null : parentOf(shardOfGroup(group.id), founding);
-    if (parent !== null) books.descendFrom(this.#books.of(life, groupOfShard(parent)));
+    const ofParent = parent === null ? undefined : life.node.groups.get(groupOfShard(parent));
+    if (ofParent !== undefined) books.descendFrom(this.#books.of(life, ofParent));
     this.#counted.set(life, group.id, { books, cache, statistics: cache.statistics });
   }
 }
@@ -127,6 +133,7 @@ class Books {
   #lastIndex = 0;
   #lastId = 0;
   #hasParent = false;
+  #halvings = 0;
   /** Children that the entry being applied has split off. */
   readonly #newChildren: Books[] = [];
 
@@ -134,6 +141,13 @@ class Books {
   descendFrom(parent: Books): void {
     if (!this.#hasParent) parent.#newChildren.push(this);
     this.#hasParent = true;
+  }
+
+  /** A parent continues above the session ids of the child that it has absorbed. */
+  followMerges({ merger }: CacheMachine): void {
+    const { halvings = 0 } = merger.state.past.at(-1) ?? {};
+    if (halvings > this.#halvings) this.#lastId = merger.counters.lastSessionId;
+    this.#halvings = Math.max(this.#halvings, halvings);
   }
 
   /** undefined when the entry is older than what is remembered. */
@@ -153,7 +167,7 @@ class Books {
   }
 
   #judge(index: number, { session: id, sequence, lowWater, command }: SessionOp): keyof Outcome {
-    if (LEADERS_OWN.has(command.type)) return "applied";
+    if (WITHOUT_SESSION.has(command.type)) return "applied";
     if (command.type === "close-session") {
       this.#sessions.delete(command.id);
       return "applied";

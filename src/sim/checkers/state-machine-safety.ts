@@ -42,7 +42,7 @@ export class StateMachineSafety implements Checker {
   }
 
   opened(life: Life, group: RaftGroup<unknown>): void {
-    const history = this.#histories.of(life, group.id);
+    const history = this.#histories.of(life, group);
     this.#machines.set(life, group.id, { history, last: group.raft.applied, snapshotTerm: null });
   }
 

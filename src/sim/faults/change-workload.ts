@@ -222,7 +222,7 @@ export class ChangeWorkload implements CheckedWorkload {
       (control.map?.shards ?? []).map((_, shard) => ({
         clusterId,
         shard,
-        index: shards.machine(shardId(shard))?.cache.appliedIndex ?? 0,
+        index: shards.machine(shardId(shard))?.cache.sequence ?? 0,
       })),
     );
     return { cut: stream.requestCut(), count: this.#acknowledged, applied };
@@ -258,7 +258,7 @@ export class ChangeWorkload implements CheckedWorkload {
       const shard = shardId(number);
       const source = this.#lives()
         .map(({ node }) => (node.clusterId === cluster ? node.shards.machine(shard)?.cache : undefined))
-        .find((cache) => mark?.ahead === null && cache?.appliedIndex === mark.sequence);
+        .find((cache) => mark?.ahead === null && cache?.sequence === mark.sequence);
       if (source === undefined) return [];
       const difference = differenceOf(source, mirror.shard(shard));
       if (difference !== null)

@@ -200,7 +200,7 @@ export class ReplicaWorkload implements CheckedWorkload {
         if (mark === INHERITED) continue;
         const original = lives
           .map(({ node }) => node.shards.machine(shard)?.cache)
-          .find((cache) => mark?.ahead === null && cache?.appliedIndex === mark.sequence);
+          .find((cache) => mark?.ahead === null && cache?.sequence === mark.sequence);
         if (original === undefined) continue;
         const difference = differenceOf(original, copy.shard(shard));
         if (difference !== null) return `at entry ${original.appliedIndex} of shard ${shard}, ${difference}`;

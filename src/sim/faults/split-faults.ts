@@ -1,6 +1,10 @@
-/** Members split the shards, and pause and resume that, while other faults happen. */
+/** Members split and merge the shards, pause and resume that, or leave it to the cluster, while other faults happen. */
 import { CremaError } from "../../base/errors.ts";
+import { shardModeChange, shardModeOf } from "../../cluster/settings/shard-mode.ts";
+import { fewestShardsOf } from "../../cluster/split-commands.ts";
+import type { Member } from "../../contracts/member.ts";
 import type { Fleet } from "../fleet.ts";
+import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 
 /** Further groups only make a run slower. */
@@ -8,9 +12,16 @@ const GROWTH_MAX = 8;
 const PAUSE_MS_MAX = 2_000;
 const SETTLE_LIMIT_MS = 60_000;
 const POLL_MS = 100;
+const OBSTACLE_LOOK_MS = 2_000;
 
 export class SplitWorkload {
-  readonly fault: Fault = { kind: "split", inject: (tools) => this.#request(tools) };
+  readonly faults: readonly Fault[] = [
+    { kind: "split", inject: (tools) => this.#request(tools, "split") },
+    { kind: "merge", inject: (tools) => this.#request(tools, "merge") },
+    { kind: "auto-shards", inject: (tools) => this.#automate(tools) },
+  ];
+  /** The number of shards may have fallen. */
+  #mayHaveMerged = false;
   readonly #foundingShards: number;
   /** The highest target that was committed, by cluster. */
   readonly #targets = new Map<string, number>();
@@ -19,19 +30,33 @@ export class SplitWorkload {
     this.#foundingShards = foundingShards;
   }
 
-  /** Resumes a paused split, and waits until it is complete on every node. Returns what is wrong, or null. */
+  /** Ends `auto`, resumes what is paused, and waits until it is complete on every node. Returns what is wrong, or null. */
   async check(fleet: Fleet): Promise<string | null> {
     const endMs = fleet.nowMs + SETTLE_LIMIT_MS;
+    let nextLookMs = fleet.nowMs + OBSTACLE_LOOK_MS;
     while (this.#problem(fleet) !== null && fleet.nowMs < endMs) {
       const node = fleet.lives[0]?.node;
       if (node?.control.map?.split?.isPaused === true)
         node.resharding.setSplitPaused(false).catch(ignoreFailure);
+      if (node !== undefined && shardModeOf(node.control.map ?? {}) === "auto") setMode(node, "pinned");
+      if (node !== undefined && fleet.nowMs >= nextLookMs) {
+        nextLookMs = fleet.nowMs + OBSTACLE_LOOK_MS;
+        cancelWaitingMerge(node).catch(ignoreFailure);
+      }
       await fleet.clock.runFor(POLL_MS);
     }
     return this.#problem(fleet);
   }
 
-  #request(tools: FaultTools): string | null {
+  #automate(tools: FaultTools): string | null {
+    const life = drawLife(tools, (each) => isUp(each) && !tools.fleet.isStray(each));
+    if (life?.node.control.map == null || shardModeOf(life.node.control.map) === "auto") return null;
+    this.#mayHaveMerged = true;
+    setMode(life.node, "auto");
+    return `automatic shards, requested through ${life.name}`;
+  }
+
+  #request(tools: FaultTools, kind: "split" | "merge"): string | null {
     const life = drawLife(tools, (each) => isUp(each) && !tools.fleet.isStray(each));
     const map = life?.node.control.map ?? null;
     if (life === null || map === null) return null;
@@ -40,13 +65,15 @@ export class SplitWorkload {
       const resume = (): void => void resharding.setSplitPaused(false).catch(ignoreFailure);
       resharding.setSplitPaused(true).catch(ignoreFailure);
       clock.setTimer(tools.random.nextBetween(0, PAUSE_MS_MAX), resume);
-      return `pause of the split, requested through ${life.name}`;
+      return `pause of the split or merge, requested through ${life.name}`;
     }
-    const shards = Math.min(
-      map.shardCount * (tools.random.nextBelow(4) === 0 ? 4 : 2),
-      this.#foundingShards * GROWTH_MAX,
-    );
+    const factor = tools.random.nextBelow(4) === 0 ? 4 : 2;
+    const shards =
+      kind === "split"
+        ? Math.min(map.shardCount * factor, this.#foundingShards * GROWTH_MAX)
+        : Math.max(map.shardCount / factor, fewestShardsOf(map));
     if (shards === map.shardCount) return null;
+    this.#mayHaveMerged ||= kind === "merge";
     // Straight into the map: the plan would refuse most requests while faults happen.
     const command = {
       type: "set-shard-target",
@@ -67,11 +94,26 @@ export class SplitWorkload {
       if (map === null) return `${name} has no cluster map`;
       if (map.split !== undefined)
         return `${name} sees ${map.shardCount} shards and ${JSON.stringify(map.split)}`;
-      const target = this.#targets.get(map.clusterId) ?? 0;
+      if (shardModeOf(map) === "auto") return `${name} has not heard that the number of shards is pinned`;
+      const target = this.#mayHaveMerged ? 0 : (this.#targets.get(map.clusterId) ?? 0);
       if (map.shardCount < target) return `${name} sees ${map.shardCount} shards instead of ${target}`;
     }
     return null;
   }
+}
+
+/** A merge waits for as long as its copies do not fit. */
+async function cancelWaitingMerge({ control, options, resharding }: FleetLife["node"]): Promise<void> {
+  const { merge, shardCount: target, mapVersion } = await resharding.status();
+  if (merge?.waitingFor.some((reason) => reason.includes("with the copies")) !== true) return;
+  await control.system.propose(
+    { type: "set-shard-target", target, isPaused: false, mapVersion },
+    options.requestTimeoutMs,
+  );
+}
+
+function setMode({ control, options }: Member, mode: "auto" | "pinned"): void {
+  control.settings.change(() => [shardModeChange(mode)], options.requestTimeoutMs).catch(ignoreFailure);
 }
 
 function ignoreFailure(error: unknown): void {

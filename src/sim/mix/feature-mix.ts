@@ -3,9 +3,11 @@
  * combines a given feature with a given transition. Episodes do: each starts all workloads of the mix and, with `overlap`, several
  * transitions within a fraction of a second.
  */
+
 import { type GroupId, nodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { servingVersion } from "../../cluster/split-commands.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { WorkerPlace } from "../../ports/worker.ts";
@@ -31,7 +33,7 @@ const EPISODE_EVERY_MS = { min: 5_000, max: 25_000 };
 const RETRY_MS = 250;
 const OVERLAP_MS = 300;
 const WORKLOADS: readonly FaultKind[] = ["redis", "watches", "near-caches"];
-const MAP_CHANGES: readonly FaultKind[] = ["split", "reshard", "rule-change"];
+const MAP_CHANGES: readonly FaultKind[] = ["split", "merge", "reshard", "rule-change"];
 const NODE_CHANGES: readonly FaultKind[] = ["join", "leave", "drain", "crash", "pause", "isolation"];
 const AUTO_RECOVER_MS = 10_000;
 const AUDIT_LIMIT_MS = 60_000;
@@ -45,6 +47,7 @@ export function nodeOptionsOf(enabled: readonly FaultKind[]): Partial<NodeOption
   return {
     ...(enabled.includes("crc16") ? { keyHash: "crc16" } : {}),
     ...(enabled.includes("backups") ? { backupTo: BUCKET, backupFullIntervalMs: 30_000 } : {}),
+    ...(enabled.includes("auto-shards") ? { splitAfterMs: 2_000, mergeAfterMs: 10_000 } : {}),
     ...(enabled.includes("auto-recovery") ? { autoRecoverMs: AUTO_RECOVER_MS } : {}),
   };
 }
@@ -204,17 +207,17 @@ export class FeatureMix {
     this.#map = map;
     if (before === null) return;
     for (const transition of transitionsBetween(before, map)) this.#pass(transition);
-    if (map.shardCount > before.shardCount && this.#deps.enabled.includes("redis"))
-      this.#deps.storm().later(0, () => this.#onDoubling(map.shardCount));
+    if (servingVersion(map) > servingVersion(before) && this.#deps.enabled.includes("redis"))
+      this.#deps.storm().later(0, () => this.#onLayout(servingVersion(map)));
   }
 
   /**
-   * A doubling may begin long after its request, and all nodes know of it within a round trip. So Redis clients start now. With `overlap`,
+   * A doubling or halving may begin long after its request, and all nodes know of it within a round trip. So Redis clients start now. With `overlap`,
    * their node is paused first, and then routes their requests by the former number of shards.
    */
-  #onDoubling(shardCount: number): void {
+  #onLayout(layoutVersion: number): void {
     const { fleet, random, enabled } = this.#deps;
-    const unaware = fleet.members.filter(({ node }) => node.router.shardMap.count < shardCount);
+    const unaware = fleet.members.filter(({ node }) => node.router.shardMap.version < layoutVersion);
     if (unaware.length === 0) return;
     const life = pick(random, unaware);
     if (enabled.includes("overlap")) fleet.pause(life, random.nextFloat() * OVERLAP_MS);

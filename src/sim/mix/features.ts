@@ -25,7 +25,16 @@ export const FEATURES = [
 export type Feature = (typeof FEATURES)[number];
 
 /** Transitions count when a node reports them, not when they are requested. */
-export const TRANSITIONS = ["leader", "restart", "member", "move", "factor", "split", "rule"] as const;
+export const TRANSITIONS = [
+  "leader",
+  "restart",
+  "member",
+  "move",
+  "factor",
+  "split",
+  "merge",
+  "rule",
+] as const;
 
 export type Transition = (typeof TRANSITIONS)[number];
 

@@ -1,5 +1,7 @@
 /** Records which features were in use while the cluster went through which transitions. */
+
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { servingLayout } from "../../cluster/split-commands.ts";
 import type { Feature, Meeting, Transition } from "./features.ts";
 
 /** A use and a transition meet if they are at most this far apart: a few round trips on the slowest network. */
@@ -35,7 +37,12 @@ export function transitionsBetween(before: ClusterMap, after: ClusterMap): Trans
   const aspects: readonly (readonly [Transition, (map: ClusterMap) => unknown])[] = [
     ["member", ({ members }) => members.map(({ nodeId, state }) => `${nodeId} ${state}`).join()],
     ["factor", ({ replicationFactor }) => replicationFactor],
-    ["split", ({ shardCount, split }) => `${shardCount} ${split?.isDoubling === true}`],
+    [
+      "split",
+      (map) =>
+        `${servingLayout(map).shardCount * 2 ** (map.halvings ?? 0)} ${map.split?.isDoubling === true}`,
+    ],
+    ["merge", ({ halvings, split }) => `${halvings} ${split?.mergePhase}`],
     ["rule", ({ keyRules = "" }) => keyRules],
   ];
   return aspects.flatMap(([transition, of]) => (of(before) === of(after) ? [] : transition));

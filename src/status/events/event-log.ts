@@ -58,6 +58,9 @@ function subjectOf({ nodeId, machine = nodeId, event }: RecordedEvent): string {
     case "split-started":
     case "shards-doubled":
     case "split-completed":
+    case "merge-started":
+    case "shards-halved":
+    case "merge-completed":
     case "outage":
     case "outage-over":
       return eventSubject(event);

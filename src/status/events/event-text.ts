@@ -38,6 +38,12 @@ export function describeEvent(event: NodeEvent): string {
       return `shards doubled to ${event.shardCount} of ${event.target}`;
     case "split-completed":
       return `split complete: the cluster has ${event.shardCount} shards`;
+    case "merge-started":
+      return `merging the shards into ${event.target}`;
+    case "shards-halved":
+      return `shards halved to ${event.shardCount}, on the way to ${event.target}`;
+    case "merge-completed":
+      return `merge complete: the cluster has ${event.shardCount} ${event.shardCount === 1 ? "shard" : "shards"}`;
     case "founded":
       return `founded cluster ${event.clusterId}`;
     case "cold-start":

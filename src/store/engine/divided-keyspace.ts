@@ -1,6 +1,7 @@
 /**
  * A keyspace that moves the keys of a future child shard into a keyspace of their own, a few at a time, while it stays in use. When
  * all have moved, the split itself only hands that keyspace over. Each key is in exactly one half, so the data is never held twice.
+ * After a merge it moves all keys of the former child into the keyspace of the parent in the same way.
  *
  * Replicas divide at their own pace, so the result of every method must equal that of an undivided keyspace.
  * @see docs/decisions/0062-shard-splits.md
@@ -48,10 +49,10 @@ export class DividedKeyspace implements Keyspace, Halves {
   /** Keys that were added behind the frontier since {@link keepUp}. */
   #added = 0;
 
-  /** Takes over `whole`, which must not be changed directly any more. */
-  constructor(whole: Keyspace, leaves: (key: string) => boolean) {
+  /** Takes over `whole` and `target`, which must not be changed directly any more. All keys of `target` were created before those of `whole`. */
+  constructor(whole: Keyspace, leaves: (key: string) => boolean, target: Keyspace = whole.createEmpty()) {
     this.staying = whole;
-    this.leaving = whole.createEmpty();
+    this.leaving = target;
     this.#leaves = leaves;
     this.#frontier = whole.size === 0 ? null : whole.cursor();
     this.computed = mergedComputed(this);
@@ -247,14 +248,26 @@ export class DividedKeyspace implements Keyspace, Halves {
 
   #move(key: string, entry: Entry): number {
     const { staying, leaving } = this;
-    const { value, version, createdRevision, heat } = entry;
     this.insertions++;
-    const moved = leaving.insert(key, kindOf(value).freeze(value), version, createdRevision, heat);
-    if (staying.isOffHeap(entry)) leaving.markOffHeap(moved);
-    if (entry.hasExpiry) leaving.setExpiry(key, moved, staying.expiryOf(entry), staying.momentOf(entry));
-    const tagRecord = staying.computed.candidateOf(key);
-    if (tagRecord !== undefined) leaving.computed.restored(key, tagRecord.restoredAtMs);
+    const bytes = copyKey(staying, key, entry, leaving, entry.createdRevision);
     staying.remove(key, entry);
-    return typeof value === "string" ? value.length : 0;
+    return bytes;
   }
+}
+
+/** Adds a key of `from` to `to`, and returns the bytes that it has copied. */
+export function copyKey(
+  from: Keyspace,
+  key: string,
+  entry: Entry,
+  to: Keyspace,
+  createdRevision: number,
+): number {
+  const { value, version, heat } = entry;
+  const copy = to.insert(key, kindOf(value).freeze(value), version, createdRevision, heat);
+  if (from.isOffHeap(entry)) to.markOffHeap(copy);
+  if (entry.hasExpiry) to.setExpiry(key, copy, from.expiryOf(entry), from.momentOf(entry));
+  const tagRecord = from.computed.candidateOf(key);
+  if (tagRecord !== undefined) to.computed.restored(key, tagRecord.restoredAtMs);
+  return typeof value === "string" ? value.length : 0;
 }

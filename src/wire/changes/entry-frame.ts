@@ -2,6 +2,7 @@
 import { readList } from "../../base/field-codec.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
+import { readRecords, writeRecords } from "../../shard/changes/record-codec.ts";
 import {
   readShard,
   readTransactionId,
@@ -11,7 +12,6 @@ import {
 import type { ByteReader } from "../byte-reader.ts";
 import type { ByteWriter } from "../byte-writer.ts";
 import { beginFrame, endFrame, FRAME_KINDS, openFrame } from "./change-frame.ts";
-import { readRecords, writeRecords } from "./record-codec.ts";
 
 /** A point in the history of a shard. */
 export interface Mark {

@@ -9,6 +9,7 @@ import {
   serveConfirmation,
 } from "../../../src/routing/replica-reads/confirmation-frames.ts";
 import type { Reply } from "../../../src/shard/reply.ts";
+import { decodeReply, encodeReply } from "../../../src/shard/reply-codec.ts";
 import { ByteReader } from "../../../src/wire/byte-reader.ts";
 import { ByteWriter } from "../../../src/wire/byte-writer.ts";
 import { beginFrame, endFrame, FrameReader } from "../../../src/wire/frame.ts";
@@ -24,7 +25,6 @@ import { decodeSessionOp, encodeSessionOp } from "../../../src/wire/log-op-codec
 import { lz4Compress, lz4Decompress } from "../../../src/wire/lz4.ts";
 import { decodeQuery, encodeQuery } from "../../../src/wire/query-codec.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "../../../src/wire/raft-codec.ts";
-import { decodeReply, encodeReply } from "../../../src/wire/reply-codec.ts";
 import {
   decodePacket,
   decodeStateExchange,

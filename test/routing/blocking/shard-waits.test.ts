@@ -30,6 +30,7 @@ class AwayShard {
   constructor() {
     const { process } = this;
     const writes = {
+      shardMap: { count: SHARD + 1, layout: {} },
       nowMs: 0,
       shardOf: () => SHARD,
       sendInOrder: (_: unknown, command: LogOp, untilMs: number, sink: ReplySink) => {
@@ -82,6 +83,7 @@ it("is not denied to a client whose time is over while nobody knows whether it w
   const clock = new VirtualClock();
   const sinks = new Map<string, ReplySink>();
   const writes = {
+    shardMap: { count: SHARD + 1, layout: {} },
     nowMs: 0,
     shardOf: () => SHARD,
     sendInOrder: (_: unknown, { type }: LogOp, _ms: number, sink: ReplySink) => sinks.set(type, sink),
@@ -127,6 +129,7 @@ it("is put back when a fetch brings it after the call itself was overdue", async
   const clock = new VirtualClock();
   const sent: { readonly command: LogOp; readonly sink: ReplySink }[] = [];
   const writes = {
+    shardMap: { count: SHARD + 1, layout: {} },
     nowMs: 0,
     shardOf: () => SHARD,
     sendInOrder: (_: unknown, command: LogOp, _ms: number, sink: ReplySink) => sent.push({ command, sink }),

@@ -2,15 +2,13 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { NAME_BYTES_MAX } from "../../base/databases.ts";
-import { readDatabase, readList } from "../../base/field-codec.ts";
-import type { ShardId } from "../../base/ids.ts";
+import { type FieldReader, type FieldWriter, readDatabase, readList } from "../../base/field-codec.ts";
+import { SHARDS_MAX, type ShardId } from "../../base/ids.ts";
 import { isDoubled } from "../../placement/shard-tree.ts";
-import { type ChangeRecord, DELETE_REASONS } from "../../shard/changes/change-record.ts";
-import type { SetSpans } from "../../shard/observers/shard-observer.ts";
-import { readPlacement, writePlacement } from "../../shard/placement/shard-placement.ts";
 import { kindOf, kindOfTag, type StoredValue } from "../../store/value-table.ts";
-import type { ByteReader } from "../byte-reader.ts";
-import type { ByteWriter } from "../byte-writer.ts";
+import type { SetSpans } from "../observers/shard-observer.ts";
+import { readPlacement, writePlacement } from "../placement/shard-placement.ts";
+import { type ChangeRecord, DELETE_REASONS } from "./change-record.ts";
 
 export const END_OF_RECORDS = 0;
 const SET = 1;
@@ -23,6 +21,7 @@ const LIBRARIES = 7;
 const REDIS = 8;
 const PLACEMENT = 20;
 const SPLIT = 21;
+const MERGE = 22;
 
 const STRING_TAG = kindOf("").tags[0];
 
@@ -30,7 +29,7 @@ type WithoutOrigin<Each> = Each extends unknown ? Omit<Each, "shard" | "sequence
 /** A record as it is encoded. Its frame gives the origin. */
 export type RecordBody = WithoutOrigin<ChangeRecord>;
 
-export function writeRecord(writer: ByteWriter, record: RecordBody): void {
+export function writeRecord(writer: FieldWriter, record: RecordBody): void {
   switch (record.type) {
     case "set":
       writeKeyState(writer, SET, record);
@@ -75,6 +74,11 @@ export function writeRecord(writer: ByteWriter, record: RecordBody): void {
       writer.varint(record.formerCount);
       writePlacement(writer, record.placement);
       return;
+    case "merge":
+      writer.u8(MERGE);
+      writer.varint(record.childSequence);
+      writePlacement(writer, record.placement);
+      return;
     case "redis":
       writer.u8(REDIS);
       writer.varint(record.covers);
@@ -91,7 +95,7 @@ export function writeRecord(writer: ByteWriter, record: RecordBody): void {
 
 /** Writes the same bytes as {@link writeRecord} for a `set` of a string, straight from the log entry that `view` is on. */
 export function writeEncodedSet(
-  writer: ByteWriter,
+  writer: FieldWriter & { span(view: DataView, start: number, length: number): void },
   set: SetSpans,
   view: DataView,
   version: number,
@@ -106,13 +110,13 @@ export function writeEncodedSet(
 }
 
 /** Writes `records` and the end of the list. */
-export function writeRecords(writer: ByteWriter, records: readonly RecordBody[]): void {
+export function writeRecords(writer: FieldWriter, records: readonly RecordBody[]): void {
   for (const record of records) writeRecord(writer, record);
   writer.u8(END_OF_RECORDS);
 }
 
 /** Reads a list of records up to its end. Throws `WireError`. */
-export function readRecords(reader: ByteReader, shard: ShardId, sequence: number): ChangeRecord[] {
+export function readRecords(reader: FieldReader, shard: ShardId, sequence: number): ChangeRecord[] {
   let tag = reader.u8();
   if (tag === END_OF_RECORDS) return [];
   // Most lists have one record, and an array that grows takes space for seventeen.
@@ -122,7 +126,7 @@ export function readRecords(reader: ByteReader, shard: ShardId, sequence: number
   return records;
 }
 
-function readRecord(reader: ByteReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
+function readRecord(reader: FieldReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
   if (tag > DELETE) return readKeyless(reader, tag, shard, sequence);
   const key = reader.latin1(NAME_BYTES_MAX);
   if (tag === DELETE) {
@@ -144,7 +148,7 @@ function readRecord(reader: ByteReader, tag: number, shard: ShardId, sequence: n
   return { type: "command", shard, sequence, key, version, expiresAtMs, atMs, commands };
 }
 
-function readKeyless(reader: ByteReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
+function readKeyless(reader: FieldReader, tag: number, shard: ShardId, sequence: number): ChangeRecord {
   if (tag === LIBRARIES) return { type: "libraries", shard, sequence, sources: readStrings(reader) };
   if (tag === PLACEMENT) return { type: "placement", shard, sequence, placement: readPlacement(reader) };
   if (tag === SPLIT) {
@@ -154,6 +158,12 @@ function readKeyless(reader: ByteReader, tag: number, shard: ShardId, sequence: 
       isDoubled(foundingShards, formerCount) && shard < formerCount && formerCount < shardCount;
     if (!isGrowth || placement.shard !== shard) reader.fail("invalid split of a shard");
     return { type: "split", shard, sequence, formerCount, placement };
+  }
+  if (tag === MERGE) {
+    const [childSequence, placement] = [reader.varint(), readPlacement(reader)];
+    if (placement.shard !== shard || 2 * placement.shardCount > SHARDS_MAX)
+      reader.fail("invalid merge of shards");
+    return { type: "merge", shard, sequence, childSequence, placement };
   }
   if (tag === CLEAR) {
     const database = reader.bool() ? readDatabase(reader) : null;
@@ -166,7 +176,7 @@ function readKeyless(reader: ByteReader, tag: number, shard: ShardId, sequence: 
 }
 
 function writeKeyState(
-  writer: ByteWriter,
+  writer: FieldWriter,
   tag: number,
   { key, version, expiresAtMs }: Extract<RecordBody, { version: number }>,
 ): void {
@@ -176,22 +186,22 @@ function writeKeyState(
   writer.varint(expiresAtMs);
 }
 
-function writeStored(writer: ByteWriter, value: StoredValue): void {
+function writeStored(writer: FieldWriter, value: StoredValue): void {
   const kind = kindOf(value);
   writer.u8(kind.tags[0]);
   kind.write(writer, value);
 }
 
-function readStored(reader: ByteReader): StoredValue {
+function readStored(reader: FieldReader): StoredValue {
   const tag = reader.u8();
   return (kindOfTag(tag) ?? reader.fail(`value of unknown type ${tag}`)).read(reader);
 }
 
-function writeStrings(writer: ByteWriter, strings: readonly string[]): void {
+function writeStrings(writer: FieldWriter, strings: readonly string[]): void {
   writer.varint(strings.length);
   for (const string of strings) writer.latin1(string);
 }
 
-function readStrings(reader: ByteReader): string[] {
+function readStrings(reader: FieldReader): string[] {
   return readList(reader, 1, () => reader.latin1());
 }

@@ -2,11 +2,9 @@
  * The encoding of replies: a tag and its fields. Replies cross links and are part of snapshots (sessions
  * remember them), so existing tags never change.
  */
+import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
 import { listFor } from "../base/short-list.ts";
-import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
-import type { ByteReader } from "./byte-reader.ts";
-import type { ByteWriter } from "./byte-writer.ts";
-import { WireError } from "./wire-error.ts";
+import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "./reply.ts";
 
 const NULL = 0;
 const INTEGER = 1;
@@ -21,7 +19,7 @@ const LIST = 7;
 /** Lists within lists. */
 const DEPTH_MAX = 8;
 
-export function encodeReply(writer: ByteWriter, reply: Reply): void {
+export function encodeReply(writer: FieldWriter, reply: Reply): void {
   if (reply === null) {
     writer.u8(NULL);
   } else if (typeof reply === "string") {
@@ -44,11 +42,11 @@ export function encodeReply(writer: ByteWriter, reply: Reply): void {
 }
 
 /** Decodes one reply, and keeps no view of the input. */
-export function decodeReply(reader: ByteReader): Reply {
+export function decodeReply(reader: FieldReader): Reply {
   return decodeAt(reader, 0);
 }
 
-function encodeNumber(writer: ByteWriter, value: number): void {
+function encodeNumber(writer: FieldWriter, value: number): void {
   if (!Number.isSafeInteger(value) || Object.is(value, -0)) {
     writer.u8(FLOAT);
     writer.f64(value);
@@ -61,7 +59,7 @@ function encodeNumber(writer: ByteWriter, value: number): void {
   }
 }
 
-function decodeAt(reader: ByteReader, depth: number): Reply {
+function decodeAt(reader: FieldReader, depth: number): Reply {
   const tag = reader.u8();
   switch (tag) {
     case NULL:
@@ -78,17 +76,17 @@ function decodeAt(reader: ByteReader, depth: number): Reply {
       return reader.latin1();
     case FAULT: {
       const code = ERROR_REPLY_CODES[reader.u8()];
-      if (code === undefined) throw new WireError("error reply with unknown code", reader.offset - 1);
+      if (code === undefined) reader.fail("error reply with unknown code");
       return code === "refused" || code === "denied" ? new ErrorReply(code, reader.latin1()) : FAULTS[code];
     }
     case LIST: {
-      if (depth === DEPTH_MAX) throw new WireError("lists nested too deep", reader.offset);
+      if (depth === DEPTH_MAX) reader.fail("lists nested too deep");
       const count = reader.count(1);
       const parts = listFor<Reply>(count);
       for (let done = 0; done < count; done++) parts[done] = decodeAt(reader, depth + 1);
       return parts;
     }
     default:
-      throw new WireError(`reply with unknown tag ${tag}`, reader.offset - 1);
+      return reader.fail(`reply with unknown tag ${tag}`);
   }
 }

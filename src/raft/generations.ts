@@ -1,0 +1,22 @@
+/**
+ * A merge ends the group of a shard, and a later split founds another under the same id. The high part of a term tells such generations
+ * apart. So every term of the new group is above all terms of the old one, and hints that are ordered by term need no other field.
+ * @see docs/decisions/0070-shard-merges.md
+ */
+import { type Term, term } from "../base/ids.ts";
+
+const GENERATION_TERM_STEP = 2 ** 32;
+
+export function generationOf(at: number): number {
+  return Math.floor(at / GENERATION_TERM_STEP);
+}
+
+/** `at` as if its group were of generation 0. */
+export function termWithinGeneration(at: number): number {
+  return at % GENERATION_TERM_STEP;
+}
+
+/** The term of `generation` that corresponds to `at`. */
+export function termInGeneration(generation: number, at: number): Term {
+  return term(generation * GENERATION_TERM_STEP + termWithinGeneration(at));
+}

@@ -88,7 +88,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     shard_moves_total: "Changes of a shard's voters anywhere in the cluster. Constant in a stable cluster.",
     leader_transfers_total: "Leaderships that this node transferred, for balance or because it is stopping.",
     rebalance_paused: "1 while rebalancing is paused, otherwise 0.",
-    cluster_shards: "Shards of the cluster. Each step of a split doubles them.",
+    cluster_shards:
+      "Shards of the cluster. Each step of a split doubles them, and each step of a merge halves them.",
     split_target_shards: "Shards at the end of the split in progress, or 0 if there is none.",
     split_paused: "1 while a split is paused, otherwise 0.",
     merge_target_shards: "Shards at the end of the merge in progress, or 0 if there is none.",

@@ -18,6 +18,7 @@ import { FOUND_BUGS } from "./found-bugs.ts";
 import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HISTORY_MUTANTS } from "./history-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
+import { MERGE_MUTANTS } from "./merge-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
@@ -59,6 +60,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,
   ...SPLIT_STREAM_MUTANTS,
+  ...MERGE_MUTANTS,
   ...WORKER_MUTANTS,
   ...REDIS_MUTANTS,
   ...DRAIN_MUTANTS,

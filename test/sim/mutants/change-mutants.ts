@@ -11,7 +11,7 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     "commit-without-its-parts",
     "A commit is delivered before the parts on other shards have arrived: a consumer sees half of a transaction.",
     "merger.ts",
-    "if (queue.passedRound > open.round) return true;",
+    "if (queue.passedRound > open.round || this.#hasPassedMerge(queue, open)) return true;",
     "if (queue.passedRound > open.round || open.commit !== null) return true;",
   ),
   mutant(

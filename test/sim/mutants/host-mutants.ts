@@ -93,8 +93,8 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/host/multi-raft.ts",
-        find: "    this.#tombstones.set(id, tombstone);\n",
-        replace: "",
+        find: "    this.#tombstones.set(id, tombstone);\n    this.#drop(group);\n",
+        replace: "    this.#drop(group);\n",
       },
     ],
     world: "churn",

@@ -52,7 +52,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
       },
       {
         file: "src/node/assembly/shard-machines.ts",
-        find: "      node.router.noteShardCount(count);\n",
+        find: "      node.router.noteLayout(layoutVersion);\n",
         replace: "",
       },
     ],

@@ -14,7 +14,11 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "child-begins-empty",
     what: "The keys that leave the parent do not reach the child.",
     edits: [
-      { file: SPLITTER, find: "    shard.keyspace = keyspace;\n    shard.place", replace: "    shard.place" },
+      {
+        file: SPLITTER,
+        find: "    shard.keyspace = keyspace;\n    const { halvings",
+        replace: "    const { halvings",
+      },
     ],
     world: "split",
     caughtBy: ["one-owner"],

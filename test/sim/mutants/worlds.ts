@@ -322,6 +322,11 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["split", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Shards merge while messages are late. */
+  merge: {
+    patience: 3,
+    options: { ...SMALL, nodes: 3, shards: 4, chaosMs: 8_000, faults: ["merge", "heavy-tail"] },
+  },
   /** Programs share locks while nodes evict, clocks are wrong, links break and processes stand still. */
   locks: {
     patience: 3,

@@ -86,6 +86,9 @@ function nodeOptions(values: FlagValues): Partial<NodeOptions> {
   }
   if (values["trust-seed-provider"] === true && values["auto-recover"] === undefined)
     throw new UsageError("--trust-seed-provider needs --auto-recover, which sets its period");
+  const { shardsMin, shardsMax } = { ...DEFAULT_NODE_OPTIONS, ...(options as Partial<NodeOptions>) };
+  if (shardsMin > shardsMax)
+    throw new UsageError(`--shards-min ${shardsMin} exceeds --shards-max ${shardsMax}`);
   if (values["sentinel-port"] !== undefined && values["no-resp"] === true)
     throw new UsageError("--no-resp conflicts with --sentinel-port, which sends clients to the Redis port");
   return {

@@ -109,11 +109,10 @@ test("a split is previewed, paused, cancelled and resumed, and the command outla
     [2, "cannot be combined with --shards", "--pause", "--shards", "4"],
     [2, "--dry-run needs --shards", "--dry-run"],
     [1, "can only be doubled", "--shards", "6"],
-    [1, "cannot be merged", "--shards", "1"],
-    [1, "no split is in progress", "--pause"],
+    [1, "no split or merge is in progress", "--pause"],
   ])
     expect(await reshard(...words)).toMatchObject({ code, stderr: expect.stringContaining(text) });
-  const automatic = expect.stringContaining("Shards split automatically");
+  const automatic = expect.stringContaining("Shards split and merge automatically");
   expect(await reshard("--shards", "auto")).toMatchObject({ code: 0, stdout: automatic });
   expect(await reshard()).toMatchObject({ code: 0, stdout: automatic });
   expect(await reshard("--shards", "2")).toMatchObject({ code: 0 });
@@ -121,6 +120,10 @@ test("a split is previewed, paused, cancelled and resumed, and the command outla
   expect(await reshard("--shards", "4", "--dry-run")).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/^Shards 2 to 4: add 0 replicas/),
+  });
+  expect(await reshard("--shards", "1", "--dry-run")).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/^Shards 2 to 1: .*\nEach halving copies/),
   });
   expect((await first.status()).shardCount).toBe(2);
   expect(await reshard("--shards", "4")).toMatchObject({ code: 0, stdout: "The cluster has 4 shards.\n" });

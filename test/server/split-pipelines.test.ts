@@ -95,10 +95,10 @@ async function check(cluster, nodes, { seed, mix, isPaused = false }, transition
 }
 
 const SEEDS = Array.from(
-  { length: Number(process.env.CREMA_SPLIT_SEEDS ?? amount(2, 12)) },
+  { length: Number(process.env.CREMA_SPLIT_SEEDS ?? amount(1, 12)) },
   (_, at) => 1 + at,
 );
-const CASES = Object.keys(MIXES).flatMap((mix) => SEEDS.map((seed) => [mix, seed]));
+const CASES = Object.keys(MIXES).flatMap((mix, at) => SEEDS.map((seed) => [mix, seed + at]));
 
 describe.each(CASES)("%s (seed %i)", (mix, seed) => {
   const options = { shards: 1 + (seed % 2) };

@@ -48,6 +48,7 @@ export interface EvictionsOptions {
 
 /** What is known of one group, over all its replicas. */
 interface GroupHistory {
+  halvings: number;
   appliedIndex: number;
   /** The keys without an expiry after that entry. Kept only under a volatile policy. */
   lasting: ReadonlySet<string>;
@@ -67,6 +68,7 @@ export class Evictions implements Checker {
   readonly #onEviction: (eviction: Eviction) => void;
   readonly #groups = new PerGroup<GroupHistory>(() => ({
     appliedIndex: 0,
+    halvings: 0,
     lasting: new Set(),
     proposals: new IndexTail(),
     written: new Map(),
@@ -122,6 +124,9 @@ export class Evictions implements Checker {
     const evictions = commands.filter((command): command is EvictOp => command.type === "evict");
     if (changes === "compacted") this.#cannotJudge(history, entry, evictions);
     else this.#judge(life, history, entry, evictions, changes);
+    // Keys that had left in a split return with other versions.
+    if (machine.cache.merger.state.halvings !== history.halvings) history.written.clear();
+    history.halvings = machine.cache.merger.state.halvings;
     // Another command of the entry may have given the key an expiry.
     if (changes === "compacted" || evictions.length < commands.length) return;
     for (const { type, key } of changes)

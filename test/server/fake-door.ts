@@ -454,6 +454,11 @@ export class FakeAdmin implements AdminApi {
     return this.wrong;
   }
 
+  async position(): Promise<string> {
+    if (this.failure !== null) throw this.failure;
+    return "position";
+  }
+
   async unsafeToStopReason(): Promise<string | null> {
     if (this.failure !== null) throw this.failure;
     return this.unsafeToStop;

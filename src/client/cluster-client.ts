@@ -9,6 +9,7 @@ import type { Address } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
+import { termInGeneration } from "../base/generations.ts";
 import {
   groupOfShard,
   type NodeId,
@@ -34,7 +35,6 @@ import { remoteKeyspaces } from "../eventual-api/remote-keyspaces.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Streams } from "../ports/network.ts";
-import { termInGeneration } from "../raft/generations.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { Forwarding } from "../routing/forwarding.ts";
 import { Router } from "../routing/router.ts";

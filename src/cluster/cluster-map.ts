@@ -50,7 +50,7 @@ export interface ShardPlacement {
   readonly founding: readonly NodeId[];
   /** Where the replicas should be; the first is the preferred leader. */
   readonly wanted: readonly NodeId[];
-  /** The halvings of the cluster before the split that made its group. Absent: none. @see raft/generations.ts */
+  /** The halvings of the cluster before the split that made its group. Absent: none. @see base/generations.ts */
   readonly generation?: number;
 }
 

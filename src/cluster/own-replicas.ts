@@ -2,6 +2,7 @@
  * The replicas that a node holds: those of an earlier life, those it founds, and those that a leader wants it to have.
  */
 import { CremaError } from "../base/errors.ts";
+import { generationOf } from "../base/generations.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
 import type { StateMachine } from "../host/state-machine.ts";
@@ -9,7 +10,6 @@ import { shardsOf } from "../placement/shard-map.ts";
 import { countAtBirth, parentOf } from "../placement/shard-tree.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
-import { generationOf } from "../raft/generations.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import { workersWith } from "./machine-members.ts";

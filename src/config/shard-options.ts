@@ -43,6 +43,6 @@ export const SHARD_OPTIONS = Object.freeze({
   mergeAfterMs: duration(86_400_000, [1_000, 30 * 86_400_000], {
     flag: "merge-after",
     group: "cluster",
-    meaning: "with --shards auto: how long load and size must stay low before a merge",
+    meaning: "with --shards auto: how long load must stay low before a merge",
   }),
 });

@@ -9,10 +9,11 @@
  *   remove the child's data from a replica that has not split yet.
  * @see docs/decisions/0062-shard-splits.md
  */
+
+import { termInGeneration } from "../base/generations.ts";
 import { type GroupId, groupId, type LogIndex } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
-import { termInGeneration } from "../raft/generations.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";

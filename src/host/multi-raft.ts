@@ -6,6 +6,8 @@
  *   - committed entries are applied in slices, so that a burst cannot starve elections or gossip.
  * A broken invariant stops the group that met it, loudly, and no other.
  */
+
+import { generationOf, termInGeneration } from "../base/generations.ts";
 import { type GroupId, type LogIndex, logIndex, type NodeId, SYSTEM_GROUP, term } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -19,7 +21,6 @@ import type {
 } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { wasForced } from "../raft/forced.ts";
-import { generationOf, termInGeneration } from "../raft/generations.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { RaftMessage, SnapshotMetadata } from "../raft/messages.ts";
 import type { RaftOptions } from "../raft/options.ts";
@@ -330,7 +331,7 @@ export class MultiRaft {
     this.#probe?.removed(group, tombstone);
   }
 
-  /** The newest generation of `id` that this node has met. @see raft/generations.ts */
+  /** The newest generation of `id` that this node has met. @see base/generations.ts */
   generationOf(id: GroupId): number {
     return generationOf(this.#groups.get(id)?.raft.term ?? this.#tombstones.get(id)?.term ?? 0);
   }

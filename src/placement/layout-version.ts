@@ -6,7 +6,7 @@
 import { SHARDS_MAX } from "../base/ids.ts";
 
 const HALVING_STEP = 2 * SHARDS_MAX;
-/** Each halving needs a range of Raft terms of its own. @see raft/generations.ts */
+/** Each halving needs a range of Raft terms of its own. @see base/generations.ts */
 export const HALVINGS_MAX = 2 ** 20;
 
 /** `halvings`: how often the cluster has halved its shards. */

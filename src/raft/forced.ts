@@ -11,9 +11,10 @@
  * The last point keeps the loss minimal. An entry that some remaining replica knows to be committed was held
  * by every later leader. So it is in the furthest log (§5.4.1), and stays.
  */
+
+import { termWithinGeneration } from "../base/generations.ts";
 import { logIndex, type NodeId, type Term } from "../base/ids.ts";
 import { configurationOf } from "./configuration.ts";
-import { termWithinGeneration } from "./generations.ts";
 import type { RaftState } from "./state.ts";
 
 /**

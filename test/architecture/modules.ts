@@ -101,7 +101,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client: deterministic(
-    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire raft/generations.ts placement base",
+    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
   ),
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
   node: deterministic(

@@ -27,6 +27,7 @@ beforeEach(() => {
   const writer = new ByteWriter();
   const link: Partial<Channel> = {
     isOpen: true,
+    terms: { protocol: 5 },
     beginFrame: () => (isFull ? null : writer),
     endFrame: () => {
       const reader = new ByteReader(writer.take());

@@ -167,9 +167,9 @@ it("the summary marks the pairs of feature and transition that never met", () =>
   const given = plan({ seeds: "2", faults: "redis,crc16" });
   const reports = [1n, 2n].map((seed) => exampleReport({ ...given.options, seed }, null));
   expect(summaryLines(ended(given, reports), PLAIN).slice(3, 7)).toEqual([
-    "FEATURE  LEADER  RESTART  MEMBER   MOVE  FACTOR  SPLIT   RULE",
-    "redis     never    never   never  never   never      2  never",
-    "crc16     never    never   never  never   never  never  never",
-    "13 of 14 pairs of feature and transition never met",
+    "FEATURE  LEADER  RESTART  MEMBER   MOVE  FACTOR  SPLIT  MERGE   RULE",
+    "redis     never    never   never  never   never      2  never  never",
+    "crc16     never    never   never  never   never  never  never  never",
+    "15 of 16 pairs of feature and transition never met",
   ]);
 });

@@ -23,6 +23,7 @@ function deafChannel(): Channel {
   const remote = { node: nodeId("00000000000000aa") };
   return {
     remote,
+    terms: { protocol: 5 },
     beginFrame: () => writer,
     endFrame: () => writer.reset(),
     destroy: () => {},

@@ -6,7 +6,7 @@ import { fleet } from "./split-fleet.ts";
 /** Starts a split whose doubling cannot end, because no leader proposes to split its shard. */
 async function stalledDoubling(seed) {
   const { cluster, node, split, start } = await fleet(seed, { machines: 5 });
-  for (const member of cluster.living) member.node.shards.split = () => {};
+  for (const member of cluster.living) member.node.shards.reshard = () => {};
   await split(4, { wait: false });
   await cluster.until(() => cluster.living.every((each) => each.node.control.map.shardCount === 4), 10_000);
   await cluster.run(1_000);

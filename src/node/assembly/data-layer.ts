@@ -2,6 +2,7 @@
 
 import type { CloseStack } from "../../base/close-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
+import { generationOf } from "../../base/generations.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { groupOfShard, SHARDS_MAX, term } from "../../base/ids.ts";
 import { splitRelief } from "../../cluster/capacity/split-relief.ts";
@@ -13,7 +14,6 @@ import { Eventual } from "../../eventual/eventual.ts";
 import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
 import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
-import { generationOf } from "../../raft/generations.ts";
 import { Capacity } from "../../replica/capacity/capacity.ts";
 import { ownUsage } from "../../replica/capacity/own-usage.ts";
 import { workerShare } from "../../replica/capacity/worker-share.ts";

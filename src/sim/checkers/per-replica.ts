@@ -3,9 +3,10 @@
  * lives). Two clusters number their groups alike, so a group is told apart by the cluster id of the node that holds it.
  * Must stay cheap: notes are looked up for every entry that is applied.
  */
+
+import { generationOf } from "../../base/generations.ts";
 import { type GroupId, SHARDS_MAX } from "../../base/ids.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { generationOf } from "../../raft/generations.ts";
 import type { Life } from "../life.ts";
 
 /** One note per replica. A life's notes are dropped together when it ends. */

@@ -11,6 +11,6 @@ test("a split ends a feed that has been asked for a child before the children be
   const feed = new NearFeed(source, "", () => {});
   feed.sourceChanged(0, "elsewhere");
   feed.shard(7);
-  feed.split();
+  feed.resharded();
   expect([feed.isOpen, feed.shard(0).isFresh, end.mock.calls.length]).toEqual([false, false, 1]);
 });

@@ -3,7 +3,7 @@
  * apart. So every term of the new group is above all terms of the old one, and hints that are ordered by term need no other field.
  * @see docs/decisions/0070-shard-merges.md
  */
-import { type Term, term } from "../base/ids.ts";
+import { type Term, term } from "./ids.ts";
 
 const GENERATION_TERM_STEP = 2 ** 32;
 

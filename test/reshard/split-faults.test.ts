@@ -196,7 +196,7 @@ async function recoverFromUnsplitParent(seed) {
   const childReplicas = holders(2).length;
   const { voters } = late.node.shards.group(0).raft.configuration;
   const listsFormerVoter = cluster.living.some((each) => each !== late && voters.includes(each.node.nodeId));
-  const split = vi.spyOn(late.node.shards, "split");
+  const split = vi.spyOn(late.node.shards, "reshard");
   cluster.network.heal();
   await cluster.run(20_000);
   const { control, cache } = cluster.living.find((each) => each !== late).node;

@@ -17,7 +17,7 @@ export interface ReplicaFacts {
   readonly votersOutgoing: readonly NodeId[];
   /** @see StateMachine.splitCount. Absent rather than 0, which keeps the report readable for nodes that predate splits. */
   readonly splitCount?: number;
-  /** @see StateMachine.sequenceOffset. Likewise absent rather than 0. */
+  /** @see StateMachine.sequenceOffset. Omitted when it is 0. */
   readonly sequenceOffset?: number;
 }
 

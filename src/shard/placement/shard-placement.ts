@@ -18,7 +18,7 @@ const REVISION_MAX = 2 ** 52;
 const CRC16 = 1;
 const SPLIT = 2;
 
-/** `placement` with the rules of `own` if these are newer. Whoever has proposed it may have had an old cluster map. */
+/** `placement` with the rules of `own` if these are newer. The proposer may have had a stale cluster map. */
 export function withNewestRules(placement: ShardPlacement, own: ShardPlacement | undefined): ShardPlacement {
   if (own === undefined || own.epoch <= placement.epoch) return placement;
   return { ...own, shardCount: placement.shardCount, foundingShards: placement.foundingShards };

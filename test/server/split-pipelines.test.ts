@@ -110,7 +110,7 @@ describe.each(CASES)("%s (seed %i)", (mix, seed) => {
     await check(cluster, nodes, { seed, mix }, () => node.resharding.run({ shards: 8 }, {}));
   });
 
-  test.runIf(seed % 2 === 0)("on five nodes while shards merge, one of them paused", async () => {
+  test("on five nodes while shards merge, one of them paused", async () => {
     const { cluster } = await fleet(seed, { machines: 5, options: { shards: 2 * options.shards } });
     const nodes = cluster.members.map((member) => member.node);
     const paused = cluster.members[4];

@@ -207,7 +207,7 @@ export abstract class CremaCache {
 
   /**
    * Returns a position of the change stream that includes every write acknowledged before this call. A read replica can wait for it. It
-   * asks the leader of every shard, and a user needs `+sync`.
+   * asks the leader of every shard, and a user needs `+position`.
    */
   async position(options: CallOptions = {}): Promise<string> {
     checkOptions(options, CALL_OPTIONS);

@@ -16,6 +16,7 @@ import {
   MALFORMED,
   needsCommand,
   needsKey,
+  needsOneOf,
   needsPrefix,
   notAvailable,
 } from "./request-rights.ts";
@@ -94,7 +95,7 @@ function denialOfReservation(user: UserRights, [, id, keys]: readonly unknown[])
   if (id.startsWith(KINDS.sets)) return keys.length === 0 ? needsCommand(user, "sadd") : MALFORMED;
   if (!id.startsWith(KINDS.values)) return MALFORMED;
   const mayWrite = user.mayRun("del") ? mayDelete : mayPut;
-  return firstDenial(keys, (key) => mayWrite(user, [id.slice(1), key]));
+  return firstDenial(keys, (key) => needsOneOf(user, ["del", "set"]) ?? mayWrite(user, [id.slice(1), key]));
 }
 
 function denialOfCommit(user: UserRights, [write]: readonly unknown[]): Denial {

@@ -4,7 +4,7 @@ import { type ChangeRequest, readRequest, slowsWriters } from "../changes/stream
 import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { Login, UserRights } from "../transport/logins.ts";
 import { WireError } from "../wire/wire-error.ts";
-import { type Denial, MALFORMED, needsCommand, needsPrefix } from "./request-rights.ts";
+import { type Denial, MALFORMED, needsCommand, needsOneOf, needsPrefix } from "./request-rights.ts";
 
 /** A stream needs the right of a Redis replica, for the prefixes that it names. Slowing the writers affects all users. */
 export function denialOfChanges(user: UserRights, params: unknown): Denial {
@@ -17,8 +17,11 @@ export function denialOfChanges(user: UserRights, params: unknown): Denial {
   }
   const prefixes =
     request.type === "read" || request.type === "begin-snapshot" ? (request.prefixes ?? [""]) : [];
+  // position() opens a stream without prefixes, which carries no records.
+  const needsNoRecords =
+    prefixes.length === 0 && request.type !== "begin-snapshot" && request.type !== "snapshot";
   const denials = [
-    needsCommand(user, "sync"),
+    needsOneOf(user, needsNoRecords ? ["position", "sync"] : ["sync"]),
     ...prefixes.map((prefix) => needsPrefix(user, "sync", prefix, "read")),
     slowsWriters(request) ? needsCommand(user, "crema|manage") : null,
   ];

@@ -111,6 +111,11 @@ export function needsCommand(user: UserRights, command: string): Denial {
   return isAllowed ? null : ruleRequired(`+${command}`);
 }
 
+/** For a request that several calls share. */
+export function needsOneOf(user: UserRights, commands: readonly string[]): Denial {
+  return commands.some((command) => user.mayRun(command)) ? null : ruleRequired(`+${commands.join(" or +")}`);
+}
+
 /** The load guard of a computed value counts as the key of that value. */
 export function needsKey(user: UserRights, command: string, name: string, access: KeyAccess): Denial {
   const key = guardedKeyOf(name) ?? name;

@@ -13,6 +13,7 @@ import type { UpgradePlan } from "../cluster/upgrade.ts";
 import type { BackupApi, BackupSink } from "./backup-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
+import type { MemberClientsApi } from "./member-clients-api.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { PlacementApi } from "./placement-api.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
@@ -78,8 +79,8 @@ export interface AdminApi {
   metrics(): NodeMetrics;
   /** The response of the HTTP server of `member` to a query for its metrics; null if it has none. @see MemberMetrics.ask */
   metricsOf(member: NodeId, question: unknown): Promise<unknown>;
-  /** By member, the `CLIENT LIST` lines of named Redis clients that `user` may see there. Omits this node, and members that are old or do not respond. */
-  namedClients(user: string, type: string | null): Promise<readonly (readonly [NodeId, readonly string[]])[]>;
+  /** The Redis connections of the other members. */
+  readonly clients: MemberClientsApi;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
   /** The event history of the whole cluster. */

@@ -1,4 +1,5 @@
 /** What the servers of one worker ask of the other workers behind the same ports. All of it is plain data. */
+import type { ClientFilter } from "./member-clients-api.ts";
 
 /** A change that a Redis command makes to its own process, and that must hold on the whole machine. */
 export type ProcessChange =
@@ -25,14 +26,8 @@ export interface WorkerCalls {
   change: [change: ProcessChange, failure: string | null];
   /** null from a worker that has not copied them yet itself. */
   settings: [params: null, settings: ProcessSettings | null];
-  "list-clients": [
-    filter: { readonly type: string | null; readonly ids: readonly number[] | null },
-    lines: string,
-  ];
+  "list-clients": [filter: ClientFilter, lines: readonly string[]];
   "kill-clients": [args: readonly string[], killed: number];
-  unblock: [wanted: { readonly id: number; readonly error: string | null }, wasBlocked: boolean];
-  /** Tells the client `id` to forget `keys`; null: all. Returns whether that client exists. */
-  invalidate: [message: { readonly id: number; readonly keys: readonly string[] | null }, exists: boolean];
 }
 
 export type WorkerAnswers<Result> = readonly (readonly [worker: number, result: Result])[];

@@ -11,14 +11,26 @@ export interface SentinelNode {
   readonly isSelf: boolean;
 }
 
+/** A member with a Sentinel port, whatever its state. */
+export interface KnownSentinel extends SentinelNode {
+  /** `run_id` in its `INFO`; empty if its release does not report it. */
+  readonly runId: string;
+  /** It is unreachable, or about to close. */
+  readonly isDown: boolean;
+  /** The time since it was last known to be up. */
+  readonly silentMs: number;
+}
+
 export interface SentinelView {
   /** The nodes that may be named as the primary. */
-  readonly primaries: readonly SentinelNode[];
-  /** The other sentinels. */
+  readonly primaries: readonly KnownSentinel[];
+  /** The other sentinels that clients should know. */
   readonly sentinels: readonly SentinelNode[];
+  /** All sentinels, this one included. As in Redis, one that is down stays: clients compute quorums from their number. */
+  readonly known: readonly KnownSentinel[];
 }
 
 export interface SentinelApi {
   /** Reports this node's port and state to the members that lack them, and returns the current view. Call it several times a second. */
-  refresh(port: number, isReady: boolean): SentinelView;
+  refresh(port: number, isReady: boolean, runId: string): SentinelView;
 }

@@ -41,6 +41,8 @@ export interface ConfigValue {
 export interface SettingsApi {
   /** Whether `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster instead of one node. */
   readonly sharesCommands: boolean;
+  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. Behind Sentinel most do, whatever {@link sharesCommands} says. */
+  sharesParameter(name: string): boolean;
   users(): readonly ClusterUser[];
   setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange>;
   deleteUsers(names: readonly string[], by: string): Promise<UserDeletion>;

@@ -45,6 +45,9 @@ const NODE_PARAMETERS: readonly string[] = [
   "notify-keyspace-events",
 ];
 
+/** These depend on the size of a machine, so a Sentinel port does not make them the cluster's. */
+const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
+
 /** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
 const HOLD_MS = 2_000;
 
@@ -150,6 +153,12 @@ export class ClusterSettings implements SettingsApi {
 
   get sharesCommands(): boolean {
     return this.#config.sharesCommands;
+  }
+
+  sharesParameter(name: string): boolean {
+    const { options, version } = this.#deps.current();
+    const isOneServer = options.sentinelPort !== null && version.allows(SINCE.sharedSettings);
+    return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
   }
 
   users(): readonly ClusterUser[] {

@@ -53,7 +53,13 @@ export function replicaInterfaces(
     saves: null,
     backups: refusing({}),
     restores: refusing({}),
-    settings: refusing<AdminApi["settings"]>({ sharesCommands: false }),
+    settings: refusing<AdminApi["settings"]>({ sharesCommands: false, sharesParameter: () => false }),
+    clients: {
+      list: async () => [],
+      kill: async () => 0,
+      unblock: async () => false,
+      redirect: async () => null,
+    },
     notReadyReason: () => replica.refusal?.message ?? null,
     problems: () => replica.status().problems,
     unsafeToStopReason: async () => {

@@ -295,7 +295,7 @@ export class RunningNode {
       this.shutdown.leaveAsAsked().catch((error: unknown) => this.#notInOrder(error));
     };
     node.figures.tell = (question) => this.servers.figures(question);
-    node.clients.ofProcess = (user, type) => this.servers.namedClients(user, type);
+    node.clients.served = () => this.servers.clients;
     node.links.logins = () =>
       node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
     node.exportProblems.ofCollector = () => this.servers.pusher?.problem ?? null;
@@ -353,7 +353,7 @@ export class RunningNode {
       durable: groups.durable,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
-      sentinels: { refresh: (port, isReady) => this.node.sentinels.refresh(port, isReady) },
+      sentinels: { refresh: (...own) => this.node.sentinels.refresh(...own) },
       isClusterStopping: () => this.node.shutdown.isClusterStopping,
     });
     this.#advertisePorts(node);
@@ -422,7 +422,9 @@ export class RunningNode {
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),
       metricsOf: (member, question) => this.node.figures.ask(member, question),
-      namedClients: (user, type) => this.node.clients.gather(user, type),
+      get clients() {
+        return current().clients;
+      },
       onEvent: (listener) => this.#world.events.add(listener),
       recentEvents: () => this.#history.recent(),
       join: (seeds, force, by) => this.join(seeds, JOIN_TIMEOUT_MS, { force }, by),

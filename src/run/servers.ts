@@ -1,6 +1,7 @@
 /**
  * Where users come in: the Redis door and the HTTP door. They stay open over all lives of a node, and are loaded only when they are wanted.
  */
+import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
@@ -8,6 +9,7 @@ import type { ChangeApi } from "../changes/change-tap.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { ServedClientsApi } from "../contracts/member-clients-api.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { SentinelApi } from "../contracts/sentinel-api.ts";
 import { BoundKeys, bindingOf } from "../eventual-api/bound-keys.ts";
@@ -147,6 +149,8 @@ export class Servers {
         ...common,
         ...clientLimits(connections.redis - forSentinel),
         port: respPort,
+        isBehindSentinel: sentinelPort !== null,
+        firstClientId: drawFirstClientId(),
       });
       certificate?.follow(this.#resp);
       if (sentinelPort !== null && sentinels !== undefined) {
@@ -211,9 +215,9 @@ export class Servers {
     return this.#http?.figures(question) ?? null;
   }
 
-  /** @see namedClientLines */
-  namedClients(user: string, type: string | null): readonly string[] {
-    return this.#resp?.namedClients(user, type) ?? [];
+  /** null without a Redis port. */
+  get clients(): ServedClientsApi | null {
+    return this.#resp?.servedClients ?? null;
   }
 
   /** Takes no new requests; what was read is answered. Receivers of the change stream stay connected during `endStreams`. */
@@ -232,6 +236,14 @@ export class Servers {
   close(): Promise<void> {
     return this.#resources.close();
   }
+}
+
+/**
+ * Each process counts its clients from a random number of 51 bits, so an id names one connection among all members and their restarts. Ids lie
+ * above those of releases before 0.5.0, and stay below 2^53 even when such a release adds its offset of up to 2^52 in `CLIENT LIST`.
+ */
+function drawFirstClientId(): number {
+  return 2 ** 40 + Number(randomBytes(8).readBigUInt64BE() >> 13n);
 }
 
 function clientLimits(clientsPossible: number) {

@@ -54,7 +54,7 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
   destroy(): void;
 }
 
-/** A client's session. Ids are 1, 2, 3, ... per server and never reused. */
+/** A client's session. Ids rise by one per connection, and are never reused. */
 export class Client {
   readonly id: number;
   readonly services: RespServices;

@@ -230,7 +230,7 @@ function serverFields(services: RespServices): readonly Field[] {
 const runIds = new WeakMap<RespServices, string>();
 
 /** Tools detect a restart by it, so the workers behind one port have the same. */
-function runIdOf(services: RespServices): string {
+export function runIdOf(services: RespServices): string {
   const id = services.workers?.runId ?? runIds.get(services) ?? randomBytes(20).toString("hex");
   runIds.set(services, id);
   return id;

@@ -12,6 +12,7 @@ import type { ChangeApi } from "../changes/change-tap.ts";
 import type { KeyspaceEvents } from "../changes/keyspace-events.ts";
 import { AbsoluteExpiries } from "../commands/keys/absolute-expiries.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import type { ServedClientsApi } from "../contracts/member-clients-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../logging/request-log.ts";
@@ -24,7 +25,7 @@ import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, PipelineOrder } from "./client.ts";
 import type { SocketOpener } from "./client-socket.ts";
-import { namedClientLines } from "./cluster/named-clients.ts";
+import { servedClients } from "./cluster/served-clients.ts";
 import { rightsOf } from "./command-rights.ts";
 import { COMMAND_SPECS } from "./command-specs.ts";
 import { CommandTable, type ServerCommand } from "./command-table.ts";
@@ -48,7 +49,6 @@ import { enforceUsers } from "./sign-out.ts";
 import { type SlowCommand, SlowLog } from "./slow-log.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
-import { clientId } from "./workers/local-clients.ts";
 import { WorkerCallHandlers } from "./workers/worker-calls.ts";
 
 export interface RespServerOptions {
@@ -70,6 +70,9 @@ export interface RespServerOptions {
   /** What the node knows about itself and clients ask of CONFIG. Default: memory only, no limit. */
   readonly facts?: NodeFacts;
   readonly limits?: Partial<RespLimits>;
+  readonly isBehindSentinel?: boolean;
+  /** Default 1. */
+  readonly firstClientId?: number;
   /** Connections for which the process has descriptors: CONFIG SET maxclients goes no further. Default: any number. */
   readonly clientsPossible?: number;
   /** One deadline for everything a request sets in motion. Default 5,000 ms. */
@@ -104,8 +107,7 @@ export interface RespServer {
   readonly settings: ServerSettings;
   /** The latest slow requests, the oldest first. */
   slowCommands(): readonly SlowCommand[];
-  /** @see namedClientLines */
-  namedClients(user: string, type: string | null): readonly string[];
+  readonly servedClients: ServedClientsApi;
   /** @see WorkerCallHandlers.copySettings */
   copySettings(): Promise<void>;
   /** New connections are encrypted with `certificate`. Throws when it is none; only for a server that was opened with one. */
@@ -155,6 +157,7 @@ export function createUnboundRespServer(options: UnboundOptions, clock: Clock): 
 
 class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   readonly services: RespServices;
+  readonly servedClients: ServedClientsApi;
   readonly limits: RespLimits;
   readonly logger: Logger;
   readonly stats: RespStats;
@@ -171,7 +174,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   #flushScheduled = false;
   #address: Address = { host: "", port: 0 };
   #sampler: NodeJS.Timeout | undefined;
-  #lastClientId = 0;
+  #nextClientId: number;
   #closing: Promise<void> | null = null;
   #onEmpty: () => void = () => {};
   readonly #stopEnforcing: () => void;
@@ -195,6 +198,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const latency = new LatencyEvents(turns, () => options.shardApi.wallMs(), options.slowRequestMs);
     this.services = {
       mode: options.sentinel === undefined ? "standalone" : "sentinel",
+      isBehindSentinel: options.isBehindSentinel ?? false,
       clock,
       shardApi: options.shardApi,
       admin: options.admin,
@@ -239,6 +243,8 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       cremaVersion: options.cremaVersion,
       port: () => this.#address.port,
     };
+    this.#nextClientId = options.firstClientId ?? 1;
+    this.servedClients = servedClients(this.services);
     this.#workerCalls =
       options.workers === undefined ? null : new WorkerCallHandlers(this.services, options.workers);
     this.#stopEnforcing = users.onChange((signedOut) => enforceUsers(this.#clients.values(), signedOut));
@@ -261,10 +267,6 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   get settings(): ServerSettings {
     return this.services.settings;
-  }
-
-  namedClients(user: string, type: string | null): readonly string[] {
-    return namedClientLines(this.services, user, type);
   }
 
   slowCommands(): readonly SlowCommand[] {
@@ -353,7 +355,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   connect(open: SocketOpener): void {
     this.stats.connectionsAccepted++;
     this.stats.connectionsOpen++;
-    const connection = new RespConnection(clientId(this.services.workers, ++this.#lastClientId), open, this);
+    const connection = new RespConnection(this.#nextClientId++, open, this);
     this.#connections.add(connection);
     this.#clients.set(connection.client.id, connection.client);
   }

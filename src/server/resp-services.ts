@@ -39,6 +39,8 @@ export function redisVersionOf(gate: VersionGate): string {
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
   readonly mode: "standalone" | "sentinel";
+  /** Sentinels name this server both as a primary and as a replica. */
+  readonly isBehindSentinel: boolean;
   readonly clock: Clock;
   readonly shardApi: RequestApi;
   readonly admin: AdminApi;

@@ -35,11 +35,11 @@ it("splits the scan of cluster clients, and lists the named clients of other nod
     expect.stringContaining("name= "),
     expect.stringMatching(`name=worker .* crema-node=${second.nodeId}$`),
   ]);
-  expect(await one("CLIENT KILL SKIPME no ID", /^id=(\d+)/.exec(lines[1])[1])).toBe(0);
   expect(await one("CLIENT LIST TYPE pubsub")).toBe("");
   await one("ACL SETUSER local on nopass +@all");
   await one("AUTH local any");
   expect(await one("CLIENT LIST")).not.toContain("worker");
+  expect(await one("CLIENT KILL ID", /^id=(\d+)/.exec(lines[1])[1])).toBe(0);
   await one("AUTH default any");
   await second.terminate();
   expect(await one("CLIENT LIST")).toMatch(/^id=\d+ [^\n]*\n$/);

@@ -413,7 +413,7 @@ export class FakeTuning implements RuntimeConfig {
 export class FakeAdmin implements AdminApi {
   readonly nodeId: NodeId = SELF;
   clusterId: ClusterId | null = null;
-  readonly settings = { sharesCommands: false };
+  readonly settings = { sharesCommands: false, sharesParameter: () => false };
   notReady: string | null = null;
   wrong: readonly string[] = [];
   unsafeToStop: string | null = null;
@@ -547,9 +547,12 @@ export class FakeAdmin implements AdminApi {
 
   readonly saves = null;
 
-  async namedClients() {
-    return [];
-  }
+  readonly clients = {
+    list: async () => [],
+    kill: async () => 0,
+    unblock: async () => false,
+    redirect: async () => null,
+  };
 
   takeCheckpoints(): boolean {
     return this.hasDisk;

@@ -63,7 +63,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     `),
     // These create certificates with openssl.
     ...entries(`
-      changes/feed/change-reader client/user-limits client/user-logins client/same-rights client/withdrawn-rights
+      changes/feed/change-reader client/user-limits client/user-logins client/same-rights client/call-rights client/withdrawn-rights
       export/export net/secret/link-proof read-replica/reads
     `),
     // Too slow for the main tier.

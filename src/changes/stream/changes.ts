@@ -98,7 +98,7 @@ export class Changes {
   async position({ timeoutMs, signal }: CallOptions & { readonly timeoutMs: number }): Promise<string> {
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
     // No prefix: the stream carries no records.
-    const stream = this.open({ from: "now", prefixes: [] });
+    const stream = this.open({ from: "now", prefixes: [], onGap: "skip" });
     const abort = (): void => stream.close(new CremaError("CREMA_ABORTED", "the call was aborted"));
     const late = `some shard did not report its position within ${timeoutMs} ms`;
     const timer = this.#source.clock.setTimer(timeoutMs, () =>

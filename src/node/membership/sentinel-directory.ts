@@ -7,7 +7,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
 import type { Member } from "../../contracts/member.ts";
-import type { SentinelApi, SentinelNode, SentinelView } from "../../contracts/sentinel-api.ts";
+import type { KnownSentinel, SentinelApi, SentinelView } from "../../contracts/sentinel-api.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 
 const METHOD = "node.sentinel";
@@ -24,12 +24,13 @@ type State = (typeof STATES)[number];
 interface Report {
   readonly boot: unknown;
   readonly port: number;
+  readonly runId: string;
   readonly state: State;
   /** When gossip last had the member as alive. */
   aliveAtMs: number;
 }
 
-interface Candidate extends SentinelNode {
+interface Candidate extends KnownSentinel {
   /** `unknown`: the member has no Sentinel port for this name. */
   readonly state: State | "unknown";
   readonly liveness: string;
@@ -49,22 +50,22 @@ export class SentinelDirectory implements SentinelApi {
     this.#node = node;
     this.#calls = calls;
     calls.handle(METHOD, (params) => {
-      const [id, boot, name, port, word] = Array.isArray(params) ? params : [];
+      const [id, boot, name, port, word, runId = ""] = Array.isArray(params) ? params : [];
       const state = STATES.find((known) => known === word);
       if (typeof id !== "string" || typeof port !== "number" || state === undefined)
         throw new CremaError("CREMA_PROTOCOL", "malformed sentinel report");
       if (node.options.sentinelPort === null || name !== node.options.sentinelName) return true;
       // The sender repeats its report until this node's map lists it.
       if (!node.control.map?.members.some(({ nodeId }) => nodeId === id)) return false;
-      this.#reports.set(id, { boot, port, state, aliveAtMs: node.clock.nowMs() });
+      this.#reports.set(id, { boot, port, runId: String(runId), state, aliveAtMs: node.clock.nowMs() });
       return true;
     });
   }
 
-  refresh(port: number, isReady: boolean): SentinelView {
+  refresh(port: number, isReady: boolean, runId: string): SentinelView {
     const { nodeId, boot, control, clock } = this.#node;
     const members = control.map?.members ?? [];
-    const own = { boot, port, state: this.#ownState(isReady), aliveAtMs: clock.nowMs() };
+    const own = { boot, port, runId, state: this.#ownState(isReady), aliveAtMs: clock.nowMs() };
     this.#reports.set(nodeId, own);
     const listed = new Set<string>(members.map((member) => member.nodeId));
     for (const table of [this.#reports, this.#sent])
@@ -74,13 +75,15 @@ export class SentinelDirectory implements SentinelApi {
     const all = members.map((member) => this.#candidateOf(member));
     const primaries = primariesOf(all);
     const running = all.filter(
-      ({ state, liveness }) => state !== "leaving" && (liveness === "alive" || liveness === "suspect"),
+      ({ state, liveness }) =>
+        state !== "leaving" && state !== "unknown" && (liveness === "alive" || liveness === "suspect"),
     );
     return {
       primaries: byMachine(primaries),
       sentinels: byMachine(
         [...running, ...primaries].filter(({ isSelf, sentinelPort }) => !isSelf && sentinelPort !== 0),
       ),
+      known: knownOf(all),
     };
   }
 
@@ -92,7 +95,7 @@ export class SentinelDirectory implements SentinelApi {
     return nowMs - this.#readyAtMs < UNREADY_GRACE_MS ? "ready" : "degraded";
   }
 
-  #send(peer: NodeId, { boot, port, state }: Report): void {
+  #send(peer: NodeId, { boot, port, runId, state }: Report): void {
     const { nodeId, gossip, options, log } = this.#node;
     const member = gossip.member(peer);
     if (member?.state !== "alive" || member.meta.protocolMax < CALL.needs) return;
@@ -101,7 +104,7 @@ export class SentinelDirectory implements SentinelApi {
     this.#sent.delete(peer);
     this.#inFlight.add(peer);
     void this.#calls
-      .call(peer, METHOD, [nodeId, boot, options.sentinelName, port, state], CALL)
+      .call(peer, METHOD, [nodeId, boot, options.sentinelName, port, state, runId], CALL)
       .then(
         (isAccepted) => isAccepted === true && this.#sent.set(peer, content),
         (error: unknown) =>
@@ -123,15 +126,21 @@ export class SentinelDirectory implements SentinelApi {
     const latest = this.#reports.get(nodeId);
     const report = latest?.boot === boot ? latest : undefined;
     const liveness = this.#livenessOf(nodeId);
-    if (report !== undefined && liveness === "alive") report.aliveAtMs = node.clock.nowMs();
+    const nowMs = node.clock.nowMs();
+    if (report !== undefined && liveness === "alive") report.aliveAtMs = nowMs;
+    const current = state === "draining" ? "leaving" : (report?.state ?? "unknown");
     const id = worker?.machine ?? nodeId;
     return {
       id,
       host: address.host,
       respPort,
-      sentinelPort: report?.port ?? 0,
+      // A member that has restarted counts as down until it has reported again.
+      sentinelPort: latest?.port ?? 0,
+      runId: report?.runId ?? "",
+      isDown: liveness !== "alive" || current === "leaving" || current === "unknown",
+      silentMs: Math.round(nowMs - (latest?.aliveAtMs ?? nowMs)),
       isSelf: nodeId === node.nodeId || id === node.worker?.machine,
-      state: state === "draining" ? "leaving" : (report?.state ?? "unknown"),
+      state: current,
       liveness,
       aliveAtMs: report?.aliveAtMs ?? 0,
     };
@@ -154,7 +163,17 @@ function primariesOf(all: readonly Candidate[]): readonly Candidate[] {
   return isLeaving ? alive.filter(({ state, respPort }) => state === "unknown" && respPort !== 0) : [];
 }
 
-/** The workers of a machine share its ports. */
-function byMachine(members: readonly SentinelNode[]): readonly SentinelNode[] {
+/** A machine is up while one of its workers is. A node without a disk returns under a new id, and replaces the member that had its address. */
+function knownOf(all: readonly Candidate[]): readonly KnownSentinel[] {
+  const downFirst = all
+    .filter(({ sentinelPort }) => sentinelPort !== 0)
+    .sort((left, right) => Number(right.isDown) - Number(left.isDown));
+  return [
+    ...new Map(byMachine(downFirst).map((each) => [`${each.host} ${each.sentinelPort}`, each])).values(),
+  ];
+}
+
+/** The workers of a machine share its ports. The last of them stands for it. */
+function byMachine(members: readonly KnownSentinel[]): readonly KnownSentinel[] {
   return [...new Map(members.map((member) => [member.id, member])).values()];
 }

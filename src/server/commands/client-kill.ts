@@ -6,6 +6,7 @@ import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
 import type { RespServices } from "../resp-services.ts";
+import { answerWhenDone } from "./cluster-wide.ts";
 
 const TYPES = ["normal", "master", "replica", "slave", "pubsub"];
 
@@ -13,19 +14,23 @@ export const KILL: Subcommand<Request> = {
   arity: -3,
   usage:
     "KILL (<ip:port>|[ID <client-id>] [TYPE <type>] [USER <name>] [ADDR <ip:port>] [LADDR <ip:port>] [SKIPME (YES|NO)])",
-  summary: "Close the connections of this node that match all filters.",
+  summary: "Close the connections that match all filters: those of this node or, with ID, of any member.",
   isAdmin: true,
   run(request) {
     const { args, client } = request;
-    const { workers } = client.services;
-    const killed = killMatching(client.services, args, client);
+    const { workers, admin, clients } = client.services;
+    const filter = readFilter(client.services, args, client);
+    if (typeof filter === "string") return request.refuse(filter);
+    const { id } = filter;
+    const isElsewhere = id !== null && !clients.has(id);
+    const killed = closeAll(client.services, filter, client);
     const reply = (count: number): void => {
       if (args.length > 3) request.answer(integerForm, count);
       else if (count === 0) request.refuse("ERR No such client");
       else request.ok();
     };
-    if (typeof killed === "string") request.refuse(killed);
-    else if (workers === null) reply(killed);
+    if (isElsewhere) answerWhenDone(request, admin.clients.kill(client.user.name, id, args), reply);
+    else if (workers === null || id !== null) reply(killed);
     else
       void workers
         .ask("kill-clients", args)
@@ -33,34 +38,30 @@ export const KILL: Subcommand<Request> = {
   },
 };
 
-/** Closes the clients of this process that the command `args` names. Returns how many, or what is wrong. `asking`: null on another worker. */
-export function killMatching(
-  services: RespServices,
-  args: readonly string[],
-  asking: Client | null,
-): number | string {
-  const byAddress: Condition = ({ connection }) => connection.remoteAddress === args[2];
-  const wanted = args.length === 3 ? [byAddress] : readOptions(services, args, asking);
-  if (typeof wanted === "string") return wanted;
-  const found = [...services.clients.values()].filter((other) => wanted.every((fits) => fits(other)));
-  for (const other of found) close(other, asking);
+/** Runs the command `args` of another worker or member. That process has checked it, but may know a user that this one does not. */
+export function killMatching(services: RespServices, args: readonly string[]): number {
+  const filter = readFilter(services, args, null);
+  return typeof filter === "string" ? 0 : closeAll(services, filter, null);
+}
+
+/** The caller gets its reply before its own connection closes. */
+function closeAll({ clients }: RespServices, { conditions }: Filter, caller: Client | null): number {
+  const found = [...clients.values()].filter((other) => conditions.every((fits) => fits(other)));
+  for (const client of found) {
+    if (client === caller) client.connection.closeAfterReplies();
+    else client.connection.destroy();
+  }
   return found.length;
 }
 
-/** Who asks gets its answer first. */
-function close(client: Client, asking: Client | null): void {
-  if (client === asking) client.connection.closeAfterReplies();
-  else client.connection.destroy();
-}
-
 type Condition = (client: Client) => boolean;
+type Filter = { readonly id: number | null; readonly conditions: readonly Condition[] };
 
-/** What has to hold of whoever is closed, or what is wrong with the options. */
-function readOptions(
-  services: RespServices,
-  args: readonly string[],
-  client: Client | null,
-): readonly Condition[] | string {
+/** Returns an error text for invalid options. */
+function readFilter(services: RespServices, args: readonly string[], client: Client | null): Filter | string {
+  if (args.length === 3)
+    return { id: null, conditions: [(other) => other.connection.remoteAddress === args[2]] };
+  let wantedId: number | null = null;
   const conditions: Condition[] = [];
   let skipsMe = true;
   for (let at = 2; at < args.length; at += 2) {
@@ -70,6 +71,7 @@ function readOptions(
       case "id": {
         const id = parseInteger(value);
         if (id === null || id < 1) return "ERR client-id should be greater than 0";
+        wantedId = Number(id);
         conditions.push((other) => other.id === Number(id));
         break;
       }
@@ -97,5 +99,6 @@ function readOptions(
         return SYNTAX_ERROR;
     }
   }
-  return skipsMe ? [...conditions, (other) => other !== client] : conditions;
+  if (skipsMe) conditions.push((other) => other !== client);
+  return { id: wantedId, conditions };
 }

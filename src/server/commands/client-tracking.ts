@@ -6,9 +6,9 @@ import { integerForm, type ReplyForm } from "../../commands/replies/reply-forms.
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Client } from "../client.ts";
 import type { Request } from "../request.ts";
-import { ClientTracking, type TrackingWishes } from "../tracking/client-tracking.ts";
-import { tellerOf } from "../tracking/invalidation.ts";
-import { otherWorkerOf } from "../workers/local-clients.ts";
+import { ClientTracking, type TellForget, type TrackingWishes } from "../tracking/client-tracking.ts";
+import { tellBroken, tellerOf } from "../tracking/invalidation.ts";
+import { answerWhenDone } from "./cluster-wide.ts";
 
 const NO_SUCH_REDIRECT = "ERR The client ID you want redirect to does not exist";
 
@@ -61,26 +61,26 @@ function setTracking(request: Request): void {
     const refusal = isKnown
       ? refusalOf(client.tracking, options)
       : needsRelease("NOLOOP needs", SINCE.transactions);
-    if (refusal === null) whenRedirectExists(request, options.redirect, () => turnOn(request, options));
-    else request.refuse(refusal);
+    const isLocal = options.redirect === 0 || client.services.clients.has(options.redirect);
+    if (refusal !== null) request.refuse(refusal);
+    else if (isLocal) turnOn(request, options, tellerOf(client, options.redirect));
+    else redirectToMember(request, options);
   }
 }
 
-/** A client of this process has been checked with the options. One of another worker is asked for. */
-function whenRedirectExists(request: Request, id: number, then: () => void): void {
+function redirectToMember(request: Request, options: Options): void {
   const { client } = request;
-  const worker = otherWorkerOf(client.services, id);
-  if (worker === null) {
-    then();
-    return;
-  }
-  void client.services.workers?.ask("invalidate", { id, keys: [] }, worker).then(([answer]) => {
-    if (answer?.[1] === true && !client.hasLeft) then();
-    else request.refuse(NO_SUCH_REDIRECT);
+  const found = client.services.admin.clients.redirect(client.user.name, options.redirect, {
+    isActive: () => client.tracking?.wishes.redirect === options.redirect,
+    onBroken: () => tellBroken(client, options.redirect),
+  });
+  answerWhenDone(request, found, (tell) => {
+    if (tell === null || client.hasLeft) request.refuse(NO_SUCH_REDIRECT);
+    else turnOn(request, options, tell);
   });
 }
 
-function turnOn(request: Request, { redirect, prefixes, words }: Options): void {
+function turnOn(request: Request, { redirect, prefixes, words }: Options, tell: TellForget): void {
   const { client } = request;
   const { trackingTable } = client.services;
   const before = client.tracking?.wishes.prefixes ?? [];
@@ -91,13 +91,7 @@ function turnOn(request: Request, { redirect, prefixes, words }: Options): void 
     redirect,
     noLoop: words.has("NOLOOP"),
   };
-  const tracking = new ClientTracking(
-    client.id,
-    wishes,
-    trackingTable,
-    tellerOf(client, redirect),
-    client.services.shardApi,
-  );
+  const tracking = new ClientTracking(client.id, wishes, trackingTable, tell, client.services.shardApi);
   // Before it takes the place of an earlier one, lest the table forget what that has read.
   trackingTable.add(tracking, () => request.ok());
   client.track(tracking);
@@ -119,7 +113,7 @@ function readOptions(request: Request): Options | null {
     const value = request.args[at + 1];
     if (word === "REDIRECT" && value !== undefined) {
       const id = Number(parseInteger(value) ?? Number.NaN);
-      const refusal = redirectRefusal(request, redirect, id);
+      const refusal = redirectRefusal(redirect, id);
       if (refusal !== null) {
         request.refuse(refusal);
         return null;
@@ -139,11 +133,10 @@ function readOptions(request: Request): Options | null {
   return { redirect, prefixes, words };
 }
 
-function redirectRefusal(request: Request, before: number, id: number): string | null {
+function redirectRefusal(before: number, id: number): string | null {
   if (before !== 0) return "ERR A client can only redirect to a single other client";
   if (Number.isNaN(id)) return "ERR value is not an integer or out of range";
-  const { services } = request.client;
-  return services.clients.has(id) || otherWorkerOf(services, id) !== null ? null : NO_SUCH_REDIRECT;
+  return id > 0 ? null : NO_SUCH_REDIRECT;
 }
 
 /** In Redis' words. */

@@ -6,12 +6,14 @@ import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
-import { foreignClientLine } from "../cluster/named-clients.ts";
+import type { ClientFilter } from "../../contracts/member-clients-api.ts";
+import type { Client } from "../client.ts";
 import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
-import { clientLines, otherWorkerOf, unblockClient } from "../workers/local-clients.ts";
+import type { RespServices } from "../resp-services.ts";
 import { KILL } from "./client-kill.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
+import { answerWhenDone } from "./cluster-wide.ts";
 
 export const BAD_CLIENT_NAME = "ERR Client names cannot contain spaces, newlines or special characters.";
 
@@ -145,21 +147,34 @@ function listClients(request: Request): void {
   }
   const filter = { type: wantedType, ids: wantedIds };
   const own = clientLines(services, filter);
-  if (workers === null && (wantedIds !== null || admin.members().length <= 1)) {
-    request.answer(verbatimForm, own);
+  const reply = (lines: readonly string[]): void =>
+    request.answer(verbatimForm, lines.map((line) => `${line}\n`).join(""));
+  if (own.length === wantedIds?.length || (workers === null && admin.members().length <= 1)) {
+    reply(own);
     return;
   }
-  const named = wantedIds === null ? admin.namedClients(request.client.user.name, wantedType) : [];
-  Promise.all([workers?.ask("list-clients", filter) ?? [], named]).then(
-    ([siblings, members]) => {
-      const local = workersOfSelf(admin.members());
-      const others = members.flatMap(([node, lines]) =>
-        local.includes(node) ? [] : lines.map((line) => `${foreignClientLine(node, line)}\n`),
-      );
-      request.answer(verbatimForm, [own, ...siblings.map(([, lines]) => lines), ...others].join(""));
-    },
-    (error: unknown) => request.threw(error),
-  );
+  const others = Promise.all([
+    workers?.ask("list-clients", filter) ?? [],
+    admin.clients.list(request.client.user.name, filter),
+  ]);
+  answerWhenDone(request, others, ([siblings, members]) => {
+    const local = workersOfSelf(admin.members());
+    const foreign = members.filter(([node]) => !local.includes(node));
+    reply([own, ...[...siblings, ...foreign].map(([, lines]) => lines)].flat());
+  });
+}
+
+/** The `CLIENT LIST` lines of this process. */
+export function clientLines(
+  { clients }: RespServices,
+  { type, ids }: ClientFilter,
+  namedOnly = false,
+): readonly string[] {
+  const wanted = ids === null ? null : new Set(ids);
+  return [...clients.values()]
+    .filter((client) => (type === null || client.type === type) && wanted?.has(client.id) !== false)
+    .filter(({ name }) => !namedOnly || name !== "")
+    .map((client) => client.describe());
 }
 
 /** Answers 1 if the client was waiting for a write. */
@@ -171,16 +186,28 @@ function unblock(request: Request): void {
   } else if (id === null) {
     request.refuse("ERR value is not an integer or out of range");
   } else {
-    const { services } = request.client;
+    const { services, user } = request.client;
     const error = reason === "ERROR" ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : null;
     const reply = (wasBlocked: boolean): void => request.answer(integerForm, wasBlocked ? 1 : 0);
-    const worker = otherWorkerOf(services, Number(id));
-    if (worker === null) unblockClient(services, Number(id), error, reply);
-    else
-      void services.workers
-        ?.ask("unblock", { id: Number(id), error }, worker)
-        .then(([answer]) => reply(answer?.[1] === true));
+    const target = services.clients.get(Number(id));
+    if (target !== undefined) unblockClient(target, error, reply);
+    else answerWhenDone(request, services.admin.clients.unblock(user.name, Number(id), error), reply);
   }
+}
+
+/** Calls `done` with true once the client no longer waits, so that later writes are not for it; with false if it was not waiting. */
+export function unblockClient(
+  client: Client | undefined,
+  error: string | null,
+  done: (wasBlocked: boolean) => void,
+): void {
+  if (client === undefined || client.waiting === null) {
+    done(false);
+    return;
+  }
+  client.whenWaitEnds.push(() => done(true));
+  client.unblockedWith = error;
+  client.waiting.stop();
 }
 
 function setNoEvict(request: Request): void {

@@ -1,4 +1,4 @@
-/** Runs `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` for the whole cluster, if the cluster has opted in to that. */
+/** For commands that involve other members: changes of the cluster's users and settings, and `CLIENT`. */
 import { CremaError } from "../../base/errors.ts";
 import type { SettingsApi } from "../../contracts/settings-api.ts";
 import type { Request } from "../request.ts";
@@ -10,11 +10,21 @@ export function changeCluster<Result>(
   reply: (result: Result) => void,
 ): void {
   const { services, connection } = request.client;
-  change(services.admin.settings, `over Redis from ${connection.remoteAddress}`).then(
+  answerWhenDone(
+    request,
+    change(services.admin.settings, `over Redis from ${connection.remoteAddress}`),
     reply,
-    (error: unknown) => {
-      if (error instanceof RangeError) request.refuse(`ERR ${error.message}`);
-      else request.fail(error instanceof CremaError ? error : connection.brokenBy(request, error));
-    },
   );
+}
+
+export function answerWhenDone<Result>(
+  request: Request,
+  work: Promise<Result>,
+  reply: (result: Result) => void,
+): void {
+  work.then(reply, (error: unknown) => {
+    if (error instanceof RangeError) request.refuse(`ERR ${error.message}`);
+    else
+      request.fail(error instanceof CremaError ? error : request.client.connection.brokenBy(request, error));
+  });
 }

@@ -25,7 +25,7 @@ export const CONFIG = defineCommand<Request>({
   syntax: "",
   summary: "A container for server configuration commands.",
   differences:
-    "SET changes these on one node until it restarts, or [for the whole cluster](../guides/cluster-settings.md): [encoding settings](#hashes-lists-sets-and-sorted-sets), `latency-monitor-threshold`, `maxclients`, `max-entries`, [`maxmemory`, `maxmemory-policy`](#memory), `notify-keyspace-events`, [replica settings](../guides/redis-replicas.md#limits-and-settings), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
+    "SET changes these on one node until it restarts, or [for the whole cluster](../guides/cluster-settings.md#redis-commands), as behind Sentinel: [encoding settings](#hashes-lists-sets-and-sorted-sets), `latency-monitor-threshold`, `maxclients`, `max-entries`, [`maxmemory`, `maxmemory-policy`](#memory), `notify-keyspace-events`, [replica settings](../guides/redis-replicas.md#limits-and-settings), `slowlog-log-slower-than`, `slowlog-max-len` and `tracking-table-max-keys`. Other known settings accept only their current value.",
   subcommands: () => SUBCOMMANDS,
   redact: (args) => args.map((arg, at) => (at > 2 && SECRETS.test(args[at - 1] ?? "") ? REDACTED : arg)),
   run: (request) => runSubcommand(request, SUBCOMMANDS),
@@ -81,20 +81,24 @@ function setParameters(request: Request): void {
   }
   const { admin, settings, tuning } = request.client.services;
   const reply = (): void => shareChange(request, { type: "config", values: [...wanted] }, () => request.ok());
-  const isShared = admin.settings.sharesCommands;
+  // A fixed parameter is accepted with the value that it has, and is not stored.
+  const changes = new Map(
+    [...wanted].filter(
+      ([name]) =>
+        settings.changeableNames.includes(currentName(name)) && admin.settings.sharesParameter(name),
+    ),
+  );
+  const isShared = changes.size > 0;
   const refusal = isShared ? settings.check(wanted) : settings.apply(wanted);
   if (refusal !== null) request.refuse(refusal);
   else if (isShared) {
-    // A fixed parameter is accepted with the value that it has, and is not stored.
-    const changes = new Map(
-      [...wanted].filter(([name]) => settings.changeableNames.includes(currentName(name))),
-    );
     changeCluster(
       request,
       async (cluster, by) => {
         await cluster.setConfig(changes, by);
         // The cluster may have had these values already, and this node others.
         settings.apply(wanted);
+        await tuning.limitKnown;
       },
       reply,
     );

@@ -22,6 +22,7 @@ import { machineInfo, SUMMED_SECTIONS } from "../workers/machine-info.ts";
 
 /** Longest wait for the shards' key counts: INFO is what people call when something is wrong. */
 const COUNT_TIMEOUT_MS = 1_000;
+const askedBefore = new WeakSet<Request["client"]>();
 
 export const INFO = defineCommand<Request>({
   name: "info",
@@ -57,13 +58,26 @@ export const INFO = defineCommand<Request>({
   },
 });
 
+/** ioredis drops a connection whose first `INFO` has another role than it asked Sentinel for, and does not say which that was. It accepts none. */
+function isReadyCheck({ client, args }: Request): boolean {
+  const isFirst = !askedBefore.has(client);
+  askedBefore.add(client);
+  return (
+    isFirst &&
+    args.length === 1 &&
+    client.services.isBehindSentinel &&
+    /^io(?:redis|valkey)/.test(client.libraryName)
+  );
+}
+
 function reply(
   request: Request,
   sections: ReadonlySet<InfoSection>,
   keys: Parameters<typeof infoText>[2],
 ): void {
   const { services } = request.client;
-  const own = infoText(services, sections, keys);
+  const text = infoText(services, sections, keys);
+  const own = isReadyCheck(request) ? text.replace("role:master\r\n", "") : text;
   const summed = SUMMED_SECTIONS.filter((section) => sections.has(section));
   if (services.workers === null || summed.length === 0) {
     request.answer(verbatimForm, own);

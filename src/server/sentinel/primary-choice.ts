@@ -9,15 +9,15 @@ import type { SentinelNode } from "../../contracts/sentinel-api.ts";
 const RESOLVES_PER_CONNECTION = /^(?:ioredis|iovalkey|lettuce)/i;
 
 /** `remoteAddress`: host and port of the client. `library`: its `lib-name`, if its connections may be spread. */
-export function choosePrimary(
-  primaries: readonly SentinelNode[],
+export function choosePrimary<Node extends SentinelNode>(
+  primaries: readonly Node[],
   remoteAddress: string,
   library = "",
-): SentinelNode | null {
+): Node | null {
   const key = RESOLVES_PER_CONNECTION.test(library)
     ? remoteAddress
     : remoteAddress.replace(/^::ffff:|:\d+$/g, "");
-  let chosen: SentinelNode | null = null;
+  let chosen: Node | null = null;
   let highest = "";
   for (const node of primaries) {
     const score = sha1(`${node.id} ${key}`);

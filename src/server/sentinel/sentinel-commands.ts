@@ -12,7 +12,7 @@ import {
   verbatimForm,
 } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
-import type { SentinelNode, SentinelView } from "../../contracts/sentinel-api.ts";
+import type { KnownSentinel } from "../../contracts/sentinel-api.ts";
 import type { ServerCommand } from "../command-table.ts";
 import {
   AUTH,
@@ -32,14 +32,18 @@ import {
 import type { Request } from "../request.ts";
 import { redisVersionOf } from "../resp-services.ts";
 import { choosePrimary } from "./primary-choice.ts";
-
-/** What the commands report. */
-export interface SentinelState {
-  readonly name: string;
-  readonly view: SentinelView;
-}
+import {
+  primaryFields,
+  quorumOf,
+  replicaFields,
+  type SentinelState,
+  sentinelFields,
+  sentinelId,
+} from "./sentinel-replies.ts";
 
 const NO_SUCH_NAME = "ERR No such master with that name";
+const NO_QUORUM =
+  "Not enough available Sentinels to reach the specified quorum for this master. Not enough available Sentinels to reach the majority and authorize a failover";
 /** These concern only the caller's connection. */
 const CLIENT_SUBCOMMANDS = ["getname", "id", "info", "setinfo", "setname"];
 
@@ -87,15 +91,25 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
     summary,
     run: (request) => (request.arg(2) === state.name ? run(request) : request.refuse(NO_SUCH_NAME)),
   });
-  const noReplicas = (word: string): Subcommand<Request> =>
-    named(word, "Return an empty list: every member accepts writes.", (request) =>
-      request.answer(plainForm, []),
-    );
+  const replicas = (word: string): Subcommand<Request> =>
+    named(word, "Describe the members other than the primary.", (request) => {
+      const primary = primaryFor(state, request);
+      const others = state.view.known.filter(({ id }) => id !== primary?.id);
+      request.answer(
+        infosForm,
+        primary === null ? [] : others.map((each) => replicaFields(state, each, primary)),
+      );
+    });
   return {
-    ckquorum: named("CKQUORUM", "Check that this node is ready.", (request) => {
-      const reason = request.client.services.admin.notReadyReason();
-      if (reason !== null) request.refuse(`NOQUORUM ${reason}`);
-      else request.answer(statusForm, `OK ${state.view.sentinels.length + 1} usable Sentinels`);
+    ckquorum: named("CKQUORUM", "Check that this node is ready, and reaches most sentinels.", (request) => {
+      const usable = state.view.known.filter(({ isDown }) => !isDown).length;
+      const reason = usable < quorumOf(state) ? NO_QUORUM : request.client.services.admin.notReadyReason();
+      if (reason !== null) request.refuse(`NOQUORUM ${usable} usable Sentinels. ${reason}`);
+      else
+        request.answer(
+          statusForm,
+          `OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`,
+        );
     }),
     "get-master-addr-by-name": {
       arity: 3,
@@ -127,53 +141,29 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
       summary: "Return the id of this sentinel.",
       run(request) {
         const { admin } = request.client.services;
-        request.answer(bulkForm, admin.members().find(({ self }) => self)?.worker?.machine ?? admin.nodeId);
+        request.answer(
+          bulkForm,
+          sentinelId(admin.members().find(({ self }) => self)?.worker?.machine ?? admin.nodeId),
+        );
       },
     },
-    replicas: noReplicas("REPLICAS"),
+    replicas: replicas("REPLICAS"),
     sentinels: named("SENTINELS", "Describe the other members that have a Sentinel port.", (request) =>
-      request.answer(
-        infosForm,
-        state.view.sentinels.map(({ id, host, sentinelPort }) =>
-          fields({ name: id, ip: host, port: sentinelPort, runid: id, flags: "sentinel" }),
-        ),
-      ),
+      request.answer(infosForm, state.view.known.filter(({ isSelf }) => !isSelf).map(sentinelFields)),
     ),
-    slaves: noReplicas("SLAVES"),
+    slaves: replicas("SLAVES"),
   };
 }
 
-function primaryFor({ view }: SentinelState, { client }: Request, library?: string): SentinelNode | null {
+function primaryFor({ view }: SentinelState, { client }: Request, library?: string): KnownSentinel | null {
   return choosePrimary(view.primaries, client.connection.remoteAddress, library);
-}
-
-function primaryFields(
-  { name, view }: SentinelState,
-  { id, host, respPort }: SentinelNode,
-): readonly string[] {
-  return fields({
-    name,
-    ip: host,
-    port: respPort,
-    runid: id,
-    flags: "master",
-    "role-reported": "master",
-    // Each sentinel decides alone: there are no elections, and so no epochs.
-    "config-epoch": 0,
-    quorum: 1,
-    "num-slaves": 0,
-    "num-other-sentinels": view.sentinels.length,
-  });
-}
-
-function fields(values: Readonly<Record<string, string | number>>): readonly string[] {
-  return Object.entries(values).flat().map(String);
 }
 
 function infoText(state: SentinelState, request: Request): string {
   const { services } = request.client;
   const primary = primaryFor(state, request);
   const status = primary === null ? "sdown" : `ok,address=${primary.host}:${primary.respPort}`;
+  const known = state.view.known.length;
   const sections = {
     Server: [
       `redis_version:${redisVersionOf(services.shardApi)}`,
@@ -183,7 +173,12 @@ function infoText(state: SentinelState, request: Request): string {
     Clients: [`connected_clients:${services.stats.connectionsOpen}`],
     Sentinel: [
       "sentinel_masters:1",
-      `master0:name=${state.name},status=${status},slaves=0,sentinels=${state.view.sentinels.length + 1}`,
+      "sentinel_tilt:0",
+      "sentinel_tilt_since_seconds:-1",
+      ...["running_scripts", "scripts_queue_length", "simulate_failure_flags"].map(
+        (name) => `sentinel_${name}:0`,
+      ),
+      `master0:name=${state.name},status=${status},slaves=${Math.max(0, known - 1)},sentinels=${known}`,
     ],
   };
   const words = request.args.slice(1).map((word) => word.toLowerCase());

@@ -7,6 +7,7 @@ import type { Address } from "../../base/address.ts";
 import { Glob } from "../../base/glob.ts";
 import type { SentinelApi, SentinelNode, SentinelView } from "../../contracts/sentinel-api.ts";
 import { PubSub } from "../../pubsub/pubsub.ts";
+import { runIdOf } from "../info-text.ts";
 import type { Subscriber } from "../messages/subscriber.ts";
 import { openRespServer, type RespServer, type RespServerOptions } from "../resp-server.ts";
 import type { RespServices } from "../resp-services.ts";
@@ -14,6 +15,7 @@ import type { TlsCertificate } from "../resp-tls.ts";
 import { ClientMover, without } from "./client-mover.ts";
 import { choosePrimary } from "./primary-choice.ts";
 import { sentinelCommands } from "./sentinel-commands.ts";
+import { sentinelId } from "./sentinel-replies.ts";
 
 const REFRESH_MS = 100;
 /** For subscribers to receive the last events. */
@@ -53,7 +55,7 @@ export class SentinelServer {
   /** `options`: as for the Redis port. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
   static async open(options: RespServerOptions, deps: SentinelDeps): Promise<SentinelServer> {
     const { clock, accessLog } = deps.redis;
-    const state = { name: deps.name, view: { primaries: [], sentinels: [] } };
+    const state = { name: deps.name, view: { primaries: [], sentinels: [], known: [] } };
     // Calls between workers and reports of long turns have one receiver, which is the Redis port.
     const { workers: _workers, turns: _turns, ...shared } = options;
     const server = await openRespServer({
@@ -82,7 +84,7 @@ export class SentinelServer {
 
   #refresh(): void {
     const { directory, redis } = this.#deps;
-    const view = directory.refresh(this.address.port, redis.admin.notReadyReason() === null);
+    const view = directory.refresh(this.address.port, redis.admin.notReadyReason() === null, runIdOf(redis));
     this.#state.view = view;
     this.#mover.update(view, redis.clock.nowMs());
     if (view.primaries.length > 0) this.#publishChanges(view);
@@ -93,8 +95,9 @@ export class SentinelServer {
     const { name } = this.#deps;
     const withdrawn = without(this.#published.primaries, view.primaries);
     const added = without(view.sentinels, this.#published.sentinels);
+    const readied = without(view.primaries, this.#published.primaries);
     this.#published = view;
-    if (withdrawn.length + added.length === 0) return;
+    if (withdrawn.length + added.length + readied.length === 0) return;
     for (const { subscriber, connection } of this.#server.services.clients.values()) {
       const primary = subscriber && choosePrimary(view.primaries, connection.remoteAddress);
       if (subscriber === null || primary === null) continue;
@@ -103,12 +106,11 @@ export class SentinelServer {
         publish(subscriber, "+sdown", `master ${name} ${addressOf(old)}`);
         publish(subscriber, "+switch-master", `${name} ${addressOf(old)} ${addressOf(primary)}`);
       }
+      const owner = `@ ${name} ${addressOf(primary)}`;
       for (const { id, host, sentinelPort } of added)
-        publish(
-          subscriber,
-          "+sentinel",
-          `sentinel ${id} ${host} ${sentinelPort} @ ${name} ${addressOf(primary)}`,
-        );
+        publish(subscriber, "+sentinel", `sentinel ${sentinelId(id)} ${host} ${sentinelPort} ${owner}`);
+      for (const node of readied)
+        publish(subscriber, "+slave", `slave ${node.host}:${node.respPort} ${addressOf(node)} ${owner}`);
     }
   }
 }

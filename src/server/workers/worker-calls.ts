@@ -2,11 +2,10 @@
 import { formatAclFile, parseAclFile } from "../../access/acl-file.ts";
 import { assert, unreachable } from "../../base/assert.ts";
 import type { OtherWorkers, ProcessChange } from "../../contracts/other-workers.ts";
+import { clientLines } from "../commands/client.ts";
 import { killMatching } from "../commands/client-kill.ts";
 import { INFO_SECTIONS, infoText } from "../info-text.ts";
 import type { RespServices } from "../resp-services.ts";
-import { tellRedirected } from "../tracking/invalidation.ts";
-import { clientLines, unblockClient } from "./local-clients.ts";
 
 export class WorkerCallHandlers {
   readonly #services: RespServices;
@@ -32,16 +31,7 @@ export class WorkerCallHandlers {
       infoText(services, new Set(INFO_SECTIONS.filter((section) => names.includes(section))), null),
     );
     workers.handle("list-clients", (filter) => clientLines(services, filter));
-    workers.handle("kill-clients", (args) => {
-      const killed = killMatching(services, args, null);
-      // This worker may not know a user that the other has just checked.
-      return typeof killed === "string" ? 0 : killed;
-    });
-    workers.handle(
-      "unblock",
-      ({ id, error }) => new Promise((resolve) => unblockClient(services, id, error, resolve)),
-    );
-    workers.handle("invalidate", ({ id, keys }) => tellRedirected(services, id, keys));
+    workers.handle("kill-clients", (args) => killMatching(services, args));
   }
 
   /** Takes over what `CONFIG SET` and `ACL` have changed on the workers that were running before this one. */

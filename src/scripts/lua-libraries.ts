@@ -5,6 +5,7 @@
 
 import { keyOf } from "../base/databases.ts";
 import { LIBRARY_STEPS_MAX, SCRIPT_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../base/limits.ts";
+import { libraryTooLarge } from "../commands/replies/error-text.ts";
 import type { LuaEngine, RunLimits, Script } from "../lua/engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
@@ -61,11 +62,7 @@ export class LuaLibraries {
 
   /** The library that `source` describes, or why it is none. `isMetered` refuses more libraries, and changes none. */
   read(source: string, isMetered: boolean): Library | ErrorReply {
-    if (source.length > SCRIPT_BYTES_MAX) {
-      return refusal(
-        `ERR a library of ${source.length} bytes is too large: at most ${SCRIPT_BYTES_MAX} are allowed`,
-      );
-    }
+    if (source.length > SCRIPT_BYTES_MAX) return refusal(libraryTooLarge(source.length));
     const header = readLibraryHeader(source);
     if ("refusal" in header) return refusal(header.refusal);
     try {

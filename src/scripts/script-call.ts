@@ -14,7 +14,7 @@ import {
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
-import { isLimitReply } from "../shard/metering/limit-replies.ts";
+import { isFurtherLimit, isLimitReply } from "../shard/metering/limit-replies.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { Consistency } from "../shard/shard-api.ts";
@@ -115,7 +115,7 @@ export class ScriptCall implements CommandContext {
   refuse(text: string): void {
     if (this.settled) return;
     this.errorText = text;
-    this.exceedsLimit ||= text === STRING_TOO_LONG;
+    this.exceedsLimit ||= text === STRING_TOO_LONG || isFurtherLimit(text, this.shardApi);
     this.settled = true;
   }
 
@@ -132,7 +132,7 @@ export class ScriptCall implements CommandContext {
 
   reply(value: Reply): void {
     if (value instanceof ErrorReply) {
-      this.exceedsLimit ||= isLimitReply(value);
+      this.exceedsLimit ||= isLimitReply(value, this.shardApi);
       this.refuse(faultText(value));
       return;
     }

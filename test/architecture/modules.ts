@@ -210,6 +210,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",
   "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
   "src/shard/legacy/script-members.ts": "src/shard/execution/effort.ts",
+  "src/shard/legacy/estimated-dry-run.ts": "src/shard/transactions/dry-run.ts",
   "src/shard/legacy/budgets.ts": "src/shard/metering/entry-meter.ts",
 });
 

@@ -90,7 +90,7 @@ export const HRANDFIELD = defineCommand({
   ...inSteps(drawnCount, function* (context) {
     const { args } = context;
     const withValues = args.length > 3;
-    const count = args.length === 2 ? null : drawCount(context.arg(2), withValues);
+    const count = args.length === 2 ? null : drawCount(context.arg(2), withValues, context);
     if (count instanceof ErrorReply) return count;
     if (args.length > 4 || (withValues && context.arg(3).toUpperCase() !== "WITHVALUES")) return SYNTAX_ERROR;
     const found = context.find(context.arg(1), hashKind);
@@ -127,7 +127,7 @@ function sizeOfHash(context: ShardContext): number {
 
 /** How many fields HRANDFIELD will draw or pass, at most. */
 function drawnCount(context: ShardContext): number {
-  const count = context.args.length > 2 ? drawCount(context.arg(2), false) : 1;
+  const count = context.args.length > 2 ? drawCount(context.arg(2), false, context) : 1;
   if (count instanceof ErrorReply) return 0;
   const hash = context.find(context.arg(1), hashKind);
   if (hash === undefined || hash instanceof ErrorReply) return Math.max(0, -count);

@@ -6,7 +6,7 @@ import { unreachable } from "../../base/assert.ts";
 import { firstRelease } from "../../base/cluster-version.ts";
 import { withoutMarks } from "../../base/databases.ts";
 import type { CremaError, CremaErrorCode } from "../../base/errors.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { KEY_BYTES_MAX, SCRIPT_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { ErrorReply } from "../../shard/reply.ts";
 
 export const NOT_AN_INTEGER = "ERR value is not an integer or out of range";
@@ -113,6 +113,10 @@ export function channelTooLong(bytes: number): string {
 
 export function valueTooLarge(bytes: number): string {
   return `ERR a value of ${bytes} bytes is too large: at most ${VALUE_BYTES_MAX} are allowed`;
+}
+
+export function libraryTooLarge(bytes: number): string {
+  return `ERR a library of ${bytes} bytes is too large: at most ${SCRIPT_BYTES_MAX} are allowed`;
 }
 
 /** Whether `text` refuses a string for its size, which Redis would mostly accept. */

@@ -5,12 +5,14 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { shardId } from "../../base/ids.ts";
+import { SCRIPT_BYTES_MAX } from "../../base/limits.ts";
 import { dumpOfLibraries, librariesFrom } from "../../rdb/libraries-dump.ts";
 import type { ChangeLibrariesOp } from "../../shard/ops/functions.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { CommandContext } from "../command-context.ts";
 import type { Subcommands } from "../command-spec.ts";
 import { defineCommand, NO_KEYS } from "../define-command.ts";
+import { libraryTooLarge } from "../replies/error-text.ts";
 import { bulkForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
 import { allShards, gather } from "../shared/scatter-gather.ts";
@@ -108,6 +110,12 @@ function change(
 ): void {
   const { shardApi, timeoutMs } = context;
   const command = { type: "change-libraries", removed: [], added: [], replaces: false, ...wanted } as const;
+  // No log entry can carry a larger source.
+  const oversized = command.added.find(({ length }) => length > SCRIPT_BYTES_MAX);
+  if (oversized !== undefined) {
+    context.refuse(libraryTooLarge(oversized.length));
+    return;
+  }
   const shards = allShards(shardApi);
   const transact = transactOf(context);
   if (transact === null) {

@@ -212,7 +212,7 @@ export const SRANDMEMBER = defineCommand({
   since: SINCE.collections,
   ...inSteps(drawnCount, function* (context) {
     if (context.args.length > 3) return SYNTAX_ERROR;
-    const count = context.args.length === 2 ? null : drawCount(context.arg(2), false);
+    const count = context.args.length === 2 ? null : drawCount(context.arg(2), false, context);
     if (count instanceof ErrorReply) return count;
     const set = context.find(context.arg(1), setKind);
     if (set instanceof ErrorReply) return set;
@@ -250,7 +250,7 @@ function poppedCount(context: ShardContext): number {
 
 /** How many members SRANDMEMBER will draw; 0 if it will refuse. */
 function drawnCount(context: ShardContext): number {
-  const count = context.args.length === 3 ? drawCount(context.arg(2), false) : 1;
+  const count = context.args.length === 3 ? drawCount(context.arg(2), false, context) : 1;
   if (count instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, sizeOfFirst(context));
 }

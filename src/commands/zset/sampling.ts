@@ -34,7 +34,7 @@ export const ZRANDMEMBER = defineCommand({
   ...inSteps(drawnCount, function* (context) {
     const { args } = context;
     const withScores = args.length > 3;
-    const count = args.length === 2 ? null : drawCount(context.arg(2), withScores);
+    const count = args.length === 2 ? null : drawCount(context.arg(2), withScores, context);
     if (count instanceof ErrorReply) return count;
     if (args.length > 4 || (withScores && context.arg(3).toUpperCase() !== "WITHSCORES")) return SYNTAX_ERROR;
     const set = context.find(context.arg(1), sortedSetKind);
@@ -69,7 +69,7 @@ export const ZSCAN = defineCommand({
 
 /** How many members ZRANDMEMBER will draw, at most. */
 function drawnCount(context: ShardContext): number {
-  const count = context.args.length > 2 ? drawCount(context.arg(2), false) : 1;
+  const count = context.args.length > 2 ? drawCount(context.arg(2), false, context) : 1;
   const set = context.find(context.arg(1), sortedSetKind);
   if (count instanceof ErrorReply || set === undefined || set instanceof ErrorReply) return 0;
   return count < 0 ? -count : Math.min(count, set.size);

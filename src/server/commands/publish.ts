@@ -1,9 +1,9 @@
 /** PUBLISH and SPUBLISH: a message to everybody in the cluster who listens. */
 
 import { SINCE } from "../../base/cluster-version.ts";
-import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
-import { channelTooLong } from "../../commands/replies/error-text.ts";
+import { channelTooLong, valueTooLarge } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { ChannelKind } from "../../pubsub/topic-table.ts";
 import type { ServerCommand } from "../command-table.ts";
@@ -12,6 +12,11 @@ import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to a channel.");
 export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Posts a message to a shard channel.");
+
+function refusalOfSize([, channel = "", text = ""]: readonly string[]): string | null {
+  if (channel.length > KEY_BYTES_MAX) return channelTooLong(channel.length);
+  return text.length > VALUE_BYTES_MAX ? valueTooLarge(text.length) : null;
+}
 
 function publishingSpec(name: string, kind: ChannelKind, summary: string): ServerCommand {
   return defineCommand<Request>({
@@ -29,14 +34,10 @@ function publishingSpec(name: string, kind: ChannelKind, summary: string): Serve
     syntax: "channel message",
     summary,
     differences: `Counts the [subscriptions of the whole cluster](../guides/messages.md#the-reply-to-publish). A channel name has at most 65,535 bytes, a message at most 16 MiB.${kind === "shard-channel" ? " Any node accepts any shard channel." : ""}`,
+    refusedInMulti: refusalOfSize,
     run(request) {
-      const channel = request.arg(1);
-      const text = request.arg(2);
-      if (channel.length > KEY_BYTES_MAX) {
-        request.refuse(channelTooLong(channel.length));
-        return;
-      }
-      if (!request.valueFits(text)) return;
+      const [channel, text, refusal] = [request.arg(1), request.arg(2), refusalOfSize(request.args)];
+      if (refusal !== null) return request.refuse(refusal);
       const { services, subscriber } = request.client;
       // What the client publishes to itself comes behind the answer; in a transaction, behind that of EXEC.
       const line = request instanceof QueuedRequest ? undefined : subscriber?.line;

@@ -7,7 +7,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { isSizeLimit } from "../../commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
-import { rolledBack } from "../../shard/metering/limit-replies.ts";
+import { isFurtherLimit, rolledBack } from "../../shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../shard/shard-api.ts";
 import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
@@ -49,12 +49,10 @@ export class Execution implements RequestOwner, ReplySink {
       client.tracking?.starts(request, this.#exec);
       run(request);
       bytes += request.argumentBytes;
-      if (
-        request.errorText !== null &&
-        isSizeLimit(request.errorText) &&
-        client.shardApi.allows(SINCE.atomicLimits)
-      ) {
-        this.#exec.reply(rolledBack(request.errorText));
+      const text = request.errorText;
+      if (text === null || !client.shardApi.allows(SINCE.atomicLimits)) continue;
+      if (isSizeLimit(text) || isFurtherLimit(text, client.shardApi)) {
+        this.#exec.reply(rolledBack(text));
         return;
       }
     }

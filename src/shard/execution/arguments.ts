@@ -1,5 +1,6 @@
 /** Arguments of calls, read as strictly as Redis reads them, and its refusals of those that are none. */
 
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { parseDouble } from "../../base/double-text.ts";
 import { parseInt64 } from "../../base/integer-text.ts";
 import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
@@ -31,14 +32,18 @@ export const MEMBERS_AT_ONCE_MAX = 1_000_000;
 export const TOO_MANY_MEMBERS = refusal(
   `ERR one command takes up to ${MEMBERS_AT_ONCE_MAX} members at once: use HSCAN, SSCAN, ZSCAN, or ranges`,
 );
+const TOO_MANY_DRAWS = refusal(
+  `${OUT_OF_RANGE.text}: one command draws up to ${MEMBERS_AT_ONCE_MAX} members`,
+);
 
 /** How many random members are wanted; negative: with repetition. `doubled`: each is told with its value. */
-export function drawCount(text: string, doubled: boolean): number | ErrorReply {
+export function drawCount(text: string, doubled: boolean, gate: VersionGate): number | ErrorReply {
   const count = integerArgument(text);
   if (count instanceof ErrorReply) return count;
   if (text === INT64_MIN) return BELOW_RANGE;
   const isTooMany = doubled && Math.abs(Number(text)) > Number(INT64_MAX) / 2;
-  return isTooMany || count < -MEMBERS_AT_ONCE_MAX ? OUT_OF_RANGE : count;
+  if (!isTooMany && count >= -MEMBERS_AT_ONCE_MAX) return count;
+  return isTooMany || !gate.allows(SINCE.completeRollback) ? OUT_OF_RANGE : TOO_MANY_DRAWS;
 }
 
 /** Whether an answer may hold `texts`. Who removes what it answers must ask before: a larger answer is lost on its way. */

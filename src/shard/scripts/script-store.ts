@@ -47,6 +47,13 @@ export class ScriptStore {
     }
   }
 
+  copy(): ScriptStore {
+    const copy = new ScriptStore();
+    for (const [name, source] of this.#sources) copy.#sources.set(name, source);
+    copy.#bytes = this.#bytes;
+    return copy;
+  }
+
   clear(): void {
     this.#sources.clear();
     this.#bytes = 0;

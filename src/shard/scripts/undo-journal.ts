@@ -28,6 +28,7 @@ export class UndoJournal implements ShardObserver {
   /** A flush replaces the keyspace. Later changes need no record, because a rollback discards the new one. */
   readonly #keyspace: Keyspace;
   readonly #libraries: ShardState["libraries"];
+  readonly #scripts: ShardState["scripts"];
   readonly #revision: number;
   readonly #rollBackObservers: () => void;
   /** null: the key was absent. */
@@ -36,11 +37,12 @@ export class UndoJournal implements ShardObserver {
   /** The creation revision at which the last walk over the keys ended. */
   #walkedTo = 0;
 
-  /** Starts to record. */
-  constructor(shard: ShardState) {
+  /** Starts to record. `restoresScripts`: changes of the script cache are undone too, at the price of a copy. */
+  constructor(shard: ShardState, restoresScripts = false) {
     this.#shard = shard;
     this.#keyspace = shard.keyspace;
     this.#libraries = shard.libraries;
+    this.#scripts = restoresScripts ? shard.scripts.copy() : shard.scripts;
     this.#revision = shard.revision;
     this.#rollBackObservers = shard.observers.savepoint();
     shard.observers.add(this);
@@ -89,6 +91,7 @@ export class UndoJournal implements ShardObserver {
     shard.observers.remove(this);
     shard.keyspace = this.#keyspace;
     shard.libraries = this.#libraries;
+    shard.scripts = this.#scripts;
     for (const [key, before] of this.#before) restore(shard.keyspace, key, before);
     this.#rollBackObservers();
     for (let revision = this.#revision + 1; revision <= shard.revision; revision++) {

@@ -1,84 +1,56 @@
 /**
- * Finds out, before a cross-shard transaction is decided, whether one of its parts would exceed a limit: afterwards no shard can undo it. A part
- * that is large enough for that runs on copies of its keys. It reads only replicated state, so all replicas vote alike.
+ * Finds out whether steps would exceed a limit, before a cross-shard transaction is decided: afterwards no shard can undo its part.
+ * The steps run on the shard itself and are rolled back, so the dry run meets every limit that the real one would.
  */
 
-import { plainBytesOf } from "../../store/value-table.ts";
-import { copyOfKey } from "../cross-shard/key-copy.ts";
-import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
-import { checkedCommand } from "../execution/command-table.ts";
-import { priceOf } from "../execution/run-command.ts";
-import { ShardContext } from "../execution/shard-context.ts";
-import { amplifies } from "../metering/amplifiers.ts";
-import { isLimitReply } from "../metering/limit-replies.ts";
-import { ErrorReply, type Reply } from "../reply.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import { exceededLimitOnCopies } from "../legacy/estimated-dry-run.ts";
+import { exceededLimitIn } from "../metering/limit-replies.ts";
+import { leaseTakenBy } from "../ops/set.ts";
+import type { Reply } from "../reply.ts";
+import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
-import { isBounded } from "./journaling.ts";
-import { carryStep, keysOfSteps, runSteps, type Step } from "./step.ts";
+import { reachesNoLimit, undoableCount, usesScriptCache } from "./journaling.ts";
+import { runSteps, type Step } from "./step.ts";
 
-/** Steps that handle no more than this in total are far from all limits. */
-const HARMLESS_BYTES_MAX = 4 * 1024 * 1024;
-const BYTES_PER_PRICED_STEP = 64;
+/** Every shard gets these steps. Alone, each succeeds on all shards or on none. */
+const IDENTICAL_ON_ALL_SHARDS: ReadonlySet<string> = new Set([
+  "change-libraries",
+  "clear-all",
+  "clear-database",
+  "forget-scripts",
+  "swap-databases",
+]);
 
-/** The error of the first limit that `steps` would exceed, or null. Steps behind a write to the whole shard are not examined. */
-export function exceededLimitOf(shard: ShardState, steps: readonly Step[]): Reply {
-  if (!mayExceedLimit(shard, steps)) return null;
-  const { commands, runner, keyspace, entry } = shard;
-  const nowMs = shard.epochMs + Math.floor(shard.machineTimeMs);
-  const scratch = createScratch(
-    { commands, runner, onProgress: shard.options.onProgress },
-    nowMs,
-    entry.rules.version,
-  );
-  const keyed: Step[] = [];
-  for (const step of steps) {
-    const keys = keysOfSteps([step], commands);
-    if (keys === null && step.command !== null) break;
-    if (keys !== null) keyed.push(step);
-    for (const key of keys ?? [])
-      if (!scratch.keyspace.has(key)) loadCopy(scratch, key, copyOfKey(shard, key, null));
-  }
-  scratch.beginEntry({
-    ...entry.rules,
-    bytesMax: entry.rules.bytesMax - shard.accountedBytes + scratch.accountedBytes,
-    keysMax: entry.rules.keysMax - keyspace.size + scratch.keyspace.size,
-  });
-  return runSteps(scratch, keyed, 0).find(isLimitReply) ?? null;
+/** The error of the first limit that a part would exceed, or null. `checksLimits`: see `PartOptions`. */
+export function exceededLimitOfPart(
+  shard: ShardState,
+  steps: readonly Step[],
+  checksLimits: boolean,
+  index: number,
+): Reply {
+  if (!shard.entry.allows(SINCE.completeRollback))
+    return checksLimits ? exceededLimitOnCopies(shard, steps) : null;
+  // Cross-shard execution has checked the steps that it replays.
+  const isUnchecked = ({ command, seed }: Step): boolean =>
+    command !== null && command.type !== "hold" && seed === undefined;
+  if (!(checksLimits || steps.some(isUnchecked)) || reachesNoLimit(shard, steps)) return null;
+  if (steps.length === 1 && IDENTICAL_ON_ALL_SHARDS.has(steps[0]?.command?.type ?? "")) return null;
+  shard.entryMeter.beginAccepted();
+  return dryRun(shard, steps, index);
 }
 
-function mayExceedLimit(shard: ShardState, steps: readonly Step[]): boolean {
-  if (steps.every(isBounded)) return false;
-  /** By key: its stored size, and what earlier steps have sent to it. */
-  const sizes = new Map<string, number>();
-  let handledBytes = 0;
-  for (const step of steps) {
-    if (step.command !== null && amplifies(step.command, shard.commands)) return true;
-    const keys: string[] = [];
-    let sentBytes = 0;
-    const value = ({ length }: string): void => {
-      sentBytes += length;
-    };
-    carryStep(step, { key: (key) => keys.push(key), value }, shard.commands);
-    const isCounted = !isBounded(step);
-    for (const key of keys) {
-      const bytes = sentBytes + (sizes.get(key) ?? storedBytesOf(shard, key));
-      sizes.set(key, bytes);
-      if (isCounted) handledBytes += bytes;
-    }
-    if (isCounted) handledBytes += priceOfCall(shard, step) * BYTES_PER_PRICED_STEP;
-    if (handledBytes > HARMLESS_BYTES_MAX) return true;
-  }
-  return false;
-}
-
-function storedBytesOf({ keyspace }: ShardState, key: string): number {
-  const entry = keyspace.get(key);
-  return entry === undefined ? 0 : entry.isString ? entry.valueBytes : plainBytesOf(entry.value);
-}
-
-function priceOfCall(shard: ShardState, { command, query }: Step): number {
-  const call = command ?? query;
-  if (call?.type !== "call") return 0;
-  const spec = checkedCommand(shard.commands, call.args);
-  return spec instanceof ErrorReply ? 0 : priceOf(spec, new ShardContext(shard, call, false));
+/** Runs and undoes `steps`, as far as a journal can. Returns the error of the first limit, or null. */
+export function dryRun(shard: ShardState, steps: readonly Step[], index: number): Reply {
+  // The journal does not record the lock table.
+  const takesLease = ({ command }: Step): boolean =>
+    command?.type === "set" && leaseTakenBy(command) !== null;
+  const tried = steps.slice(0, undoableCount(shard, steps)).filter((step) => !takesLease(step));
+  const { hits, misses, expirations } = shard;
+  const journal = new UndoJournal(shard, tried.some(usesScriptCache));
+  const replies = runSteps(shard, tried, index);
+  journal.rollBack();
+  Object.assign(shard, { hits, misses, expirations });
+  shard.entryMeter.beginAccepted();
+  return exceededLimitIn(replies, shard.entry);
 }

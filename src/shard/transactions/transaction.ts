@@ -8,11 +8,12 @@ import { type Growth, NO_GROWTH } from "../growth.ts";
 import { watchedExpiryOf } from "../key-lookup.ts";
 import type { LogOpSpec, Payload } from "../log-op-spec.ts";
 import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
-import { isLimitReply } from "../metering/limit-replies.ts";
+import { exceededLimitIn, isLimitReply } from "../metering/limit-replies.ts";
 import { needsOtherShards, type Reply } from "../reply.ts";
 import { UndoJournal } from "../scripts/undo-journal.ts";
 import type { ShardState } from "../shard-state.ts";
-import { needsJournal } from "./journaling.ts";
+import { dryRun } from "./dry-run.ts";
+import { changesScriptCache, needsJournal, undoableCount } from "./journaling.ts";
 import {
   carryStep,
   growthOfStep,
@@ -85,11 +86,17 @@ export const transactionOp: LogOpSpec<TransactionOp> = {
 
 /** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
 function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
-  const journal = new UndoJournal(shard);
+  const { entry } = shard;
+  const isComplete = entry.allows(SINCE.completeRollback);
+  if (isComplete && undoableCount(shard, steps) < steps.length)
+    return dryRun(shard, steps, index) ?? runSteps(shard, steps, index);
+  const journal = new UndoJournal(shard, isComplete && steps.some(changesScriptCache));
   const replies = runSteps(shard, steps, index);
-  const isAtomic = shard.entry.allows(SINCE.atomicLimits);
-  const failure = replies.find((reply) => needsOtherShards(reply) || (isAtomic && isLimitReply(reply)));
-  if (failure === undefined) journal.commit();
+  const isAtomic = entry.allows(SINCE.atomicLimits);
+  const failure =
+    replies.find((reply) => needsOtherShards(reply) || (isAtomic && isLimitReply(reply, entry))) ??
+    (isComplete ? exceededLimitIn(replies, entry) : null);
+  if (failure === null) journal.commit();
   else journal.rollBack();
   return failure ?? replies;
 }
@@ -97,12 +104,20 @@ function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
 /** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated, or checked. */
 export function runCommittedPart(shard: ShardState, part: Part, index: number, isChecked = false): Reply[] {
   shard.entryMeter.beginAccepted(shard.mayOverfill);
-  if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {
+  const isComplete = shard.entry.allows(SINCE.completeRollback);
+  if (isComplete && isChecked && undoableCount(shard, part.steps) === part.steps.length)
+    shard.entryMeter.reserve(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+  else if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {
     const { bytes, entries } = growthOfPart(shard, part);
     const hasRunDry = isChecked && keysOfSteps(part.steps, shard.commands) !== null;
     shard.entryMeter.reserve(hasRunDry ? Number.POSITIVE_INFINITY : bytes, entries);
   }
-  return runSteps(shard, part.steps, index);
+  // The keys had room at the vote, and other writes may have taken it since.
+  const { mayOverfill } = shard;
+  shard.mayOverfill ||= isComplete;
+  const replies = runSteps(shard, part.steps, index);
+  shard.mayOverfill = mayOverfill;
+  return replies;
 }
 
 export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {

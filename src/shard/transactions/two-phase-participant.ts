@@ -17,7 +17,7 @@ import { logOpSpec } from "../log-op-table.ts";
 import type { HoldOp } from "../ops/hold.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
-import { exceededLimitOf } from "./dry-run.ts";
+import { exceededLimitOfPart } from "./dry-run.ts";
 import { KeyLock, type KeyLocks } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
 import { NO_PART_OPTIONS, type StagedRef } from "./part-options.ts";
@@ -239,7 +239,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   /** It is the turn of `claim`: its keys are held from now on, unless a condition does not hold. */
   #vote(claim: KeyLock, command: PrepareOp, index: number): Reply {
-    const refusal = this.#refusalOf(command);
+    const refusal = this.#refusalOf(command, index);
     if (refusal === null) {
       claim.heldSinceMs = this.#shard.machineTimeMs;
       this.#shard.observers.prepared(command.id);
@@ -255,11 +255,11 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   /** `VOTE.no` or the error of a limit; null if the part can be applied. */
-  #refusalOf(command: PrepareOp | CommitOp): Reply {
+  #refusalOf(command: PrepareOp | CommitOp, index: number): Reply {
     const { staged, checksLimits } = command.options ?? NO_PART_OPTIONS;
     if (staged !== null && !this.#staged.isComplete(staged)) return VOTE.no;
     if (!conditionsHold(this.#shard, command)) return VOTE.no;
-    return checksLimits ? exceededLimitOf(this.#shard, command.steps) : null;
+    return exceededLimitOfPart(this.#shard, command.steps, checksLimits, index);
   }
 
   #end({ id, commits }: EndOp, index: number): Reply {
@@ -360,7 +360,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #commit(session: number, sequence: number, command: CommitOp, index: number): Reply {
-    const refusal = this.#refusalOf(command);
+    const refusal = this.#refusalOf(command, index);
     if (refusal !== null) return refusal === VOTE.no ? null : refusal;
     const { participants } = command;
     const decision: DecisionRecord = {

@@ -1,6 +1,6 @@
 /**
  * Scripts that move an amount from a declared key to an undeclared one, alone and inside transactions over several shards, while other
- * transactions and reads claim the same shards. Checks that no script is half applied, that a transaction without conditions never resolves null,
+ * transactions and reads claim the same shards. Checks that no script or transaction is half applied, that a transaction without conditions never resolves null,
  * and that a snapshot for a backup holds each transaction that was acknowledged before it.
  */
 import { CremaError } from "../../base/errors.ts";
@@ -8,6 +8,7 @@ import type { Random } from "../../base/random.ts";
 import { sha1 } from "../../base/sha1.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import { atReadBarrier } from "../../replica/read-barrier.ts";
+import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
 import type { RunScriptOp } from "../../shard/ops/scripts.ts";
 import type { TransactionStep } from "../../shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
@@ -47,12 +48,13 @@ export class ScriptWorkload implements CheckedWorkload {
 
   draw(random: Random): ProgramStep {
     const [tag = "", otherTag = ""] = random.shuffle([...TAGS]);
-    const choice = random.nextBelow(10);
+    const choice = random.nextBelow(11);
     const source = random.nextBelow(5) === 0 ? OVERSIZED_MOVE : MOVE;
     if (choice < 3) return (program) => runScript(program, tag, source);
     if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag], source);
     if (choice < 6) return async ({ cache }) => void (await outcomeOf(cache.consistentGet(`${tag}to`)));
     if (choice < 7) return async (program) => void (await outcomeOf(this.#audit(program)));
+    if (choice < 8) return (program) => exceedLimit(program, tag, otherTag);
     const counters = random.shuffle([...COUNTERS]).slice(0, 3);
     return (program) => this.#count(program, counters);
   }
@@ -112,6 +114,16 @@ async function runScript(program: Program, tag: string, source: string): Promise
 async function runScriptsTogether(program: Program, tags: readonly string[], source: string): Promise<void> {
   const steps = tags.map((tag) => moveStep(program, tag, source));
   await outcomeOf(program.source.cache.transactionWith([], steps, { timeoutMs: TIMEOUT_MS }));
+}
+
+/** Takes an amount from `tag`, in a transaction whose step on `otherTag` is refused for its number of members. */
+async function exceedLimit({ source: { router } }: Program, tag: string, otherTag: string): Promise<void> {
+  const args = ["SRANDMEMBER", `${otherTag}set`, `${-MEMBERS_AT_ONCE_MAX - 1}`];
+  const steps: TransactionStep[] = [
+    { shard: router.shardOf(tag), command: { type: "increment", key: `${tag}from`, by: -1 }, query: null },
+    { shard: router.shardOf(otherTag), command: null, query: { type: "call", args } },
+  ];
+  await outcomeOf(promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink)));
 }
 
 function moveStep(

@@ -7,7 +7,7 @@ import { sha1 } from "../../../src/base/sha1.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
 import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { type EntryRules, UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
+import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "../../../src/shard/current-entry.ts";
 import type { LogOp } from "../../../src/shard/log-op.ts";
 import { FAULTS, type Reply } from "../../../src/shard/reply.ts";
 import type { SingleOp } from "../../../src/shard/transactions/step.ts";
@@ -22,8 +22,8 @@ const order = { ...SCRIPT_ORDER, keys: ["from"], shard: 0, shardCount: 1 };
 const script = { type: "run-script", source: MOVE, order: { ...order, name: sha1(MOVE) } } as const;
 const increment = (key: string): SingleOp => ({ type: "increment", key, by: 1 });
 
-function openShard(limits: EntryRules) {
-  const machine = new CacheMachine({}, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
+function openShard(limits: EntryRules, options = {}) {
+  const machine = new CacheMachine(options, null, new LuaScripts(() => shardId(0)), SHARD_COMMANDS);
   let index = 0;
   const run = (command: LogOp): { value: Reply | undefined } => {
     const [reply] = machine.apply(
@@ -105,4 +105,27 @@ it.each([
   const waiting = run(prepare(2, increment("key")));
   run(end(2, false));
   expect(waiting.value).toBe(vote);
+});
+
+describe("at the limit on the keys of a shard", () => {
+  it("a part that would add a key is refused before the decision", () => {
+    const { run } = openShard(NEWEST_RULES, { keysMax: 1 });
+    run(increment("first"));
+    expect(run(prepare(1, increment("second"))).value).toBe(FAULTS["shard-full"]);
+  });
+
+  it("a prepared part is applied although other writes have filled the shard", () => {
+    const { run, get } = openShard(NEWEST_RULES, { keysMax: 1 });
+    for (const command of [prepare(1, increment("prepared")), increment("other"), end(1)]) run(command);
+    expect([get("prepared"), get("other")]).toEqual(["1", "1"]);
+  });
+
+  it("cluster version 4 refuses the step after the decision", () => {
+    const { run } = openShard(unlimitedRules(4), { keysMax: 1 });
+    run(increment("first"));
+    expect([run(prepare(1, increment("second"))).value, run(end(1)).value]).toEqual([
+      VOTE.yes,
+      [FAULTS["shard-full"]],
+    ]);
+  });
 });

@@ -25,6 +25,19 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scripts"],
   },
   {
+    name: "part-skips-its-dry-run",
+    what: "A cross-shard transaction commits although one of its shards refuses a step at a limit.",
+    edits: [
+      {
+        file: "src/shard/transactions/dry-run.ts",
+        find: "  return dryRun(shard, steps, index);",
+        replace: "  return null;",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
     name: "trial-commits-at-a-limit",
     what: "Cross-shard execution commits what a script wrote before it exceeded a limit.",
     edits: [

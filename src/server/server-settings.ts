@@ -46,6 +46,18 @@ interface Changeable {
   readonly set: (value: number) => void;
 }
 
+function integerProperty<Key extends string>(
+  owner: Record<NoInfer<Key>, number>,
+  key: Key,
+  least: number,
+  most = Number.MAX_SAFE_INTEGER,
+): Changeable {
+  const set = (value: number): void => {
+    owner[key] = value;
+  };
+  return { least, most, get: () => owner[key], set };
+}
+
 /** A text that may change while the door is open. */
 interface ChangeableText {
   readonly get: () => string;
@@ -100,28 +112,8 @@ export class ServerSettings {
     this.#clientsPossible = clientsPossible;
     this.#changeable = new Map<string, Changeable>([
       ...this.encodings.changeable(),
-      [
-        "maxclients",
-        {
-          least: 1,
-          most: MAX_CLIENTS_MAX,
-          get: () => this.maxClients,
-          set: (clients) => {
-            this.maxClients = clients;
-          },
-        },
-      ],
-      [
-        "max-entries",
-        {
-          least: 0,
-          most: Number.MAX_SAFE_INTEGER,
-          get: () => tuning.maxEntries,
-          set: (entries) => {
-            tuning.maxEntries = entries;
-          },
-        },
-      ],
+      ["maxclients", integerProperty(this, "maxClients", 1, MAX_CLIENTS_MAX)],
+      ["max-entries", integerProperty(tuning, "maxEntries", 0)],
       [
         "latency-monitor-threshold",
         {
@@ -133,50 +125,10 @@ export class ServerSettings {
           },
         },
       ],
-      [
-        "repl-ping-replica-period",
-        {
-          least: 1,
-          most: Number.MAX_SAFE_INTEGER,
-          get: () => this.replicas.pingSeconds,
-          set: (seconds) => {
-            this.replicas.pingSeconds = seconds;
-          },
-        },
-      ],
-      [
-        "slowlog-log-slower-than",
-        {
-          least: -1,
-          most: Number.MAX_SAFE_INTEGER,
-          get: () => slowLog.slowerThanMicros,
-          set: (micros) => {
-            slowLog.slowerThanMicros = micros;
-          },
-        },
-      ],
-      [
-        "slowlog-max-len",
-        {
-          least: 0,
-          most: SLOW_REQUESTS_KEPT_MAX,
-          get: () => slowLog.keptMax,
-          set: (entries) => {
-            slowLog.keptMax = entries;
-          },
-        },
-      ],
-      [
-        "tracking-table-max-keys",
-        {
-          least: 0,
-          most: Number.MAX_SAFE_INTEGER,
-          get: () => trackingTable.keysMax,
-          set: (keys) => {
-            trackingTable.keysMax = keys;
-          },
-        },
-      ],
+      ["repl-ping-replica-period", integerProperty(this.replicas, "pingSeconds", 1)],
+      ["slowlog-log-slower-than", integerProperty(slowLog, "slowerThanMicros", -1)],
+      ["slowlog-max-len", integerProperty(slowLog, "keptMax", 0, SLOW_REQUESTS_KEPT_MAX)],
+      ["tracking-table-max-keys", integerProperty(trackingTable, "keysMax", 0)],
     ]);
     this.#texts = new Map<string, ChangeableText>([
       [

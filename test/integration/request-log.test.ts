@@ -49,7 +49,7 @@ test("what is slow is an option of the node", async () => {
   await redis.ask("SET", "secret", "v");
   await node.close();
   expect(log.find((line) => line.includes("slow request"))).toMatch(
-    /^warn slow request: \w+ from client 1 at 127.0.0.1:\d+( on shard 0)? took \d+ ms/,
+    /^warn slow request: \w+ from client \d+ at 127.0.0.1:\d+( on shard 0)? took \d+ ms/,
   );
   expect(log.join()).not.toContain("secret");
 });

@@ -20,7 +20,8 @@ export const CONFIG = defineCommand<Request>({
   flags: ["admin", "noscript", "loading", "stale"],
   keys: NO_KEYS,
   family: "server",
-  order: "free",
+  // A change of the cluster takes time, and later requests must see it.
+  order: "alone",
   group: "server",
   syntax: "",
   summary: "A container for server configuration commands.",
@@ -89,7 +90,9 @@ function setParameters(request: Request): void {
     ),
   );
   const isShared = changes.size > 0;
-  const refusal = isShared ? settings.check(wanted) : settings.apply(wanted);
+  // The later commands of a transaction do not wait for the cluster, so this node changes at once.
+  const isInTransaction = request.shardApi.transact === null;
+  const refusal = isShared && !isInTransaction ? settings.check(wanted) : settings.apply(wanted);
   if (refusal !== null) request.refuse(refusal);
   else if (isShared) {
     changeCluster(

@@ -84,6 +84,14 @@ it("CONFIG SET holds on all members and on later ones, except for the limits of 
   }
 });
 
+it("CONFIG SET takes effect before the next request of a pipeline or a transaction", async () => {
+  const one = await connect(nodes[0]);
+  const set = (length) => [`CONFIG SET slowlog-max-len ${length}`, "CONFIG GET slowlog-max-len"];
+  expect(await Promise.all(set(7).map(one))).toEqual(["OK", ["slowlog-max-len", "7"]]);
+  const replies = await Promise.all(["MULTI", ...set(8), "EXEC"].map(one));
+  expect(replies.at(-1)).toEqual(["OK", ["slowlog-max-len", "8"]]);
+});
+
 it("clients that ask for a replica read from one", async () => {
   const sentinels = [nodes[0].sentinelAddress];
   const primary = ioredis({ name, sentinels });

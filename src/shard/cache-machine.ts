@@ -58,7 +58,6 @@ import { stateDigest } from "./snapshot/state-digest.ts";
 import { ShardSplitter } from "./split/shard-splitter.ts";
 import type { CacheStatistics } from "./statistics.ts";
 import { KeyLocks } from "./transactions/key-locks.ts";
-import { keysOf } from "./transactions/keys-of.ts";
 import { runStep, type Step } from "./transactions/step.ts";
 import { type PendingTransactions, TwoPhaseParticipant } from "./transactions/two-phase-participant.ts";
 
@@ -232,11 +231,14 @@ export class CacheMachine {
     return query.type === "call" ? IncrementalQuery.begin(this.#shard, query, nowMs) : null;
   }
 
-  /** Whether `query` concerns keys that an undecided transaction claims: then its answer has to wait, behind an `ask`. */
+  /** @see TwoPhaseParticipant.blocksQuery */
   hasToWait(query: Query): boolean {
-    const { claims } = this.#transactions;
-    if (claims.count === 0 || querySpec(query).ignoresKeyLocks === true) return false;
-    return claims.blocks(keysOf({ type: "ask", query }, this.commands));
+    return this.#transactions.blocksQuery(query);
+  }
+
+  /** Whether a write of `key` would have to wait. */
+  isLocked(key: string): boolean {
+    return this.#transactions.claims.blocks([key]);
   }
 
   /** @see copyOfKey */

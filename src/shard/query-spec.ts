@@ -26,6 +26,8 @@ export interface QuerySpec<Query extends { readonly type: string }> {
   readonly uses: boolean;
   /** It never waits behind a transaction. */
   readonly ignoresKeyLocks?: true;
+  /** It names no key because it reads none, so it waits only for locks on the whole shard. */
+  readonly readsNoKey?: true;
   /** Writes the fields behind the tag. */
   readonly write: (writer: FieldWriter, query: Query) => void;
   readonly read: (reader: FieldReader) => Query;

@@ -5,6 +5,7 @@
 
 import { unreachable } from "../base/assert.ts";
 import { NAME_BYTES_MAX } from "../base/databases.ts";
+import { readKeys, writeKeys } from "../base/field-codec.ts";
 import type { ShardId } from "../base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../base/limits.ts";
 import { readWaitRecord, writeWaitRecord } from "../shard/blocking/wait-codec.ts";
@@ -44,6 +45,7 @@ const CLAIM = 64;
 const DECISION = 65;
 const WAIT = 66;
 const STAGED = 67;
+const NARROW_CLAIM = 68;
 const CLOCK = 90;
 /** In front of an entry that has one. */
 const MOMENT = 91;
@@ -135,8 +137,9 @@ function encodeRecord(writer: ByteWriter, record: SnapshotRecord): void {
       encodeReply(writer, record.reply);
       return;
     case "claim":
-      writer.u8(CLAIM);
+      writer.u8(record.foundKeys === undefined ? CLAIM : NARROW_CLAIM);
       encodeClaim(writer, record);
+      if (record.foundKeys !== undefined) writeKeys(writer, record.foundKeys);
       return;
     case "staged":
       writer.u8(STAGED);
@@ -249,6 +252,8 @@ function decodeRecord(reader: ByteReader): SnapshotRecord {
       return { type: "block", keys: reader.varint(), totalKeys: reader.varint(), bytes: reader.bytes() };
     case CLAIM:
       return decodeClaim(reader);
+    case NARROW_CLAIM:
+      return { ...decodeClaim(reader), foundKeys: readKeys(reader) };
     case STAGED:
       return { type: "staged", command: stageOp.read(reader, reader.u8()), untilMs: readTime(reader) };
     case DECISION:

@@ -88,7 +88,7 @@ export class ShardEvictions {
       type: "evict",
       reason: "memory",
       // An entry spares locked keys, so it would be proposed again and again for as long as their transaction lasts.
-      items: items.filter(({ key }) => !cache.hasToWait({ type: "get", key })),
+      items: items.filter(({ key }) => !cache.isLocked(key)),
       ...(volatile === null ? {} : { onlyExpiring: true }),
     });
   }

@@ -152,6 +152,16 @@ export class BlockedClients implements WaitLine, ShardObserver {
     return news;
   }
 
+  keysOf(owner: BootNonce, tickets: readonly number[]): string[] {
+    return (tickets.length === 0 ? this.#ticketsOf(owner) : tickets).flatMap((ticket) => {
+      const name = nameOf(owner, ticket);
+      const args = (this.#waiting.get(name)?.record ?? this.#answered.get(name))?.args;
+      const spec = args && checkedCommand(this.#shard.commands, args);
+      if (args === undefined || spec === undefined || spec instanceof ErrorReply) return [];
+      return keyPositions(spec, args).map((at) => args[at] as string);
+    });
+  }
+
   records(): readonly WaitRecord[] {
     return [...[...this.#waiting.values()].map(({ record }) => record), ...this.#answered.values()];
   }

@@ -40,6 +40,8 @@ export interface WaitLine {
   drop(owner: BootNonce, mayLive: boolean): number;
   /** Tickets that have their answer, or that this shard should know and does not. */
   news(wanted: NewsWanted): number[];
+  /** The keys of the calls with `tickets`; of all calls of `owner` if there are none. */
+  keysOf(owner: BootNonce, tickets: readonly number[]): string[];
   records(): readonly WaitRecord[];
   /** Replaces everything by what a snapshot told. The keys of the shard must be there. */
   restore(records: readonly WaitRecord[]): void;
@@ -51,6 +53,7 @@ export const NOBODY_WAITS: WaitLine = Object.freeze({
   end: () => [],
   drop: () => 0,
   news: () => [],
+  keysOf: () => [],
   records: () => [],
   restore: () => {},
 });

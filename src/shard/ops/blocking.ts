@@ -1,5 +1,6 @@
 /** Log operations that add and remove blocked clients, such as those of BLPOP. */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import type { BootNonce } from "../../base/ids.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
@@ -88,7 +89,7 @@ export const endWaitsOp: LogOpSpec<EndWaitsOp> = {
 
 /**
  * Proposed only by the leader: ends what waits for a node that asks for no news any more, and puts back what was taken for it. Reply: how many calls
- * it were, or null: nothing was done, because transactions are under way. Needs `SINCE.blocking`.
+ * it were, or null: nothing was done, because a transaction locks their keys. Needs `SINCE.blocking`.
  */
 export interface DropWaitsOp {
   readonly type: "drop-waits";
@@ -113,5 +114,10 @@ export const dropWaitsOp: LogOpSpec<DropWaitsOp> = {
   growth: neverGrows,
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply: (shard, { owner, mayLive }) => (shard.claimed.count === 0 ? shard.waits.drop(owner, mayLive) : null),
+  apply(shard, { owner, mayLive }) {
+    const isLocked = shard.entry.allows(SINCE.narrowKeyLocks)
+      ? shard.waits.keysOf(owner, []).some((key) => shard.isClaimed(key))
+      : shard.claimed.count > 0;
+    return isLocked ? null : shard.waits.drop(owner, mayLive);
+  },
 };

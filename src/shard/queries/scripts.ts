@@ -13,6 +13,7 @@ export const knownScriptsQuery: QuerySpec<KnownScriptsQuery> = {
   type: "known-scripts",
   tag: 24,
   uses: false,
+  readsNoKey: true,
   write(writer, { names }) {
     writer.varint(names.length);
     for (const name of names) writer.latin1(name);
@@ -61,6 +62,7 @@ export const librariesQuery: QuerySpec<LibrariesQuery> = {
   type: "libraries",
   tag: 25,
   uses: false,
+  readsNoKey: true,
   write: () => {},
   read: () => ({ type: "libraries" }),
   carry: () => {},

@@ -10,6 +10,7 @@ export const sessionOwnerQuery: QuerySpec<SessionOwnerQuery> = {
   type: "session-owner",
   tag: 153,
   uses: false,
+  readsNoKey: true,
   write: (writer, { id }) => writer.varint(id),
   read: (reader) => ({ type: "session-owner", id: reader.varint() }),
   carry: () => {},

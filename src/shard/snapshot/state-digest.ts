@@ -110,6 +110,7 @@ function hashTransaction(
     hash.number((record.isSettled ? 1 : 0) + (record.isPredicted ? 2 : 0));
     hash.text(record.command.type);
     for (const key of keysOf(record.command, commands) ?? []) hash.text(key);
+    if (record.foundKeys !== undefined) hash.text(JSON.stringify(record.foundKeys));
   } else {
     hash.number(record.sinceMs);
     for (const shard of record.participants) hash.number(shard);

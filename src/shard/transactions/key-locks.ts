@@ -11,12 +11,31 @@ import type { LogOp } from "../log-op.ts";
 import type { Reply } from "../reply.ts";
 import { payloadBytes } from "./keys-of.ts";
 
-export class KeyLock {
-  /** Whose reply it brings; 0 without a session. */
+/** What the keys of a lock follow from. */
+export interface LockRequest {
+  /** Of the command's reply; 0 without a session. */
+  readonly session: number;
+  readonly sequence: number;
+  readonly command: LogOp;
+  /** Set if the command locks the keys that it names and these, although it may use others. @see narrow-locks.ts */
+  readonly foundKeys: readonly string[] | null;
+}
+
+/** A running script has met a key that an earlier lock covers. null: it needs the whole shard. */
+export class KeyConflict {
+  readonly key: string | null;
+
+  constructor(key: string | null) {
+    this.key = key;
+  }
+}
+
+export class KeyLock implements LockRequest {
   readonly session: number;
   readonly sequence: number;
   /** Only {@link KeyLocks.upgrade} changes it, and what follows from it. */
   command: LogOp;
+  foundKeys: readonly string[] | null;
   /** null: all keys of the shard. */
   keys: readonly string[] | null;
   /** Settled before its turn comes, it does nothing then. */
@@ -25,6 +44,8 @@ export class KeyLock {
   heldSinceMs: number | null = null;
   /** The caller may know by now what its steps will answer: they must answer that. */
   isPredicted = false;
+  /** Of a prepared part: the keys that its steps write, once a read has asked. */
+  changedKeys: ReadonlySet<string> | null = null;
   /** Rises with every claim of this replica. */
   order = 0;
   /** Claims before it that must be released first. */
@@ -34,7 +55,8 @@ export class KeyLock {
   bytes: number;
   hasCalls: boolean;
 
-  constructor(session: number, sequence: number, command: LogOp, keys: readonly string[] | null) {
+  constructor({ session, sequence, command, foundKeys }: LockRequest, keys: readonly string[] | null) {
+    this.foundKeys = foundKeys;
     this.session = session;
     this.sequence = sequence;
     this.command = command;
@@ -47,9 +69,12 @@ export class KeyLock {
 export class KeyLocks {
   /** In the order of arrival. */
   #all = new Set<KeyLock>();
-  /** By key, the last claim that names it. */
-  #last = new Map<string, KeyLock>();
-  #lastOnAll: KeyLock | null = null;
+  /** By key, the claims that name it, the oldest first. */
+  #queues = new Map<string, KeyLock[]>();
+  /** The claims on all keys, the oldest first. */
+  #onAll: KeyLock[] = [];
+  /** Set during {@link guard}. */
+  #guarded: { readonly claim: KeyLock | null; conflict: KeyConflict | null } | null = null;
   /** Not blocked any more, and not taken out yet. */
   readonly #free = new Set<KeyLock>();
   #newest = 0;
@@ -63,8 +88,8 @@ export class KeyLocks {
   /** Drops all locks, before a snapshot is restored. */
   clear(): void {
     this.#all.clear();
-    this.#last.clear();
-    this.#lastOnAll = null;
+    this.#queues.clear();
+    this.#onAll = [];
     this.#free.clear();
     this.count = 0;
     this.bytes = 0;
@@ -83,26 +108,87 @@ export class KeyLocks {
 
   /** Whether some claim names `key`. */
   has(key: string): boolean {
-    return this.#last.has(key);
+    return this.#queues.has(key);
   }
 
   /** Whether a command or query on `keys` that came now would have to wait. */
   blocks(keys: readonly string[] | null): boolean {
     if (this.count === 0) return false;
-    return keys === null || this.#lastOnAll !== null || keys.some((key) => this.#last.has(key));
+    return keys === null || this.#onAll.length > 0 || keys.some((key) => this.#queues.has(key));
+  }
+
+  /** Whether a read of `keys` has to wait: some claim on them satisfies `mayChange`, which gets null for all keys of the claim. */
+  blocksRead(
+    keys: readonly string[] | null,
+    mayChange: (claim: KeyLock, key: string | null) => boolean,
+  ): boolean {
+    for (const claim of keys === null ? this.#all : this.#onAll) if (mayChange(claim, null)) return true;
+    return keys?.some((key) => this.#queues.get(key)?.some((claim) => mayChange(claim, key))) === true;
+  }
+
+  /**
+   * Calls `run`, whose scripts are rolled back at the first key that they may not use yet. `claim`: its own, if it has waited. Claims that
+   * wait behind it have had no effect, and are ignored.
+   */
+  guard(claim: KeyLock | null, run: () => Reply): Reply | KeyConflict {
+    const guarded = { claim, conflict: null };
+    this.#guarded = guarded;
+    try {
+      const reply = run();
+      return guarded.conflict ?? reply;
+    } finally {
+      this.#guarded = null;
+    }
+  }
+
+  get isGuarding(): boolean {
+    return this.#guarded !== null;
+  }
+
+  admits(keys: readonly string[] | null): boolean {
+    const guarded = this.#guarded;
+    if (guarded === null) return true;
+    const { claim } = guarded;
+    const isAhead = (other: KeyLock | undefined): boolean =>
+      other !== undefined && (claim === null || other.heldSinceMs !== null || other.order < claim.order);
+    const key = keys === null ? null : keys.find((each) => isAhead(this.#queues.get(each)?.[0]));
+    if (key === undefined || (key === null && claim !== null && this.count === 1)) return true;
+    guarded.conflict ??= new KeyConflict(key);
+    return false;
+  }
+
+  /**
+   * Gives `claim`, which has been taken as free, further keys. It keeps its place among the waiting claims. Those that hold their keys move
+   * to the front: they wait for nothing on this shard, so no cycle can form.
+   */
+  widen(claim: KeyLock, foundKeys: readonly string[] | null, keys: readonly string[] | null): void {
+    claim.foundKeys = foundKeys;
+    claim.keys = keys;
+    const held = [...this.#all].filter(({ heldSinceMs }) => heldSinceMs !== null);
+    const waiting = [...this.#all].filter(({ heldSinceMs }) => heldSinceMs === null);
+    this.clear();
+    for (const each of [...held, ...waiting]) {
+      each.blockers = 0;
+      each.followers.length = 0;
+      this.add(each);
+    }
+    for (const each of waiting) if (each.blockers === 0) this.#free.add(each);
   }
 
   /** Adds the newest claim. It is free if `blockers` is 0. */
   add(claim: KeyLock): void {
-    if (this.#lastOnAll !== null) follow(this.#lastOnAll, claim);
+    const lastOnAll = this.#onAll.at(-1);
+    if (lastOnAll !== undefined) follow(lastOnAll, claim);
     if (claim.keys === null) {
       for (const before of this.#all) follow(before, claim);
-      this.#lastOnAll = claim;
-    } else {
-      for (const key of claim.keys) {
-        const before = this.#last.get(key);
-        if (before !== undefined && before !== claim) follow(before, claim);
-        this.#last.set(key, claim);
+      this.#onAll.push(claim);
+    }
+    for (const key of claim.keys ?? []) {
+      const queue = this.#queues.get(key);
+      if (queue === undefined) this.#queues.set(key, [claim]);
+      else if (queue.at(-1) !== claim) {
+        follow(queue.at(-1) as KeyLock, claim);
+        queue.push(claim);
       }
     }
     claim.order = ++this.#newest;
@@ -118,9 +204,10 @@ export class KeyLocks {
    */
   upgrade(claim: KeyLock, command: LogOp, keys: readonly string[] | null): boolean {
     if (!this.canUpgrade(claim, keys)) return false;
-    for (const key of keys ?? []) if (!this.#last.has(key)) this.#last.set(key, claim);
+    for (const key of keys ?? []) if (!this.#queues.has(key)) this.#queues.set(key, [claim]);
     this.bytes -= claim.bytes;
     claim.command = command;
+    claim.changedKeys = null;
     claim.keys = keys;
     claim.bytes = payloadBytes(command);
     claim.hasCalls = callsIn(command).length > 0;
@@ -134,7 +221,7 @@ export class KeyLocks {
     if (held === null || keys === null) return held === keys;
     const further = new Set(keys);
     for (const key of new Set(held)) if (!further.delete(key)) return false;
-    return ![...further].some((key) => this.#last.has(key));
+    return ![...further].some((key) => this.#queues.has(key));
   }
 
   /** Whoever waited for nobody else is free from now on. */
@@ -146,13 +233,18 @@ export class KeyLocks {
     this.count--;
     this.bytes -= claim.bytes;
     if (claim.hasCalls) this.withCalls--;
-    if (this.#lastOnAll === claim) this.#lastOnAll = null;
-    for (const key of claim.keys ?? []) if (this.#last.get(key) === claim) this.#last.delete(key);
+    if (claim.keys === null) this.#onAll.shift();
+    for (const key of claim.keys ?? []) {
+      const queue = this.#queues.get(key);
+      if (queue?.[0] !== claim) continue;
+      if (queue.length === 1) this.#queues.delete(key);
+      else queue.shift();
+    }
     for (const follower of claim.followers) if (--follower.blockers === 0) this.#free.add(follower);
     if (this.count > 0) return;
     // V8 makes the next table of an old collection among the old objects, and each table that it has left keeps its members alive.
     this.#all = new Set();
-    this.#last = new Map();
+    this.#queues = new Map();
   }
 
   /**

@@ -4,7 +4,17 @@ export interface LockedKeys {
   readonly count: number;
   /** A prepared transaction holds every key of the shard, as one with a script does. */
   readonly holdsAll: boolean;
+  /** A script is running that has not locked the whole shard. */
+  readonly isGuarding: boolean;
   has(key: string): boolean;
+  /** Whether that script may use `keys` now; null: all of the shard. If not, it must be rolled back, and runs again later. */
+  admits(keys: readonly string[] | null): boolean;
 }
 
-export const NOTHING_LOCKED: LockedKeys = Object.freeze({ count: 0, holdsAll: false, has: () => false });
+export const NOTHING_LOCKED: LockedKeys = Object.freeze({
+  count: 0,
+  holdsAll: false,
+  isGuarding: false,
+  has: () => false,
+  admits: () => true,
+});

@@ -12,6 +12,7 @@ import { ExpiredFirst } from "../expired-first.ts";
 import { type Growth, NO_GROWTH, neverGrows } from "../growth.ts";
 import { LogOpIndex } from "../log-op-index.ts";
 import type { LogOpOf, LogOpSpec, Payload } from "../log-op-spec.ts";
+import { LimitExceeded, rolledBack } from "../metering/limit-replies.ts";
 import * as all from "../ops/all-ops.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
 import type { Query } from "../query.ts";
@@ -41,6 +42,9 @@ const REPLAYED_COMMAND = 2;
 
 /** The work of a short command, which is not charged. */
 const TYPICAL_STEPS = 200;
+
+/** Rolls a script back like a limit. No client sees it, because the script runs again. */
+const KEY_LOCKED = rolledBack("BUSY a transaction has locked a key of the script");
 
 const specs: readonly unknown[] = Object.values(all);
 const ops = new LogOpIndex(specs as readonly LogOpSpec<SingleOp>[]);
@@ -171,9 +175,16 @@ function replay(asked: Asked, step: Step, index: number): null {
   return null;
 }
 
-/** Does one step. What it asks is answered at machine time. */
+/** Does one step. What it asks is answered at machine time. Every operation of a script must pass here, where its key locks are checked. */
 export function runStep(asked: Asked, { command, query }: Step, index: number): Reply {
-  asked.shard.entryMeter.noteWork(TYPICAL_STEPS);
+  const { entryMeter, claimed, commands } = asked.shard;
+  if (
+    claimed.isGuarding &&
+    entryMeter.isInScript &&
+    !claimed.admits(keysOfSteps([{ command, query }], commands))
+  )
+    throw new LimitExceeded(KEY_LOCKED);
+  entryMeter.noteWork(TYPICAL_STEPS);
   if (command !== null) return applyLogOp(ops.of(command), asked.shard, command, index);
   if (query === null) return null;
   const spec = querySpec(query);

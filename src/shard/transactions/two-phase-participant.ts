@@ -15,15 +15,18 @@ import type { WaitingCalls } from "../execution/precomputations.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
 import type { HoldOp } from "../ops/hold.ts";
+import type { Query } from "../query.ts";
+import { querySpec } from "../query-table.ts";
 import { FAULTS, type LateReply, MISPLACED, type Reply, SHARD_SPLIT } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { exceededLimitOfPart } from "./dry-run.ts";
-import { KeyLock, type KeyLocks } from "./key-locks.ts";
+import { KeyConflict, KeyLock, type KeyLocks, type LockRequest } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
+import { initialFoundKeys, lockedKeysOf, withFoundKey } from "./narrow-locks.ts";
 import { NO_PART_OPTIONS, type StagedRef } from "./part-options.ts";
 import { Prediction } from "./prediction.ts";
 import { StagedParts } from "./staged-parts.ts";
-import { runSteps } from "./step.ts";
+import { keysOfSteps, runSteps, type Step } from "./step.ts";
 import { conditionsHold, runCommittedPart } from "./transaction.ts";
 import { nameOfTransaction } from "./transaction-id.ts";
 import type { DecisionRecord, KeyLockRecord, StagedRecord } from "./transaction-records.ts";
@@ -81,6 +84,28 @@ export class TwoPhaseParticipant implements WaitingCalls {
       default:
         return this.#takeInLine(session, sequence, command, index);
     }
+  }
+
+  /** Whether a linearizable `query` has to wait, behind an `ask`: a command that holds or awaits one of its keys may change it. */
+  blocksQuery(query: Query): boolean {
+    const { claims } = this;
+    if (claims.count === 0) return false;
+    const { ignoresKeyLocks, readsNoKey } = querySpec(query);
+    if (ignoresKeyLocks === true) return false;
+    const keys = readsNoKey === true ? [] : keysOf({ type: "ask", query }, this.#shard.commands);
+    return claims.blocksRead(keys, (claim, key) => this.#mayChange(claim, key));
+  }
+
+  #mayChange(claim: KeyLock, key: string | null): boolean {
+    const { command } = claim;
+    if (command.type !== "prepare" || key === null) return command.type !== "ask";
+    const { keyspace, commands } = this.#shard;
+    const writes = (): Step[] => command.steps.filter((step) => step.command !== null);
+    claim.changedKeys ??= new Set(keysOfSteps(writes(), commands));
+    if (claim.changedKeys.has(key) || command.options?.staged != null) return true;
+    // A read must not see a key expire that the transaction has found present.
+    const entry = keyspace.get(key);
+    return entry !== undefined && (entry.hasExpiry || (!entry.isString && keyspace.fieldExpiries.size > 0));
   }
 
   get haveCalls(): boolean {
@@ -148,11 +173,12 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** Everything that replicas must know, for a snapshot; nearly always nothing. */
   records(): (KeyLockRecord | DecisionRecord | StagedRecord)[] {
     const claims = [...this.claims.values()].map(
-      ({ session, sequence, command, heldSinceMs, isPredicted, reply }): KeyLockRecord => ({
+      ({ session, sequence, command, foundKeys, heldSinceMs, isPredicted, reply }): KeyLockRecord => ({
         type: "claim",
         session,
         sequence,
         command,
+        ...(foundKeys === null ? {} : { foundKeys }),
         heldSinceMs,
         isPredicted,
         isSettled: reply.isSettled,
@@ -174,8 +200,9 @@ export class TwoPhaseParticipant implements WaitingCalls {
     }
   }
 
-  #restoreKeyLock({ session, sequence, command, heldSinceMs, isPredicted, isSettled }: KeyLockRecord): void {
-    const claim = new KeyLock(session, sequence, command, keysOf(command, this.#shard.commands));
+  #restoreKeyLock(record: KeyLockRecord): void {
+    const { command, foundKeys = null, heldSinceMs, isPredicted, isSettled } = record;
+    const claim = this.#lockFor({ ...record, foundKeys });
     claim.heldSinceMs = heldSinceMs;
     claim.isPredicted = isPredicted;
     this.claims.add(claim);
@@ -186,13 +213,25 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   #takeInLine(session: number, sequence: number, command: LogOp, index: number): Reply | LateReply {
-    const keys = this.claims.count === 0 ? null : keysOf(command, this.#shard.commands);
-    if (!this.claims.blocks(keys)) return this.#run(session, sequence, command, index);
-    const claim = new KeyLock(session, sequence, command, keys);
+    const { claims } = this;
+    const run = (): Reply => this.#run(session, sequence, command, index);
+    if (claims.count === 0) return run();
+    let request = { session, sequence, command, foundKeys: initialFoundKeys(this.#shard, claims, command) };
+    if (!claims.blocks(lockedKeysOf(request, this.#shard.commands))) {
+      if (request.foundKeys === null) return run();
+      const outcome = claims.guard(null, run);
+      if (!(outcome instanceof KeyConflict)) return outcome;
+      request = { ...request, foundKeys: withFoundKey(request.foundKeys, outcome.key) };
+    }
+    const claim = this.#lockFor(request);
     if (this.claims.bytes + claim.bytes > this.#shard.options.waitingBytesMax * this.#shard.limitScale)
       return FAULTS["queue-full"];
     this.claims.add(claim);
     return claim.reply;
+  }
+
+  #lockFor(request: LockRequest): KeyLock {
+    return new KeyLock(request, lockedKeysOf(request, this.#shard.commands));
   }
 
   #prepare(session: number, sequence: number, command: PrepareOp, index: number): Reply | LateReply {
@@ -202,7 +241,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     if (held !== undefined && holdOf(held) !== null) return this.#upgrade(held, command, keys, index);
     if (held === undefined && this.#shard.isResharding) return SHARD_SPLIT;
     if (held !== undefined || (!command.waits && this.claims.blocks(keys))) return VOTE.claimed;
-    const claim = new KeyLock(session, sequence, command, keys);
+    const claim = new KeyLock({ session, sequence, command, foundKeys: null }, keys);
     this.claims.add(claim);
     this.#prepared.set(name, claim);
     if (claim.blockers > 0) return claim.reply;
@@ -328,12 +367,29 @@ export class TwoPhaseParticipant implements WaitingCalls {
       this.#refuse(claim, MISPLACED);
     } else if (command.type === "prepare") {
       this.#settle(claim, this.#vote(claim, command, index));
+    } else if (claim.foundKeys !== null) {
+      this.#serveNarrow(claim, claim.foundKeys, index);
     } else {
       const isLate = command.type === "commit" && !this.#isAwaited(claim);
       this.#settle(
         claim,
         isLate ? FAULTS["transaction-ended"] : this.#run(session, sequence, command, index),
       );
+      this.claims.release(claim);
+    }
+  }
+
+  #serveNarrow(claim: KeyLock, foundKeys: readonly string[], index: number): void {
+    const { session, sequence, command } = claim;
+    // The entry of a leader that has not seen the upgrade may be unable to roll a script back.
+    const outcome = this.#shard.entry.allows(SINCE.narrowKeyLocks)
+      ? this.claims.guard(claim, () => this.#run(session, sequence, command, index))
+      : new KeyConflict(null);
+    if (outcome instanceof KeyConflict) {
+      const request = { session, sequence, command, foundKeys: withFoundKey(foundKeys, outcome.key) };
+      this.claims.widen(claim, request.foundKeys, lockedKeysOf(request, this.#shard.commands));
+    } else {
+      this.#settle(claim, outcome);
       this.claims.release(claim);
     }
   }

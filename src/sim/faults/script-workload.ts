@@ -1,7 +1,7 @@
 /**
  * Scripts that move an amount from a declared key to an undeclared one, alone and inside transactions over several shards, while other
  * transactions and reads claim the same shards. Checks that no script or transaction is half applied, that a transaction without conditions never resolves null,
- * and that a snapshot for a backup holds each transaction that was acknowledged before it.
+ * that no two increments of a counter return the same sum, and that a snapshot for a backup holds each transaction that was acknowledged before it.
  */
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
@@ -20,6 +20,7 @@ import type { ProgramStep } from "./program-faults.ts";
 const MOVE = "redis.call('DECR', KEYS[1]) return redis.call('INCR', ARGV[1])";
 /** Exceeds the memory of a script between its two writes. */
 const OVERSIZED_MOVE = "redis.call('DECR', KEYS[1]) string.rep('x', 2^30) return redis.call('INCR', ARGV[1])";
+const COUNT = "return redis.call('INCR', ARGV[1])";
 const TAGS = ["{north}", "{east}", "{south}", "{west}"];
 const COUNTERS = ["tally-1", "tally-2", "tally-3", "tally-4", "tally-5"];
 const TIMEOUT_MS = 3_000;
@@ -35,6 +36,7 @@ export class ScriptWorkload implements CheckedWorkload {
   readonly promise = "scripts and transactions are applied whole, also in a backup";
   readonly #lives: () => readonly FleetLife[];
   readonly #evicted = new Set<string>();
+  readonly #sums = new Set<string>();
   #violation: string | null = null;
 
   /** `lives`: the members that may be asked for a backup. */
@@ -48,7 +50,7 @@ export class ScriptWorkload implements CheckedWorkload {
 
   draw(random: Random): ProgramStep {
     const [tag = "", otherTag = ""] = random.shuffle([...TAGS]);
-    const choice = random.nextBelow(11);
+    const choice = random.nextBelow(14);
     const source = random.nextBelow(5) === 0 ? OVERSIZED_MOVE : MOVE;
     if (choice < 3) return (program) => runScript(program, tag, source);
     if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag], source);
@@ -56,6 +58,7 @@ export class ScriptWorkload implements CheckedWorkload {
     if (choice < 7) return async (program) => void (await outcomeOf(this.#audit(program)));
     if (choice < 8) return (program) => exceedLimit(program, tag, otherTag);
     const counters = random.shuffle([...COUNTERS]).slice(0, 3);
+    if (choice < 11) return (program) => this.#countByScript(program, counters[0] as string);
     return (program) => this.#count(program, counters);
   }
 
@@ -82,7 +85,24 @@ export class ScriptWorkload implements CheckedWorkload {
     const sums = await outcomeOf(cache.transaction(keys.map((key) => ({ type: "increment", key }) as const)));
     if (sums === null) this.#violation ??= "a transaction without conditions resolved null";
     else if (!(sums instanceof CremaError))
-      for (const [at, key] of keys.entries()) this.#checkBackup(key, Number(sums[at]));
+      for (const [at, key] of keys.entries()) this.#counted(key, Number(sums[at]));
+  }
+
+  /** The script declares only another key of the counter's shard, so it finds the locks on the counter while it runs. */
+  async #countByScript(program: Program, key: string): Promise<void> {
+    const { shard, command } = scriptStep(program, COUNT, `{${key}}declared`, key);
+    const reply = await outcomeOf(
+      promisedReply((sink) => program.source.router.write(shard, command, TIMEOUT_MS, sink)),
+    );
+    const sum: unknown = Array.isArray(reply) ? reply.at(-1) : null;
+    if (typeof sum === "number") this.#counted(key, sum);
+  }
+
+  #counted(key: string, sum: number): void {
+    const name = `${key} reached ${sum}`;
+    if (this.#sums.has(name) && !this.#evicted.has(key)) this.#violation ??= `${name} twice`;
+    this.#sums.add(name);
+    this.#checkBackup(key, sum);
   }
 
   /** Passes the barrier that backups and feeds begin with, on each member that believes it leads the shard of `key`. */
@@ -106,13 +126,13 @@ export class ScriptWorkload implements CheckedWorkload {
 }
 
 async function runScript(program: Program, tag: string, source: string): Promise<void> {
-  const { shard, command } = moveStep(program, tag, source);
+  const { shard, command } = scriptStep(program, source, `${tag}from`, `${tag}to`);
   await outcomeOf(promisedReply((sink) => program.source.router.write(shard, command, TIMEOUT_MS, sink)));
 }
 
 /** As MULTI does. */
 async function runScriptsTogether(program: Program, tags: readonly string[], source: string): Promise<void> {
-  const steps = tags.map((tag) => moveStep(program, tag, source));
+  const steps = tags.map((tag) => scriptStep(program, source, `${tag}from`, `${tag}to`));
   await outcomeOf(program.source.cache.transactionWith([], steps, { timeoutMs: TIMEOUT_MS }));
 }
 
@@ -126,16 +146,17 @@ async function exceedLimit({ source: { router } }: Program, tag: string, otherTa
   await outcomeOf(promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink)));
 }
 
-function moveStep(
+function scriptStep(
   { source: { router }, process }: Program,
-  tag: string,
   source: string,
+  declared: string,
+  undeclared: string,
 ): TransactionStep & { readonly command: RunScriptOp } {
-  const shard = router.shardOf(tag);
+  const shard = router.shardOf(declared);
   const order = {
     name: sha1(source),
-    keys: [`${tag}from`],
-    args: [`${tag}to`],
+    keys: [declared],
+    args: [undeclared],
     database: 0,
     isReadOnly: false,
     seed: 1,

@@ -8,7 +8,7 @@ it("an interrupted search for victims continues once in the next turn, without a
     accountedBytes: 0,
     entryCount: 2,
     victims: { coldest, wasInterrupted: true },
-    hasToWait: () => false,
+    isLocked: () => false,
   };
   const service = { machine: () => ({ cache }), group: () => ({ isReadyLeader: true }), evict: vi.fn() };
   const deferred = [];
@@ -22,8 +22,8 @@ it("an interrupted search for victims continues once in the next turn, without a
 it("keys that a transaction has locked are not proposed for eviction", () => {
   const items = ["first", "second"].map((key) => ({ key, version: 1 }));
   const locked = new Set(["first", "second"]);
-  const hasToWait = ({ key }) => locked.has(key);
-  const cache = { accountedBytes: 0, entryCount: 2, victims: { coldest: () => items }, hasToWait };
+  const isLocked = (key) => locked.has(key);
+  const cache = { accountedBytes: 0, entryCount: 2, victims: { coldest: () => items }, isLocked };
   const service = { machine: () => ({ cache }), group: () => ({ isReadyLeader: true }), evict: vi.fn() };
   const evictions = new ShardEvictions(service, { nowMs: () => 0 });
   evictions.shrink(0, { bytes: 0, entries: 0 });

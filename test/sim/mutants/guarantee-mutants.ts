@@ -25,6 +25,32 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["scripts"],
   },
   {
+    name: "script-uses-a-locked-key",
+    what: "A script writes to an undeclared key that a prepared transaction has locked.",
+    edits: [
+      {
+        file: "src/shard/transactions/key-locks.ts",
+        find: "    if (guarded === null) return true;",
+        replace: "    if (guarded === null || keys !== null) return true;",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
+    name: "read-passes-a-prepared-write",
+    what: "A read takes a key that a prepared transaction writes for one that it only reads, and does not wait.",
+    edits: [
+      {
+        file: "src/shard/transactions/two-phase-participant.ts",
+        find: "(step) => step.command !== null",
+        replace: "(step) => step.command === null",
+      },
+    ],
+    world: "transactions",
+    caughtBy: ["transactions"],
+  },
+  {
     name: "part-skips-its-dry-run",
     what: "A cross-shard transaction commits although one of its shards refuses a step at a limit.",
     edits: [

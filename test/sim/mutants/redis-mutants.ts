@@ -72,7 +72,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis-contention",
     {
       file: "src/shard/transactions/key-locks.ts",
-      find: "return ![...further].some((key) => this.#last.has(key));",
+      find: "return ![...further].some((key) => this.#queues.has(key));",
       replace: "return true;",
     },
   ),

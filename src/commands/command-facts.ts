@@ -7,11 +7,12 @@ import { type CommandMetadata, type KeyFlags, lastKeyOf } from "../shard/executi
 export type CommandFamily = "read" | "write" | "keyspace" | "connection" | "server";
 
 /**
- * When a command may start while earlier requests of its connection are still running.
- * `free`: at once. `keys`: at once for a read; for a write, once no earlier request still reads one of its keys. `alone`: once
- * everything before it is answered, and nothing after it starts until it is. `shard`: as `keys`, but if its keys are on several shards it takes
- * several steps, and what names one of them starts when it is answered. `cross-shard`: as `keys`, but if its keys are on several shards it runs
- * beside no other requests than those that cross-shard execution keeps in order with it.
+ * What decides the footprint of a command, and so when it may start beside earlier requests of its connection.
+ * - `free`: it uses no keys.
+ * - `keys`: it is one read or one write of its keys.
+ * - `shard`: as `keys`, but it takes two-phase commit if its keys are on several shards.
+ * - `cross-shard`: as `keys`, but it takes cross-shard execution if its keys are on several shards.
+ * - `alone`: nothing runs beside it.
  */
 export type CommandOrder = "free" | "keys" | "shard" | "cross-shard" | "alone";
 
@@ -65,6 +66,14 @@ export function forEachKey(
   if (spec.firstKey === 0) return;
   const last = lastKeyOf(spec, args);
   for (let at = spec.firstKey; at <= last; at += spec.keyStep) visit(args[at] as string, at);
+}
+
+export function keyListOf(spec: CommandFacts, args: readonly string[]): readonly string[] {
+  if (spec.findKeys !== undefined) return spec.findKeys(args).map((at) => args[at] as string);
+  if (spec.lastKey === 1) return [args[1] as string];
+  const keys: string[] = [];
+  forEachKey(spec, args, (key) => keys.push(key));
+  return keys;
 }
 
 /** The keys of `spec` among `args`, without a list of their own. */

@@ -14,6 +14,7 @@ import type { ServerCommand } from "./command-table.ts";
 import { refusalOnReplica } from "./replica-refusal.ts";
 import type { Request } from "./request.ts";
 import { setsImportCheckpoint } from "./transactions/import-checkpoint.ts";
+import { runLoggedRead } from "./transactions/logged-read.ts";
 
 /** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
 const IN_DATABASE =
@@ -29,11 +30,12 @@ export function admit(request: Request): void {
     refuse(request, refusal);
     return;
   }
-  if (transaction?.holdsBack(entry) === true) transaction.queue(request);
+  if (transaction?.holdsBack(entry) === true) transaction.queue(request, entry, request.argumentBytes);
   else {
     request.enter(database);
     client.tracking?.starts(request);
-    entry.spec.run(request);
+    if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
+    else entry.spec.run(request);
   }
   const { monitors, shardApi } = client.services;
   // Who has left them by this request is not told of it.

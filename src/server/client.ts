@@ -13,7 +13,6 @@ import { Subscriber } from "./messages/subscriber.ts";
 import type { RedisReplica, ReplicaConnection, ReplicaWishes } from "./replicas/redis-replica.ts";
 import type { Request } from "./request.ts";
 import type { RespServices } from "./resp-services.ts";
-import { LOCAL_READS, type StartRule, StrictOrder } from "./start-rule.ts";
 import type { ClientTracking } from "./tracking/client-tracking.ts";
 import type { Transaction } from "./transactions/transaction.ts";
 
@@ -37,8 +36,6 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
   readonly outputBytes: number;
   /** The protocol answers are written in. */
   setVersion(version: 2 | 3): void;
-  /** When requests must wait for those before them. */
-  setStartRule(rule: StartRule | null): void;
   /** Calls `step`, which is some more of `request`, in the next turn of the event loop. */
   later(request: Request, step: () => void): void;
   /** Logs what `request` has thrown, and answers what the client is told of it. */
@@ -68,7 +65,7 @@ export class Client {
   libraryVersion = "";
   version: 2 | 3 = 2;
   #consistency: Consistency = "linearizable";
-  #order: PipelineOrder = "shard";
+  order: PipelineOrder;
   replyMode: ReplyMode = "on";
   noEvict = false;
   /** It has asked for the slot map, as a cluster client does. */
@@ -118,7 +115,7 @@ export class Client {
     this.user = services.users.whoeverComes;
     this.connectedAtMs = services.shardApi.wallMs();
     this.lastRequestAtMs = this.connectedAtMs;
-    this.keepOrder(services.pipelineOrder);
+    this.order = services.pipelineOrder;
   }
 
   /** Who keeps what it reads has to have what the shard had when changes began to be told. */
@@ -130,10 +127,6 @@ export class Client {
   get type(): "normal" | "pubsub" | "replica" {
     if (this.replica !== null) return "replica";
     return this.subscriber?.isListening === true ? "pubsub" : "normal";
-  }
-
-  get order(): PipelineOrder {
-    return this.#order;
   }
 
   /** Whether it is known who it is. The default user may have become open since the client came. */
@@ -155,12 +148,6 @@ export class Client {
 
   readFrom(consistency: Consistency): void {
     this.#consistency = consistency;
-    this.#arrange();
-  }
-
-  keepOrder(order: PipelineOrder): void {
-    this.#order = order;
-    this.#arrange();
   }
 
   /** Back to how it was when it connected: RESET. The id stays. */
@@ -169,7 +156,7 @@ export class Client {
     this.name = "";
     this.user = this.services.users.whoeverComes;
     this.#consistency = "linearizable";
-    this.keepOrder(this.services.pipelineOrder);
+    this.order = this.services.pipelineOrder;
     this.replyMode = "on";
     this.noEvict = false;
     this.wantsDatabase = false;
@@ -233,11 +220,6 @@ export class Client {
   speak(version: 2 | 3): void {
     this.version = version;
     this.connection.setVersion(version);
-  }
-
-  #arrange(): void {
-    const lax = this.#consistency === "local" ? LOCAL_READS : null;
-    this.connection.setStartRule(this.#order === "strict" ? new StrictOrder() : lax);
   }
 
   /** One line in the form of CLIENT LIST. One text, not a list of fields: there may be ten thousand of them to write in a turn. */

@@ -1,46 +1,31 @@
 /**
- * One request on its way through the door: from the arguments a client sent to the place in line where its reply is
- * written. It is the reply's sink itself, so that a request costs one object and neither promises nor closures.
+ * One request of a Redis client, from its arguments to its reply. It is its own reply sink, so that a request costs one object and neither
+ * promises nor closures.
  */
-import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
-import { type CommandOrder, forEachKey, KEYS_AT_ONCE_MAX } from "../commands/command-facts.ts";
 import { argumentsIn } from "../commands/database-arguments.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
-import { knownShard, shardOfCall } from "../commands/shared/scatter-gather.ts";
-import type { ShardMap } from "../placement/shard-map.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
-import type { CommandInvocation, Consistency, ShardApi } from "../shard/shard-api.ts";
+import type { CommandInvocation, CommandNumber, Consistency, ShardApi } from "../shard/shard-api.ts";
 import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
-import type { ScriptChain } from "./scripts/script-chain.ts";
-import { knownShardMap, routeOfScript, type ScriptRoute } from "./scripts/script-routes.ts";
+import { EXCLUSIVE, type Footprint, type Path } from "./pipeline/footprint.ts";
+import type { Outcome } from "./resp-stats.ts";
 
-/** How a request ended, for the metrics: answered, refused for what it asked, or failed for no fault of its own. */
-export type Outcome = "ok" | "refused" | "failed";
-
-const SCRIPT_ORDERS = Object.freeze({
-  declared: "keys",
-  confined: "keys",
-  "one-shard": "script",
-  unknown: "alone",
-  "cross-shard": "cross-shard",
-} as const);
-
-/** `wide`: a write that no single shard keeps in order, such as one to several shards. `script`: it starts on one shard, and may have to run again across shards. */
-export type RequestOrder = Exclude<CommandOrder, "shard"> | "wide" | "script";
-
-/** Where a settled request reports. */
 export interface RequestOwner {
   settled(request: Request): void;
+  /** A running request goes on by `path`, which later requests have to respect. */
+  reroute?(request: Request, path: Path): void;
+  /** Calls `resend` when all earlier requests are answered. */
+  resendInTurn?(request: Request, resend: () => void): void;
 }
 
 /** A request and, later, its answer. Settled once, unless it is repeated; what comes after that is ignored. */
@@ -54,33 +39,31 @@ export class Request implements CommandContext {
   database = 0;
   /** Monotonic time of arrival. */
   readonly startedMs: number;
-  readonly #owner: RequestOwner;
+  readonly owner: RequestOwner;
   /** Of an answer that is an array; -1: not counted yet. */
   #arrayBytes = -1;
-  /** Whether its keys are on several shards; null: nobody has looked. */
-  #keysApart: boolean | null = null;
-  #scriptRoute: ScriptRoute | null = null;
-  /** Whether the cluster had cross-shard execution when that first mattered. */
-  #isUpgraded: boolean | null = null;
-  /** Of an EXEC that runs beside other requests: the keys of its transaction. */
-  #transactionKeys: readonly string[] | null = null;
   /** False also for a write command whose arguments make it a read, such as GEORADIUS without STORE. */
   readonly writes: boolean;
-  #holdsKeys = false;
-  /** At the last {@link refreshOrder}. */
-  #shardMap: ShardMap | null = null;
-  /** The next younger request of the connection; the queue's own business. */
+  /** Where its commands and queries go instead of the client's shards: they are steps of a transaction. */
+  steps: ShardApi | null = null;
+  /** Set before it starts. */
+  footprint: Footprint = EXCLUSIVE;
+  /** The next younger request of the connection. */
   next: Request | null = null;
-  /** Set by the queue while the request runs with the order `script`. */
-  chain: ScriptChain | null = null;
+  /** Whether it is a read with a write of one of its keys queued behind it. null: the queue has not looked ahead. */
+  precedesWrite: boolean | null = null;
+  /** Of a script on the path `script`: the number of its predecessor, and once it is sent its own. */
+  chainNumber: CommandNumber | null = null;
   /** CLIENT REPLY OFF or SKIP: the answer is not written. */
   silent = false;
   outcome: Outcome = "ok";
   /** It was refused before it ran. */
   isRejected = false;
   settled = false;
-  /** Its reply may be newer than those of later reads. @see late-reads.ts */
+  /** Its reply may be newer than those of later reads. */
   hasReadLate = false;
+  /** Its reply may be older than that of an earlier read, so it has to run again. */
+  isOutdated = false;
   /** Monotonic time at which the answer was there, to within a turn, if it had to wait before it was written; else 0. */
   answeredMs = 0;
   /** How long it waited until somebody wrote, or its time was over: that does not make it slow. */
@@ -106,7 +89,7 @@ export class Request implements CommandContext {
     this.sent = args;
     this.args = args;
     this.startedMs = startedMs;
-    this.#owner = owner;
+    this.owner = owner;
     let bytes = 0;
     for (const arg of args) bytes += arg.length;
     this.argumentBytes = bytes;
@@ -117,7 +100,7 @@ export class Request implements CommandContext {
   }
 
   get shardApi(): ShardApi {
-    return this.client.shardApi;
+    return this.steps ?? this.client.shardApi;
   }
 
   get consistency(): Consistency {
@@ -142,49 +125,6 @@ export class Request implements CommandContext {
 
   get timeoutMs(): number {
     return this.client.services.requestTimeoutMs;
-  }
-
-  /** That of its command; but what is taken in steps runs beside nothing else. */
-  get order(): RequestOrder {
-    const { order, mayWait, group } = this.entry.spec;
-    if (mayWait !== undefined && this.client.transaction === null && mayWait(this.args)) return "alone";
-    if (order === "free" || order === "alone") return this.#transactionKeys === null ? order : "keys";
-    if (this.args.length > KEYS_AT_ONCE_MAX) return "alone";
-    if (order === "keys") return this.#holdsKeys ? "wide" : order;
-    if (group === "scripting") return SCRIPT_ORDERS[this.scriptRoute];
-    if (!this.#isWide()) return "keys";
-    this.#isUpgraded ??= this.shardApi.allows(SINCE.crossShardExecution);
-    return order === "cross-shard" && this.#isUpgraded ? order : "wide";
-  }
-
-  /** Makes {@link order} look at the shards again if they may have changed while the request waited. Only before it starts. */
-  refreshOrder(): void {
-    if (this.entry.name === "exec") this.#transactionKeys = pipelinedKeysOf(this.client);
-    if (this.#keysApart === null && this.#scriptRoute === null) return;
-    const shardMap = knownShardMap(this.shardApi);
-    if (shardMap === this.#shardMap) return;
-    this.#shardMap = shardMap;
-    this.#keysApart = null;
-    this.#scriptRoute = null;
-    this.#isUpgraded = null;
-  }
-
-  /** Visits the keys that it names, or those of its transaction. */
-  forEachKey(visit: (key: string) => void): void {
-    if (this.#transactionKeys === null) forEachKey(this.spec, this.sent, visit);
-    else this.#transactionKeys.forEach(visit);
-  }
-
-  /** Of EVAL, FCALL and their variants. It is chosen once, so that it runs as it was scheduled. */
-  get scriptRoute(): ScriptRoute {
-    this.#scriptRoute ??= routeOfScript(this);
-    return this.#scriptRoute;
-  }
-
-  #isWide(): boolean {
-    if (this.args.length <= 1 + this.spec.keyStep) return false;
-    this.#keysApart ??= shardOfCall(this) === null;
-    return this.#keysApart;
   }
 
   /** Bytes of the answer, roughly: what it holds in memory until it is written. */
@@ -266,7 +206,8 @@ export class Request implements CommandContext {
   }
 
   holdKeys(): void {
-    this.#holdsKeys = this.writes;
+    if (this.writes && !this.settled && this.footprint.path === "log")
+      this.owner.reroute?.(this, "multi-step");
   }
 
   onLateRead(): void {
@@ -275,7 +216,7 @@ export class Request implements CommandContext {
 
   /** Discards the reply of a read, and runs it again. */
   repeat(): void {
-    this.hasReadLate = true;
+    this.isOutdated = false;
     this.settled = false;
     this.#arrayBytes = -1;
     this.value = null;
@@ -360,19 +301,8 @@ export class Request implements CommandContext {
 
   #settle(): void {
     this.settled = true;
-    this.#owner.settled(this);
+    this.owner.settled(this);
   }
-}
-
-/** The keys of the client's transaction, if it is one write to one shard and so keeps its place like any other. */
-function pipelinedKeysOf(client: Client): readonly string[] | null {
-  const keys = client.transaction?.keys ?? null;
-  const isPlain =
-    client.watched.size === 0 &&
-    client.tracking === null &&
-    client.subscriber === null &&
-    client.order === "shard";
-  return isPlain && keys !== null && knownShard(client.shardApi, keys) !== null ? keys : null;
 }
 
 function isQuery({ spec, arity }: CommandEntry, args: readonly string[]): boolean {

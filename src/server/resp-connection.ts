@@ -18,12 +18,11 @@ import { Client, type ClientConnection } from "./client.ts";
 import type { ClientSocket, SocketOpener } from "./client-socket.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
+import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
 import { Request } from "./request.ts";
-import { type RequestHandler, RequestQueue } from "./request-queue.ts";
 import type { RespLimits } from "./resp-options.ts";
 import type { RespServices } from "./resp-services.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
-import type { StartRule } from "./start-rule.ts";
 import { queuedForm } from "./transactions/transaction.ts";
 import type { TurnAllowance } from "./turn-allowance.ts";
 
@@ -132,10 +131,6 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   setVersion(version: RespVersion): void {
     this.#writer.version = version;
-  }
-
-  setStartRule(rule: StartRule | null): void {
-    this.#queue.rule = rule;
   }
 
   closeAfterReplies(): void {
@@ -382,7 +377,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   #parse(chunk: Uint8Array): void {
-    this.#bytePath.beginInput(this.#arrivedMs);
+    this.#bytePath.beginInput(this.#arrivedMs, this.#parser.deferredBytes > 0);
     const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
     this.#bytePath.endInput();
     if (error !== null && !this.#finishing) this.#rejectProtocol(error);

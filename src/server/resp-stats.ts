@@ -7,7 +7,6 @@ import type { CommandCount } from "../commands/replies/script-reply.ts";
 import type { DenialReason } from "./access-log.ts";
 import type { CommandEntry } from "./command-table.ts";
 import { LatencyBuckets } from "./latency-buckets.ts";
-import type { Outcome, Request } from "./request.ts";
 
 export const FAMILIES: readonly CommandFamily[] = Object.freeze([
   "read",
@@ -21,7 +20,14 @@ export const OUTCOMES: readonly Outcome[] = Object.freeze(["ok", "refused", "fai
 /** Words with which errors begin that are told apart; a script can invent any number of them. */
 const ERROR_WORDS_MAX = 128;
 
-type RecordedRequest = Pick<Request, "entry" | "outcome" | "isRejected">;
+/** How a request ended: answered, refused for what it asked, or failed for no fault of its own. */
+export type Outcome = "ok" | "refused" | "failed";
+
+interface RecordedRequest {
+  readonly entry: CommandEntry;
+  readonly outcome: Outcome;
+  readonly isRejected: boolean;
+}
 
 /** Counters of one command. */
 export interface CommandCounts {

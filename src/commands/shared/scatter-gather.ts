@@ -7,11 +7,12 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
+import type { ShardMap } from "../../placement/shard-map.ts";
 import type { Query } from "../../shard/query.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";
-import { forEachKey, KEYS_AT_ONCE_MAX } from "../command-facts.ts";
+import { KEYS_AT_ONCE_MAX, keyListOf } from "../command-facts.ts";
 import { faultText } from "../replies/error-text.ts";
 import { replyArray } from "../replies/reply-forms.ts";
 
@@ -56,10 +57,10 @@ function splitByShard(shardApi: ShardApi, keys: NamedKeys, first: number, end: n
 
 /** The shard that all of `keys` share, or null when they do not. */
 export function commonShard(shardApi: ShardApi, keys: readonly string[]): ShardId | null {
-  const [first, ...rest] = keys;
-  if (first === undefined) return null;
-  const shard = shardApi.shardOf(first);
-  return rest.every((key) => shardApi.shardOf(key) === shard) ? shard : null;
+  if (keys.length === 0) return null;
+  const shard = shardApi.shardOf(keys[0] as string);
+  for (let at = 1; at < keys.length; at++) if (shardApi.shardOf(keys[at] as string) !== shard) return null;
+  return shard;
 }
 
 /** Where to send an operation on `keys`: their common shard, or {@link ANY_SHARD}. null: they have none, and the cluster is not upgraded yet. */
@@ -85,9 +86,17 @@ export function knownShard(shardApi: ShardApi, keys: readonly string[]): ShardId
 
 /** The same for the keys of a call, whose arity is right. */
 export function shardOfCall({ shardApi, spec, args }: CommandContext): ShardId | null {
-  const keys: string[] = [];
-  forEachKey(spec, args, (key) => keys.push(key));
-  return knownShard(shardApi, keys);
+  return knownShard(shardApi, keyListOf(spec, args));
+}
+
+/** null: the node is no member yet, which a request reports when it runs. */
+export function knownShardMap(shardApi: ShardApi): ShardMap | null {
+  try {
+    return shardApi.shardMap;
+  } catch (error) {
+    if (error instanceof CremaError) return null;
+    throw error;
+  }
 }
 
 /** Every shard of the cluster. */

@@ -3,7 +3,7 @@
  * ring; a local GET is copied from the store to the output. No string and no object is created for either.
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
- * produces errors. One that has to wait for requests in the ring is left unparsed until some of these are answered.
+ * produces errors. One that conflicts with a request in the ring is left unparsed until some of these are answered.
  * @see docs/decisions/0048-byte-path.md
  */
 import type { ArgumentBytes } from "../../base/argument-bytes.ts";
@@ -17,13 +17,12 @@ import type { ByteVerdict } from "../../wire/resp/resp-request-parser.ts";
 import type { RespWriter } from "../../wire/resp/resp-writer.ts";
 import type { Client } from "../client.ts";
 import type { CommandEntry } from "../command-table.ts";
+import { conflicts } from "../pipeline/footprint.ts";
+import { LOGGED_REPLY_BYTES_MAX, type RequestQueue } from "../pipeline/request-queue.ts";
 import { Request } from "../request.ts";
-import type { RequestQueue } from "../request-queue.ts";
 import { LocalReplies } from "./local-replies.ts";
 import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
 
-/** A write searches the ring for reads of its key. Behind more requests than this it waits instead. */
-const SEARCHED_MAX = 128;
 /** Local reads are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 
@@ -46,6 +45,9 @@ export class BytePath implements RingOwner {
   /** Of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
+  /** The next request of these bytes is deferred by a conflict, and an earlier one was. */
+  #isWaiting = false;
+  #hasWaited = false;
   /** Replies that are written and not yet counted. They are all to one command, and their requests arrived together. */
   #uncounted = 0;
   #uncountedEntry: CommandEntry | null = null;
@@ -64,8 +66,10 @@ export class BytePath implements RingOwner {
     return this.#ring.size;
   }
 
-  /** Received bytes are about to be parsed. */
-  beginInput(arrivedMs: number): void {
+  /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
+  beginInput(arrivedMs: number, isResumed: boolean): void {
+    this.#isWaiting &&= isResumed;
+    this.#hasWaited &&= isResumed;
     this.#arrivedMs = arrivedMs;
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
@@ -96,9 +100,12 @@ export class BytePath implements RingOwner {
     if (isLocal && (entry.bytes.readsString !== true || client.database !== 0)) return "declined";
     const followsReads = entry.writes && ring.reads !== 0;
     const keyHash = followsReads || !(entry.writes || isLocal) ? keyHashOf(args) : 0;
-    // A read must see the earlier writes of its own connection, and no later one.
-    if (isLocal && ring.size !== 0) return "deferred";
-    if (followsReads && (ring.size > SEARCHED_MAX || ring.isReading(keyHash))) return "deferred";
+    // The reply to a local read is written at once.
+    if (isLocal && ring.size !== 0) return this.#wait(args);
+    if (followsReads && conflicts(ring.readFootprint, { path: "log", sequence: null, keys: [keyHash] }))
+      return this.#wait(args);
+    this.#hasWaited ||= this.#isWaiting;
+    this.#isWaiting = false;
     if (!this.#queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
     turns.begins("command", entry.name);
     args.readText();
@@ -155,6 +162,12 @@ export class BytePath implements RingOwner {
     request.form = form;
     this.#owner.adopt(request);
     return request;
+  }
+
+  /** One wait is cheaper than the general path. Further ones are left to the queue, which avoids them by looking ahead, unless values are large. */
+  #wait(args: ArgumentBytes): ByteVerdict {
+    this.#isWaiting = true;
+    return this.#hasWaited && args.end - args.offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
   }
 
   /** The shortest time of a request that some log records. */
@@ -238,7 +251,7 @@ function isPermitted(client: Client, entry: CommandEntry, key: string): boolean 
   );
 }
 
-/** FNV-1a of the key, as a small integer. A collision only makes a write wait. */
+/** FNV-1a of the key, as a small integer. A collision only sends a write to the general path. */
 function keyHashOf(args: ArgumentBytes): number {
   const { bytes } = args;
   const end = args.startOf(1) + args.lengthOf(1);

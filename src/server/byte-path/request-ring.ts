@@ -10,6 +10,7 @@ import { plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts
 import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
+import type { Footprint, KeySet } from "../pipeline/footprint.ts";
 import type { Request } from "../request.ts";
 import { UNKNOWN_COMMAND } from "../stand-in-commands.ts";
 
@@ -61,6 +62,8 @@ export class RequestRing {
   size = 0;
   /** How many of its requests are reads. */
   reads = 0;
+  /** Of all its reads, with hashes for keys. */
+  readonly readFootprint: Footprint<KeySet<number>> = { path: "read", sequence: null, keys: this };
   readonly #owner: RingOwner;
   /** Its length is 0 or a power of two. */
   #slots: RingSlot[] = [];
@@ -97,7 +100,7 @@ export class RequestRing {
   }
 
   /** Whether an unanswered read may concern the key with this hash. */
-  isReading(keyHash: number): boolean {
+  includes(keyHash: number): boolean {
     for (let position = 0; position < this.size; position++) {
       const slot = this.#at(position);
       if (slot.keyHash === keyHash && !slot.entry.writes && !slot.isSettled) return true;

@@ -223,7 +223,7 @@ function setOrder(request: Request): void {
     request.refuse(SYNTAX_ERROR);
     return;
   }
-  request.client.keepOrder(word);
+  request.client.order = word;
   request.ok();
 }
 

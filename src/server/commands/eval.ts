@@ -10,7 +10,6 @@ import { ErrorReply } from "../../shard/reply.ts";
 import type { Request } from "../request.ts";
 import { storeScript, withScripts } from "../scripts/script-lookup.ts";
 import { orderOf, refusalOfKeyCount, scriptSpec, sendScript } from "../scripts/script-orders.ts";
-import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const EVAL = evalSpec("eval", false, "Executes a server-side Lua script.");
 export const EVAL_RO = evalSpec("eval_ro", true, "Executes a read-only server-side Lua script.");
@@ -31,7 +30,7 @@ function evalSpec(name: string, isReadOnly: boolean, summary: string): CommandSp
     since: SINCE.scripts,
     run(request) {
       // Only a request that runs alone may wait before it is sent. EXEC looks up the scripts of its transaction.
-      if (isNamed && !(request instanceof QueuedRequest) && request.scriptRoute === "unknown")
+      if (isNamed && request.steps === null && request.footprint.path === "exclusive")
         withScripts(request, [request.arg(1)], () => evaluate(request, isNamed, isReadOnly));
       else evaluate(request, isNamed, isReadOnly);
     },
@@ -54,9 +53,7 @@ function evaluate(request: Request, isNamed: boolean, isReadOnly: boolean): void
   }
   // Cross-shard execution stores no scripts, and other nodes must be able to find this one.
   const maySkipShard =
-    !isNamed &&
-    order.shard !== NO_SHARD &&
-    (request instanceof QueuedRequest || request.scriptRoute === "cross-shard");
+    !isNamed && order.shard !== NO_SHARD && (request.steps !== null || request.footprint.path === "executor");
   if (maySkipShard && scripts.markStored(name))
     void storeScript(request.client.services, order.shard, name, text);
   sendScript(request, {

@@ -48,7 +48,7 @@ export const EXEC = defineCommand<Request>({
   flags: ["noscript", "loading", "stale"],
   keys: NO_KEYS,
   family: "write",
-  // Its reads must see what was sent before it and nothing that comes after. `Request.order` exempts a write to one shard.
+  // Unless the footprint of its transaction is known.
   order: "alone",
   skipsMultiQueue: true,
   group: "transactions",

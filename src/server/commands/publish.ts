@@ -8,7 +8,6 @@ import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { ChannelKind } from "../../pubsub/topic-table.ts";
 import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
-import { QueuedRequest } from "../transactions/queued-request.ts";
 
 export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to a channel.");
 export const SPUBLISH = publishingSpec("spublish", "shard-channel", "Posts a message to a shard channel.");
@@ -40,7 +39,7 @@ function publishingSpec(name: string, kind: ChannelKind, summary: string): Serve
       if (refusal !== null) return request.refuse(refusal);
       const { services, subscriber } = request.client;
       // What the client publishes to itself comes behind the answer; in a transaction, behind that of EXEC.
-      const line = request instanceof QueuedRequest ? undefined : subscriber?.line;
+      const line = request.steps !== null ? undefined : subscriber?.line;
       line?.hold();
       request.answer(integerForm, services.messages.publish({ kind, channel, text }));
       line?.releaseBehindAnswer();

@@ -12,7 +12,6 @@ import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.t
 import type { TopicKind } from "../../pubsub/topic-table.ts";
 import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
-import { QueuedRequest } from "../transactions/queued-request.ts";
 
 const COMMON = Object.freeze({
   allowedWhileSubscribed: true,
@@ -119,7 +118,7 @@ function come(request: Request, kind: TopicKind): void {
 function go(request: Request, kind: TopicKind): void {
   const { client, args } = request;
   const subscriber = client.listening();
-  if (request instanceof QueuedRequest) {
+  if (request.steps !== null) {
     const name = request.arg(1);
     request.answer(goneForm, [request.spec.name, name, subscriber.leave({ kind, name })]);
     return;

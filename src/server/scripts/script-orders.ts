@@ -92,12 +92,25 @@ export function sendScript(request: Request, sending: ScriptSending): void {
   const { order } = sending;
   // The cluster may have been upgraded since the route was chosen.
   const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
-  const isSpread = order.shard !== NO_SHARD && (areApart || request.scriptRoute === "cross-shard");
-  const { chain, shardApi } = request;
-  const shard = isSpread ? ANY_SHARD : order.shard;
-  const number = send(request, sending, shard, true, chain?.last?.number);
-  if (chain !== null)
-    chain.last = number !== null && shardApi.allows(SINCE.chainedScripts) ? { request, shard, number } : null;
+  const { path } = request.footprint;
+  const isSpread = order.shard !== NO_SHARD && (areApart || path === "executor");
+  const number = send(
+    request,
+    sending,
+    isSpread ? ANY_SHARD : order.shard,
+    true,
+    request.chainNumber ?? undefined,
+  );
+  if (number !== null && request.shardApi.allows(SINCE.chainedScripts)) request.chainNumber = number;
+  else leaveChain(request);
+}
+
+/**
+ * No further script may run on condition that this one has: it is not on its way to the shard, or the shard has responded and may forget the
+ * outcome. @see docs/decisions/0060-cross-shard-execution.md
+ */
+function leaveChain(request: Request): void {
+  if (request.footprint.path === "script" && !request.settled) request.owner.reroute?.(request, "unordered");
 }
 
 /** Returns the number of the command if it is on its way to the shard now. */
@@ -109,7 +122,7 @@ function send(
   after?: CommandNumber,
 ): CommandNumber | null {
   const { order, commandOf, heard } = sending;
-  const { shardApi, chain } = request;
+  const { shardApi } = request;
   let inFlight: CommandNumber | null = null;
   shardApi.write(
     shard,
@@ -121,7 +134,7 @@ function send(
       },
       reply(value) {
         inFlight = null;
-        chain?.responded(request);
+        leaveChain(request);
         if (after !== undefined && isOutOfTurn(value)) {
           retry(request, () => sendAgain(request, sending));
           return;
@@ -155,7 +168,7 @@ function send(
       },
       fail(error) {
         inFlight = null;
-        chain?.responded(request);
+        leaveChain(request);
         request.fail(error);
       },
     },
@@ -180,8 +193,8 @@ function retry(request: Request, resend: () => void): void {
       request.threw(error);
     }
   };
-  if (request.chain === null) attempt();
-  else request.chain.retryInTurn(request, attempt);
+  if (request.owner.resendInTurn === undefined) attempt();
+  else request.owner.resendInTurn(request, attempt);
 }
 
 /** Answers what the shard has said, when the script has slept as long as it wanted. */

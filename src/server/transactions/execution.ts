@@ -12,9 +12,9 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../shard/shard-api.ts";
 import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
 import { refusalInExec } from "../access-check.ts";
-import type { Request, RequestOwner } from "../request.ts";
+import { commandFootprint } from "../pipeline/request-footprint.ts";
+import { Request, type RequestOwner } from "../request.ts";
 import { recordListing } from "./listings.ts";
-import { QueuedRequest } from "./queued-request.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
 
@@ -25,7 +25,7 @@ const changedForm: ReplyForm = (writer) => writer.nullArray();
 export class Execution implements RequestOwner, ReplySink {
   readonly #exec: Request;
   readonly #steps: RecordedSteps;
-  readonly #requests: readonly QueuedRequest[];
+  readonly #requests: readonly Request[];
   #unsettled: number;
   #isDecided = false;
   #work = 0;
@@ -35,7 +35,14 @@ export class Execution implements RequestOwner, ReplySink {
     const steps = new RecordedSteps(exec.shardApi);
     this.#steps = steps;
     const nowMs = exec.client.services.clock.nowMs();
-    this.#requests = commands.map((command) => new QueuedRequest(exec.client, command, nowMs, this, steps));
+    this.#requests = commands.map(({ entry, args, database }) => {
+      const request = new Request(exec.client, entry, args, nowMs, this);
+      request.steps = steps;
+      request.enter(database);
+      if (entry.spec.group === "scripting")
+        request.footprint = commandFootprint(exec.client, entry, args, true);
+      return request;
+    });
     this.#unsettled = commands.length;
   }
 
@@ -113,14 +120,14 @@ function asksShards({ spec }: Request): boolean {
   return spec.family === "read" || spec.family === "write" || spec.family === "keyspace";
 }
 
-function run(request: QueuedRequest): void {
+function run(request: Request): void {
   const refusal = refusalInExec(request);
   if (refusal !== null) request.refuse(refusal);
   else if (request.spec.listsKeys === true) recordListing(request);
   else request.spec.run(request);
 }
 
-function attempt(request: QueuedRequest): void {
+function attempt(request: Request): void {
   try {
     run(request);
   } catch (error) {

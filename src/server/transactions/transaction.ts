@@ -1,18 +1,16 @@
 import { SINCE } from "../../base/cluster-version.ts";
-import { forEachKey, hasKeys, KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
+import type { CommandContext } from "../../commands/command-context.ts";
+import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
 import { NOT_AT_ONE_MOMENT } from "../../commands/replies/error-text.ts";
 import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
 import { SELECT } from "../../commands/server/select.ts";
 import { refusalOfMember } from "../../commands/subcommands.ts";
 import type { CommandEntry, ServerCommand } from "../command-table.ts";
-import type { Request } from "../request.ts";
 
 /** The commands are held in memory, and started in one turn of the event loop. */
 const COMMANDS_MAX = 250_000;
 const ARGUMENTS_MAX = 2_500_000;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** A larger transaction may be staged in pieces, which its shard does not keep in order with other requests. */
-const PIPELINED_BYTES_MAX = 64 * 1024;
 
 /** The answer to a command that waits for EXEC. It counts as a command only then. */
 export const queuedForm: ReplyForm = (writer) => writer.simple("QUEUED");
@@ -29,7 +27,6 @@ export class Transaction {
   /** The one that the next command concerns. */
   database: number;
   #commands: QueuedCommand[] = [];
-  #keys: string[] | null = [];
   #arguments = 0;
   #bytes = 0;
   #isSpoilt: boolean;
@@ -46,9 +43,9 @@ export class Transaction {
     return this.#commands;
   }
 
-  /** All keys of its commands. null if it is large or spoilt, or has a command that may do more than use the keys that it names. */
-  get keys(): readonly string[] | null {
-    return this.#isSpoilt ? null : this.#keys;
+  /** Of all arguments. */
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /** Something was refused: EXEC must carry out nothing. */
@@ -68,8 +65,8 @@ export class Transaction {
   }
 
   /** Keeps what `request` asks for, or refuses it. */
-  queue(request: Request): void {
-    const { entry, args, argumentBytes } = request;
+  queue(request: CommandContext, entry: CommandEntry, argumentBytes: number): void {
+    const { args } = request;
     const { database } = this;
     this.#arguments += args.length;
     this.#bytes += argumentBytes;
@@ -80,13 +77,11 @@ export class Transaction {
       return;
     }
     if (!this.#isSpoilt) this.#commands.push({ entry, args, database });
-    if (this.#bytes > PIPELINED_BYTES_MAX || !usesOnlyNamedKeys(request)) this.#keys = null;
-    else forEachKey(entry.spec, args, (key) => this.#keys?.push(key));
     if (entry.spec.name === SELECT.name) this.database = Number(args[1]);
     request.answer(queuedForm, null);
   }
 
-  #limitOf({ spec, args, shardApi }: Request): string | null {
+  #limitOf({ spec, args, shardApi }: CommandContext): string | null {
     if (spec.listsKeys === true && !shardApi.allows(SINCE.crossShardExecution)) return NOT_AT_ONE_MOMENT;
     if (spec.firstKey > 0 && args.length > KEYS_AT_ONCE_MAX && keysOf(spec, args).count > KEYS_AT_ONCE_MAX)
       return `ERR a command in a transaction may have at most ${KEYS_AT_ONCE_MAX} keys`;
@@ -98,11 +93,6 @@ export class Transaction {
       return `ERR the commands of a transaction may have at most ${BYTES_MAX} bytes in total`;
     return null;
   }
-}
-
-function usesOnlyNamedKeys({ spec, order }: Request): boolean {
-  const isData = (spec.family === "read" || spec.family === "write") && spec.group !== "scripting";
-  return isData && order === "keys" && hasKeys(spec);
 }
 
 function refusalOfArguments(

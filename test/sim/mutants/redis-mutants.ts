@@ -11,9 +11,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A script waits only for earlier reads of its declared keys, so a pipelined GET sees what it writes to another key.",
     "redis",
     {
-      file: "src/server/request-queue.ts",
-      find: 'if (spec.group === "scripting" && request.scriptRoute !== "declared") return true;',
-      replace: "",
+      file: "src/server/pipeline/request-footprint.ts",
+      find: "const keys = isDeclared ? declared : null;",
+      replace: "const keys = declared;",
     },
   ),
   mutant(
@@ -42,8 +42,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/server/byte-path/byte-path.ts",
-      find: " || ring.isReading(keyHash)",
-      replace: "",
+      find: "keys: [keyHash] }",
+      replace: "keys: [] }",
     },
   ),
   mutant(
@@ -51,9 +51,19 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
     "redis",
     {
-      file: "src/server/request.ts",
-      find: " && knownShard(client.shardApi, keys) !== null",
-      replace: "",
+      file: "src/server/pipeline/request-footprint.ts",
+      find: '"unordered" : "multi-step";',
+      replace: '"unordered" : "log";',
+    },
+  ),
+  mutant(
+    "read-before-write-skips-the-log",
+    "A read counts as a command in the log without being one, so it sees the write behind it.",
+    "redis",
+    {
+      file: "src/server/admission.ts",
+      find: 'request.footprint.path === "log") runLoggedRead',
+      replace: 'request.footprint.path === "script") runLoggedRead',
     },
   ),
   mutant(

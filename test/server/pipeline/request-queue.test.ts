@@ -1,17 +1,17 @@
 /** Order and concurrency of one connection's requests, without sockets. */
 import fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import type { Client } from "../../src/server/client.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import { CommandTable } from "../../src/server/command-table.ts";
-import { Request } from "../../src/server/request.ts";
+import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
+import type { Client } from "../../../src/server/client.ts";
+import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
+import { CommandTable } from "../../../src/server/command-table.ts";
 import {
   type RequestHandler,
   RequestQueue,
   type RequestQueueLimits,
-} from "../../src/server/request-queue.ts";
-import { TurnAllowance } from "../../src/server/turn-allowance.ts";
+} from "../../../src/server/pipeline/request-queue.ts";
+import { Request } from "../../../src/server/request.ts";
+import { TurnAllowance } from "../../../src/server/turn-allowance.ts";
 
 const table = new CommandTable(COMMAND_SPECS);
 
@@ -64,10 +64,14 @@ function turn(): void {
   queue.beginTurn();
 }
 
-/** The queue looks at nothing else of a client: keys with other first letters are on other shards. */
+/** Keys with different first letters are on different shards. */
 const CLIENT = {
+  transaction: null,
+  tracking: null,
   shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
-  services: { scripts: { routes: { routeOf: () => "one-shard" }, usesOnlyDeclaredKeys: () => false } },
+  services: {
+    scripts: { routes: { hasLeft: () => false }, usesOnlyDeclaredKeys: () => false },
+  },
 } as unknown as Client;
 
 function push(text: string): Request {
@@ -86,7 +90,7 @@ function names(requests: readonly Request[]): string[] {
 beforeEach(() => fresh());
 
 describe("a line that waited", () => {
-  const MGET = `MGET ${Array.from({ length: 9_000 }, (_, at) => `k${at}`).join(" ")}`;
+  const MGET = `MGET ${Array.from({ length: 9_000 }, (_, at) => `${at}`).join(" ")}`;
 
   test("starts, and is answered, in as many turns as its requests name keys for", () => {
     const first = push("DBSIZE");
@@ -216,18 +220,32 @@ describe("requests", () => {
     expect(names(handler.started).at(-1)).toBe("DEL d e");
   });
 
-  test("across shards run beside those of their key family, and beside no others", () => {
-    const before = push("SET a 1");
-    const together = [push("SMOVE a:1 b m"), push("EVAL x 2 a:2 c")];
-    const otherFamily = push("SMOVE b:1 c m");
-    push("GET z");
-    expect(names(handler.started)).toEqual(["SET a 1"]);
+  test("across shards wait only for common keys, and not even for those within a key family", () => {
+    const before = push("SET b 1");
+    const together = [push("SMOVE a:1 b m"), push("SMOVE a:2 b m"), push("SMOVE c:1 d m"), push("GET z")];
+    push("SMOVE c:2 b m");
+    expect(names(handler.started)).toEqual(["SET b 1"]);
     before.reply(null);
-    expect(handler.started).toHaveLength(3);
-    for (const request of together) request.reply(null);
-    expect(handler.started).toHaveLength(4);
-    otherFamily.reply(null);
     expect(handler.started).toHaveLength(5);
+    together[0].reply(null);
+    expect(handler.started).toHaveLength(5);
+    together[1].reply(null);
+    expect(handler.started).toHaveLength(6);
+  });
+
+  test("that read a key go through the log if a write of it is queued behind them", () => {
+    const [first] = ["GET a", "SET a 1", "GET b", "GET c", "SET b 1", "MGET a1 a2", "DEL a2", "GET b"].map(
+      push,
+    );
+    first.reply("small");
+    const paths = handler.started.map(({ footprint }) => footprint.path);
+    expect(paths).toEqual(["read", "log", "log", "read", "log", "log", "log", "read"]);
+  });
+
+  test("that read large values stay out of the log", () => {
+    const [first] = ["GET a", "SET a 1", "GET b", "SET b 1"].map(push);
+    first.reply("x".repeat(5_000));
+    expect(names(handler.started)).toEqual(["GET a", "SET a 1", "GET b"]);
   });
 
   test("about the whole key space wait for all before, and all after wait for them", () => {
@@ -343,7 +361,8 @@ describe("under any schedule", () => {
     if (alone.length > 0) expect(open.length).toBe(1);
     for (const [at, later] of open.entries()) {
       for (const earlier of open.slice(0, at)) {
-        const isOrdered = earlier.entry.writes ? earlier.order !== "wide" : !later.entry.writes;
+        const [first, second] = [earlier.footprint.path, later.footprint.path];
+        const isOrdered = first === "log" || (first === "read" && second === "read");
         if (isOrdered || earlier.entry.spec.firstKey === 0) continue;
         const keys = earlier.args.slice(1);
         expect(later.args.slice(1).some((arg) => keys.includes(arg))).toBe(false);
@@ -373,4 +392,12 @@ describe("a read across shards that was retried", () => {
     expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new", "old", "new"]);
     expect(handler.started).toContain(write);
   });
+});
+
+test("a read that a later read of its keys has overtaken on one shard makes that one run again", () => {
+  const [first, second] = ["mget a1 a2", "get a2"].map(push);
+  Object.defineProperty(second, "spec", { value: { ...second.spec, run: () => second.reply("new") } });
+  second.reply("old");
+  first.reply("new");
+  expect(handler.delivered.map(({ value }) => value)).toEqual(["new", "new"]);
 });

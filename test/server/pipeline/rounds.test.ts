@@ -1,7 +1,7 @@
 /** Which requests of a pipeline wait for the ones before them: told by what has reached the node while nothing is answered. */
 import { expect, test } from "vitest";
-import { useDoor } from "./commands/use-door.ts";
-import { encodeRequest, OK, type RespTestClient, type Value } from "./resp-client.ts";
+import { useDoor } from "../commands/use-door.ts";
+import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
 
 const use = useDoor({ answers: "at-once" });
 
@@ -61,11 +61,11 @@ test("CLIENT ORDER STRICT: each for the one before, save where one shard keeps t
   expect(await rounds(client, PIPELINE)).toHaveLength(1);
 });
 
-test("after READONLY: a read for the writes before it, which its replica does not know yet", async () => {
+test("after READONLY, a read waits for earlier writes of its key", async () => {
   const client = await use.connect();
   await client.ask("READONLY");
-  expect(await rounds(client, ["SET a v", "SET b v", "GET a", "GET c", "SET d v"])).toEqual([
-    ["set a", "set b"],
+  expect(await rounds(client, ["SET a v", "GET e", "SET b v", "GET a", "GET c", "SET d v"])).toEqual([
+    ["set a", "get e", "set b"],
     ["get a", "get c", "set d"],
   ]);
   await client.ask("READWRITE");

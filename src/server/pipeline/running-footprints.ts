@@ -1,0 +1,85 @@
+/** The footprints of a connection's running requests, merged so that the cost of a conflict check does not grow with their number. */
+import { conflicts, type Footprint, type KeySet } from "./footprint.ts";
+
+/** The union of the running footprints with one path and sequence. */
+class Union implements Footprint<KeySet<string>>, KeySet<string> {
+  readonly path: Footprint["path"];
+  readonly sequence: Footprint["sequence"];
+  size = 0;
+  #unknown = 0;
+  /** By key, how many footprints have it. Built on first use, because a pipeline of only reads or only writes never needs it. */
+  #counts: Map<string, number> | null = null;
+  readonly #running: () => Iterable<Footprint>;
+
+  constructor({ path, sequence }: Footprint, running: () => Iterable<Footprint>) {
+    this.path = path;
+    this.sequence = sequence;
+    this.#running = running;
+  }
+
+  get keys(): KeySet<string> | null {
+    return this.#unknown === 0 ? this : null;
+  }
+
+  covers({ path, sequence }: Footprint): boolean {
+    return path === this.path && sequence === this.sequence;
+  }
+
+  includes(key: string): boolean {
+    if (this.#counts === null) {
+      this.#counts = new Map();
+      for (const each of this.#running()) if (this.covers(each)) count(this.#counts, each.keys ?? [], 1);
+    }
+    return this.#counts.has(key);
+  }
+
+  change({ keys }: Footprint, by: 1 | -1): void {
+    this.size += by;
+    if (keys === null) this.#unknown += by;
+    else if (this.#counts !== null) count(this.#counts, keys, by);
+  }
+}
+
+export class RunningFootprints {
+  readonly #unions: Union[] = [];
+  readonly #running: () => Iterable<Footprint>;
+
+  /** `running` lists all footprints that were added and not deleted. */
+  constructor(running: () => Iterable<Footprint>) {
+    this.#running = running;
+  }
+
+  conflictsWith(later: Footprint): boolean {
+    for (const union of this.#unions) if (conflicts(union, later)) return true;
+    return false;
+  }
+
+  add(footprint: Footprint): void {
+    const at = this.#indexOf(footprint);
+    if (at === this.#unions.length) this.#unions.push(new Union(footprint, this.#running));
+    this.#unions[at]?.change(footprint, 1);
+  }
+
+  delete(footprint: Footprint): void {
+    const at = this.#indexOf(footprint);
+    const union = this.#unions[at] as Union;
+    union.change(footprint, -1);
+    if (union.size > 0) return;
+    const last = this.#unions.pop() as Union;
+    if (last !== union) this.#unions[at] = last;
+  }
+
+  #indexOf(footprint: Footprint): number {
+    let at = 0;
+    while (this.#unions[at]?.covers(footprint) === false) at++;
+    return at;
+  }
+}
+
+function count(counts: Map<string, number>, keys: readonly string[], by: 1 | -1): void {
+  for (const key of keys) {
+    const sum = (counts.get(key) ?? 0) + by;
+    if (sum === 0) counts.delete(key);
+    else counts.set(key, sum);
+  }
+}

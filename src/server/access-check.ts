@@ -7,14 +7,14 @@ import { missingPermission } from "../commands/permission-check.ts";
 import { refusalOfMember } from "../commands/subcommands.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { Denial } from "./access-log.ts";
+import type { ClientRequest } from "./client.ts";
 import type { ServerCommand } from "./command-table.ts";
-import type { Request } from "./request.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 
 export const NOT_AUTHENTICATED = "NOAUTH Authentication required.";
 
 /** Why `request` must not run, in Redis' words; null when it may, or when it will be refused for what it is. Notes what was denied. */
-export function refusalOfAccess(request: Request): string | null {
+export function refusalOfAccess(request: ClientRequest): string | null {
   const { client, entry, sent: args } = request;
   if (entry === UNKNOWN_COMMAND || entry === PROTOCOL_ERROR || !isWellFormed(entry.spec, args)) return null;
   if (entry.spec.flags.includes("no_auth")) return null;
@@ -30,7 +30,7 @@ export function refusalOfAccess(request: Request): string | null {
 }
 
 /** The same for a command that has waited for EXEC, and was allowed when it came. */
-export function refusalInExec({ client, entry, sent: args }: Request): string | null {
+export function refusalInExec({ client, entry, sent: args }: ClientRequest): string | null {
   const { user } = client;
   const denial = user.isUnrestricted ? null : denialOf(user, entry.spec, args);
   if (denial === null) return null;

@@ -35,7 +35,7 @@ export function admit(request: Request): void {
     request.enter(database);
     client.tracking?.starts(request);
     if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
-    else entry.spec.run(request);
+    else request.run();
   }
   const { monitors, shardApi } = client.services;
   // Who has left them by this request is not told of it.

@@ -5,25 +5,35 @@
 
 import type { User } from "../access/user.ts";
 import type { CremaError } from "../base/errors.ts";
+import type { CommandContext } from "../commands/command-context.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { Consistency, TransactionCondition, WaitingCall } from "../shard/shard-api.ts";
 import type { Denial, DenialContext } from "./access-log.ts";
+import type { CommandEntry } from "./command-table.ts";
 import type { PushedConnection } from "./messages/push-line.ts";
 import { Subscriber } from "./messages/subscriber.ts";
 import type { RedisReplica, ReplicaConnection, ReplicaWishes } from "./replicas/redis-replica.ts";
-import type { Request } from "./request.ts";
-import type { RespServices } from "./resp-services.ts";
+import type { PipelineOrder, RespServices } from "./resp-services.ts";
 import type { ClientTracking } from "./tracking/client-tracking.ts";
 import type { Transaction } from "./transactions/transaction.ts";
 
 /** CLIENT REPLY: whether answers are written. `skip-next` turns into `skip` at the next request. */
 export type ReplyMode = "on" | "off" | "skip-next";
 
-/**
- * What becomes of requests that come in one piece. `shard`: they run side by side, and those to one shard in their order. `strict`: each waits until
- * the one before is answered.
- */
-export type PipelineOrder = "shard" | "strict";
+/** The services of a server, with its clients. */
+export interface ClientServices extends RespServices {
+  /** Connected clients by id, oldest first. */
+  readonly clients: ReadonlyMap<number, Client>;
+}
+
+/** What a client and its connection know of a request. */
+export interface ClientRequest extends CommandContext {
+  readonly client: Client;
+  readonly entry: CommandEntry;
+  /** The arguments as the client has sent them. */
+  readonly sent: readonly string[];
+  threw(error: unknown): void;
+}
 
 /** What commands may ask of the connection that a client came on. */
 export interface ClientConnection extends PushedConnection, ReplicaConnection {
@@ -37,9 +47,9 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
   /** The protocol answers are written in. */
   setVersion(version: 2 | 3): void;
   /** Calls `step`, which is some more of `request`, in the next turn of the event loop. */
-  later(request: Request, step: () => void): void;
+  later(request: ClientRequest, step: () => void): void;
   /** Logs what `request` has thrown, and answers what the client is told of it. */
-  brokenBy(request: Request, error: unknown): CremaError;
+  brokenBy(request: ClientRequest, error: unknown): CremaError;
   /** Stops reading; closes once everything up to the present request is answered. */
   closeAfterReplies(): void;
   /**
@@ -54,7 +64,7 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
 /** A client's session. Ids rise by one per connection, and are never reused. */
 export class Client {
   readonly id: number;
-  readonly services: RespServices;
+  readonly services: ClientServices;
   readonly connection: ClientConnection;
   /** Wall-clock milliseconds. */
   readonly connectedAtMs: number;
@@ -85,7 +95,7 @@ export class Client {
   /** The call that it waits for until somebody writes; null: none. */
   waiting: WaitingCall | null = null;
   /** The request that began {@link waiting}. */
-  waitingRequest: Request | null = null;
+  waitingRequest: ClientRequest | null = null;
   /** Those who have unblocked it, and wait until its shard has heard of that. */
   readonly whenWaitEnds: (() => void)[] = [];
   /** What CLIENT UNBLOCK has it told if nothing came for it; null: that its time is over. */
@@ -108,7 +118,7 @@ export class Client {
   /** In a row. */
   wrongPasswords = 0;
 
-  constructor(id: number, services: RespServices, connection: ClientConnection) {
+  constructor(id: number, services: ClientServices, connection: ClientConnection) {
     this.id = id;
     this.services = services;
     this.connection = connection;

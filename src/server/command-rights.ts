@@ -4,7 +4,6 @@ import type { Right } from "../access/rights.ts";
 import type { Category } from "../base/categories.ts";
 import type { Subcommand } from "../commands/command-spec.ts";
 import type { ServerCommand } from "./command-table.ts";
-import type { Request } from "./request.ts";
 
 /** What a group says about its commands, unless they say otherwise. */
 const GROUP_CATEGORIES: Readonly<Record<ServerCommand["group"], readonly Category[]>> = Object.freeze({
@@ -58,7 +57,7 @@ export function categoriesOf(spec: ServerCommand): readonly Category[] {
 
 function memberCategories(
   spec: ServerCommand,
-  { isAdmin, reads, writes }: Subcommand<Request>,
+  { isAdmin, reads, writes }: Subcommand<never>,
 ): readonly Category[] {
   const administers = isAdmin ?? spec.flags.includes("admin");
   return [

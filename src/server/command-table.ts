@@ -3,10 +3,9 @@
 import { CLUSTER_VERSION_MIN } from "../base/cluster-version.ts";
 import type { ByteCommand, CommandSpec } from "../commands/command-spec.ts";
 import { CommandIndex } from "../shard/execution/command-table.ts";
-import type { Request } from "./request.ts";
 
-/** A command as the server runs it. */
-export type ServerCommand = CommandSpec<Request>;
+/** A command of the server, as far as it can be inspected. `Request.run` runs it. */
+export type ServerCommand = CommandSpec<never>;
 
 /** A command in its place. */
 export interface CommandEntry {

@@ -8,9 +8,10 @@ import process from "node:process";
 import { unreachable } from "../base/assert.ts";
 import { CremaError } from "../base/errors.ts";
 import { forEachKey } from "../commands/command-facts.ts";
+import type { ClientServices } from "./client.ts";
 import { peakMemoryBytes, processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
-import { type RespServices, redisVersionOf } from "./resp-services.ts";
+import { redisVersionOf } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
   "server",
@@ -55,7 +56,7 @@ type Field = readonly [name: string, value: string | number];
 
 /** The text of `sections`. `keys` is the number of keys in all shards, by database, or why it is not known; null when not wanted. */
 export function infoText(
-  services: RespServices,
+  services: ClientServices,
   sections: ReadonlySet<InfoSection>,
   keys: readonly DatabaseCounts[] | "unknown" | null,
 ): string {
@@ -70,7 +71,7 @@ export function infoText(
 }
 
 /** The replicas of Redis that are connected here. */
-function replicaFields(services: RespServices): readonly Field[] {
+function replicaFields(services: ClientServices): readonly Field[] {
   const lines = attachedReplicas(services).map(
     ({ host, port, isOnline, offset, lagSeconds }) =>
       `ip=${host},port=${port},state=${isOnline ? "online" : "send_bulk"},offset=${offset},lag=${lagSeconds}`,
@@ -78,7 +79,7 @@ function replicaFields(services: RespServices): readonly Field[] {
   return [["connected_slaves", lines.length], ...lines.map((line, at): Field => [`slave${at}`, line])];
 }
 
-function roleFields({ admin }: RespServices): readonly Field[] {
+function roleFields({ admin }: ClientServices): readonly Field[] {
   const replica = admin.replica?.status();
   if (replica === undefined) return [["role", "master"]];
   const { host, port } = sourceOf(replica);
@@ -96,7 +97,7 @@ function roleFields({ admin }: RespServices): readonly Field[] {
 
 function fieldsOf(
   section: InfoSection,
-  services: RespServices,
+  services: ClientServices,
   keys: readonly DatabaseCounts[] | "unknown" | null,
 ): readonly Field[] {
   switch (section) {
@@ -155,7 +156,7 @@ function fieldsOf(
 }
 
 /** A save is a BGSAVE on this node. Changes are those of its replicas. */
-function saveFields(services: RespServices): readonly Field[] {
+function saveFields(services: ClientServices): readonly Field[] {
   const { admin } = services;
   const changes = admin.metrics().counters.cache_commands_changing_total ?? 0;
   return [
@@ -166,7 +167,7 @@ function saveFields(services: RespServices): readonly Field[] {
   ];
 }
 
-export function lastSaveSeconds({ admin }: RespServices): number {
+export function lastSaveSeconds({ admin }: ClientServices): number {
   return Math.floor((admin.saves?.succeededAtMs ?? performance.timeOrigin) / 1_000);
 }
 
@@ -178,7 +179,7 @@ function databaseText({ keys, expiring }: DatabaseCounts): string {
 }
 
 /** Clients that read it ask again after a while, and send nothing before. */
-function loadingFields(services: RespServices): readonly Field[] {
+function loadingFields(services: ClientServices): readonly Field[] {
   if (shardCountOf(services) !== null && services.admin.replica?.status().state !== "loading")
     return [["loading", 0]];
   return [
@@ -188,7 +189,7 @@ function loadingFields(services: RespServices): readonly Field[] {
 }
 
 /** null: this node belongs to no cluster yet. */
-export function shardCountOf({ shardApi }: RespServices): number | null {
+export function shardCountOf({ shardApi }: ClientServices): number | null {
   try {
     return shardApi.shardMap.count;
   } catch (error) {
@@ -198,7 +199,7 @@ export function shardCountOf({ shardApi }: RespServices): number | null {
 }
 
 /** Clients with keys that they WATCH. */
-function watchFields({ clients }: RespServices): readonly Field[] {
+function watchFields({ clients }: ClientServices): readonly Field[] {
   const counts = [...clients.values()].map(({ watched }) => watched.size).filter((count) => count > 0);
   return [
     ["watching_clients", counts.length],
@@ -206,7 +207,7 @@ function watchFields({ clients }: RespServices): readonly Field[] {
   ];
 }
 
-function serverFields(services: RespServices): readonly Field[] {
+function serverFields(services: ClientServices): readonly Field[] {
   const uptimeSeconds = Math.floor(process.uptime());
   return [
     ["redis_version", redisVersionOf(services.shardApi)],
@@ -227,16 +228,16 @@ function serverFields(services: RespServices): readonly Field[] {
 }
 
 /** Drawn when first needed, because the simulator creates servers too. */
-const runIds = new WeakMap<RespServices, string>();
+const runIds = new WeakMap<ClientServices, string>();
 
 /** Tools detect a restart by it, so the workers behind one port have the same. */
-export function runIdOf(services: RespServices): string {
+export function runIdOf(services: ClientServices): string {
   const id = services.workers?.runId ?? runIds.get(services) ?? randomBytes(20).toString("hex");
   runIds.set(services, id);
   return id;
 }
 
-function workerFields({ workers }: RespServices): readonly Field[] {
+function workerFields({ workers }: ClientServices): readonly Field[] {
   if (workers === null) return [];
   return [
     ["crema_worker", workers.number],
@@ -244,7 +245,7 @@ function workerFields({ workers }: RespServices): readonly Field[] {
   ];
 }
 
-function memoryFields(services: RespServices): readonly Field[] {
+function memoryFields(services: ClientServices): readonly Field[] {
   const { rss, heapUsed, external } = processMemory();
   const used = heapUsed + external;
   const { gauges } = services.admin.metrics();
@@ -264,7 +265,14 @@ function memoryFields(services: RespServices): readonly Field[] {
   ];
 }
 
-function statsFields({ stats, rate, clock, admin, messages, trackingTable }: RespServices): readonly Field[] {
+function statsFields({
+  stats,
+  rate,
+  clock,
+  admin,
+  messages,
+  trackingTable,
+}: ClientServices): readonly Field[] {
   const { counters } = admin.metrics();
   return [
     ["total_connections_received", stats.connectionsAccepted],
@@ -307,7 +315,7 @@ function cpuFields(): readonly Field[] {
   ];
 }
 
-function commandFields({ commands, stats }: RespServices): readonly Field[] {
+function commandFields({ commands, stats }: ClientServices): readonly Field[] {
   const fields: Field[] = [];
   for (const { spec, index } of commands.entries) {
     const counts = stats.commands[index];
@@ -324,13 +332,13 @@ function commandFields({ commands, stats }: RespServices): readonly Field[] {
   return fields;
 }
 
-function subscribersOf({ clients }: RespServices): number {
+function subscribersOf({ clients }: ClientServices): number {
   let count = 0;
   for (const { subscriber } of clients.values()) if (subscriber?.isListening === true) count++;
   return count;
 }
 
-function waitingFields({ clients }: RespServices): readonly Field[] {
+function waitingFields({ clients }: ClientServices): readonly Field[] {
   const keys = new Set<string>();
   /** Keys of those that are also answered when there is no such key any more. */
   const needed = new Set<string>();
@@ -351,11 +359,11 @@ function waitingFields({ clients }: RespServices): readonly Field[] {
   ];
 }
 
-function refusedOf({ stats }: RespServices): number {
+function refusedOf({ stats }: ClientServices): number {
   return stats.commands.reduce((sum, { refused }) => sum + refused, stats.unknownCommands);
 }
 
-function failedOf({ stats }: RespServices): number {
+function failedOf({ stats }: ClientServices): number {
   return stats.commands.reduce((sum, { failed }) => sum + failed, 0);
 }
 

@@ -6,6 +6,7 @@ import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import type { CommandContext } from "../commands/command-context.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn } from "../commands/database-arguments.ts";
 import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
 import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
@@ -143,6 +144,10 @@ export class Request implements CommandContext {
     this.args = argumentsIn(database, this.spec, this.sent);
   }
 
+  run(): void {
+    (this.spec as CommandSpec<Request>).run(this);
+  }
+
   /** The argument at `index`, which the arity promises to exist. */
   arg(index: number): string {
     return this.args[index] as string;
@@ -221,7 +226,7 @@ export class Request implements CommandContext {
     this.#arrayBytes = -1;
     this.value = null;
     try {
-      this.spec.run(this);
+      this.run();
     } catch (error) {
       this.threw(error);
     }

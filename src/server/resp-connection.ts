@@ -14,14 +14,13 @@ import { RespRequestParser } from "../wire/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../wire/resp/resp-writer.ts";
 import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
-import { Client, type ClientConnection } from "./client.ts";
+import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
 import type { ClientSocket, SocketOpener } from "./client-socket.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
 import { Request } from "./request.ts";
 import type { RespLimits } from "./resp-options.ts";
-import type { RespServices } from "./resp-services.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 import { queuedForm } from "./transactions/transaction.ts";
 import type { TurnAllowance } from "./turn-allowance.ts";
@@ -44,7 +43,7 @@ const UNAUTHENTICATED_BULK_BYTES_MAX = 16_384;
 
 /** What the server does for its connections. */
 export interface ConnectionOwner {
-  readonly services: RespServices;
+  readonly services: ClientServices;
   readonly limits: RespLimits;
   readonly logger: Logger;
   /** What all of them may do in one turn of the event loop. */
@@ -80,7 +79,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** No more requests are taken; the socket ends once everything taken is answered. */
   #finishing = false;
   /** The blocked command that {@link release} has interrupted. */
-  #interrupted: Request | null = null;
+  #interrupted: ClientRequest | null = null;
   #dead = false;
   #linger: Timer | null = null;
 
@@ -183,7 +182,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     }
   }
 
-  later(request: Request, step: () => void): void {
+  later(request: ClientRequest, step: () => void): void {
     this.#owner.services.clock.defer(() => {
       // A write is finished for whoever reads its keys.
       if (this.#dead && !request.entry.writes) return;
@@ -209,7 +208,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     });
   }
 
-  brokenBy({ entry }: Request, error: unknown): CremaError {
+  brokenBy({ entry }: ClientRequest, error: unknown): CremaError {
     const command = entry.spec.name;
     this.#owner.logger.error({ client: this.client.id, command, error }, "command failed");
     return new CremaError("CREMA_INTERNAL", "internal error; see the node's log", { cause: error });

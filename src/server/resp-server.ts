@@ -23,7 +23,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import { AccessLog } from "./access-log.ts";
-import type { Client, PipelineOrder } from "./client.ts";
+import type { Client, ClientServices } from "./client.ts";
 import type { SocketOpener } from "./client-socket.ts";
 import { servedClients } from "./cluster/served-clients.ts";
 import { rightsOf } from "./command-rights.ts";
@@ -40,7 +40,7 @@ import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
 import { type ConnectionOwner, RespConnection } from "./resp-connection.ts";
 import { type RespLimits, resolveRespLimits } from "./resp-options.ts";
-import type { RespServices } from "./resp-services.ts";
+import type { PipelineOrder } from "./resp-services.ts";
 import { RespStats } from "./resp-stats.ts";
 import { type TlsCertificate, type TlsHandler, TlsListener } from "./resp-tls.ts";
 import { KnownScripts } from "./scripts/known-scripts.ts";
@@ -102,7 +102,7 @@ export interface RespServerOptions {
 export interface RespServer {
   /** Where it listens, with the real port. */
   readonly address: Address;
-  readonly services: RespServices;
+  readonly services: ClientServices;
   readonly stats: RespStats;
   readonly settings: ServerSettings;
   /** The latest slow requests, the oldest first. */
@@ -156,7 +156,7 @@ export function createUnboundRespServer(options: UnboundOptions, clock: Clock): 
 }
 
 class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
-  readonly services: RespServices;
+  readonly services: ClientServices;
   readonly servedClients: ServedClientsApi;
   readonly limits: RespLimits;
   readonly logger: Logger;

@@ -15,7 +15,6 @@ import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { AccessLog } from "./access-log.ts";
-import type { Client, PipelineOrder } from "./client.ts";
 import type { CommandTable } from "./command-table.ts";
 import type { CommandTimes } from "./command-times.ts";
 import type { LatencyEvents } from "./latency-events.ts";
@@ -35,6 +34,9 @@ import type { TrackingTable } from "./tracking/tracking-table.ts";
 export function redisVersionOf(gate: VersionGate): string {
   return gate.allows(SINCE.fieldExpiry) ? REDIS_VERSION.text : FORMER_REDIS_VERSION.text;
 }
+
+/** `shard`: requests of a connection keep their order within each shard. `strict`: also across shards. */
+export type PipelineOrder = "shard" | "strict";
 
 export interface RespServices {
   /** A Sentinel port has no data, so every authenticated user may use all its commands and channels. */
@@ -69,8 +71,6 @@ export interface RespServices {
   readonly monitors: Monitors;
   readonly replicationStreams: ReplicationStreams;
   readonly logger: Logger;
-  /** Connected clients by id, oldest first. */
-  readonly clients: ReadonlyMap<number, Client>;
   /** One deadline for everything a request sets in motion. */
   readonly requestTimeoutMs: number;
   /** What clients get that do not ask for another one. */

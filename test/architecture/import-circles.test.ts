@@ -9,10 +9,6 @@ import { importedModules, readSource, sourceFiles } from "./imports.ts";
 /** What belongs together, and why. */
 const FAMILIES: readonly (readonly [why: string, member: RegExp])[] = [
   [
-    "a request knows its client and its command, and these run requests",
-    /^src\/server\/(client|command-table|request|resp-services|resp-stats|start-rule|transactions\/transaction)\.ts$/,
-  ],
-  [
     "a shard is given its commands, and these name its type",
     /^src\/shard\/(effects\/(effect|replication)|execution\/(command-table|shard-command|shard-context)|key-lookup|shard-state|store-value)\.ts$/,
   ],

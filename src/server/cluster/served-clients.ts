@@ -1,16 +1,15 @@
 /** The connections of this process, for `CLIENT` commands that have arrived at another member. */
 import type { NodeId } from "../../base/ids.ts";
 import type { ServedClientsApi } from "../../contracts/member-clients-api.ts";
-import type { Client } from "../client.ts";
+import type { Client, ClientServices } from "../client.ts";
 import { clientLines, unblockClient } from "../commands/client.ts";
 import { killMatching } from "../commands/client-kill.ts";
-import type { RespServices } from "../resp-services.ts";
 import { tell } from "../tracking/invalidation.ts";
 
 /** Of the lines for one `CLIENT LIST`. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
-export function servedClients(services: RespServices): ServedClientsApi {
+export function servedClients(services: ClientServices): ServedClientsApi {
   const { clients, users } = services;
   /** The members whose tracking clients redirect to each client. */
   const sources = new WeakMap<Client, Set<NodeId>>();

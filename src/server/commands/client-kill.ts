@@ -3,9 +3,8 @@ import type { Subcommand } from "../../commands/command-spec.ts";
 import { SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
-import type { Client } from "../client.ts";
+import type { Client, ClientServices } from "../client.ts";
 import type { Request } from "../request.ts";
-import type { RespServices } from "../resp-services.ts";
 import { answerWhenDone } from "./cluster-wide.ts";
 
 const TYPES = ["normal", "master", "replica", "slave", "pubsub"];
@@ -39,13 +38,13 @@ export const KILL: Subcommand<Request> = {
 };
 
 /** Runs the command `args` of another worker or member. That process has checked it, but may know a user that this one does not. */
-export function killMatching(services: RespServices, args: readonly string[]): number {
+export function killMatching(services: ClientServices, args: readonly string[]): number {
   const filter = readFilter(services, args, null);
   return typeof filter === "string" ? 0 : closeAll(services, filter, null);
 }
 
 /** The caller gets its reply before its own connection closes. */
-function closeAll({ clients }: RespServices, { conditions }: Filter, caller: Client | null): number {
+function closeAll({ clients }: ClientServices, { conditions }: Filter, caller: Client | null): number {
   const found = [...clients.values()].filter((other) => conditions.every((fits) => fits(other)));
   for (const client of found) {
     if (client === caller) client.connection.closeAfterReplies();
@@ -58,7 +57,11 @@ type Condition = (client: Client) => boolean;
 type Filter = { readonly id: number | null; readonly conditions: readonly Condition[] };
 
 /** Returns an error text for invalid options. */
-function readFilter(services: RespServices, args: readonly string[], client: Client | null): Filter | string {
+function readFilter(
+  services: ClientServices,
+  args: readonly string[],
+  client: Client | null,
+): Filter | string {
   if (args.length === 3)
     return { id: null, conditions: [(other) => other.connection.remoteAddress === args[2]] };
   let wantedId: number | null = null;

@@ -7,10 +7,9 @@ import { bulkForm, integerForm, verbatimForm } from "../../commands/replies/repl
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { ClientFilter } from "../../contracts/member-clients-api.ts";
-import type { Client } from "../client.ts";
+import type { Client, ClientServices } from "../client.ts";
 import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
-import type { RespServices } from "../resp-services.ts";
 import { KILL } from "./client-kill.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
 import { answerWhenDone } from "./cluster-wide.ts";
@@ -166,7 +165,7 @@ function listClients(request: Request): void {
 
 /** The `CLIENT LIST` lines of this process. */
 export function clientLines(
-  { clients }: RespServices,
+  { clients }: ClientServices,
   { type, ids }: ClientFilter,
   namedOnly = false,
 ): readonly string[] {

@@ -1,10 +1,11 @@
 /** PING on a connection that may listen to channels: among messages, which are arrays, a status would be taken for the end of them. */
 
+import type { CommandSpec } from "../../commands/command-spec.ts";
 import { plainForm } from "../../commands/replies/reply-forms.ts";
 import { PING as ANYWHERE } from "../../commands/server/ping.ts";
-import type { ServerCommand } from "../command-table.ts";
+import type { Request } from "../request.ts";
 
-export const PING: ServerCommand = {
+export const PING: CommandSpec<Request> = {
   ...ANYWHERE,
   allowedWhileSubscribed: true,
   run(request) {

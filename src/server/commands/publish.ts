@@ -2,11 +2,11 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { channelTooLong, valueTooLarge } from "../../commands/replies/error-text.ts";
 import { integerForm } from "../../commands/replies/reply-forms.ts";
 import type { ChannelKind } from "../../pubsub/topic-table.ts";
-import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
 export const PUBLISH = publishingSpec("publish", "channel", "Posts a message to a channel.");
@@ -17,7 +17,7 @@ function refusalOfSize([, channel = "", text = ""]: readonly string[]): string |
   return text.length > VALUE_BYTES_MAX ? valueTooLarge(text.length) : null;
 }
 
-function publishingSpec(name: string, kind: ChannelKind, summary: string): ServerCommand {
+function publishingSpec(name: string, kind: ChannelKind, summary: string): CommandSpec<Request> {
   return defineCommand<Request>({
     name,
     executes: "node",

@@ -6,11 +6,11 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import { KEYS_AT_ONCE_MAX } from "../../commands/command-facts.ts";
+import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { channelTooLong } from "../../commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../commands/replies/reply-forms.ts";
 import type { TopicKind } from "../../pubsub/topic-table.ts";
-import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
 
 const COMMON = Object.freeze({
@@ -59,7 +59,7 @@ const goneForm: ReplyForm = (writer, value) => {
   writer.integer(Number(left));
 };
 
-function comingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
+function comingSpec(name: string, kind: TopicKind, summary: string): CommandSpec<Request> {
   const noun = kind === "pattern" ? "pattern" : "channel";
   return defineCommand<Request>({
     ...COMMON,
@@ -77,7 +77,7 @@ function comingSpec(name: string, kind: TopicKind, summary: string): ServerComma
   });
 }
 
-function goingSpec(name: string, kind: TopicKind, summary: string): ServerCommand {
+function goingSpec(name: string, kind: TopicKind, summary: string): CommandSpec<Request> {
   const noun = kind === "pattern" ? "pattern" : "channel";
   return defineCommand<Request>({
     ...COMMON,

@@ -1,7 +1,7 @@
 /** What a node reports about replication, in Redis' terms. Every node accepts writes for all shards, so each is a master. */
 import { type Address, parseAddress } from "../../base/address.ts";
 import type { ReplicaStatus } from "../../contracts/replica-api.ts";
-import type { RespServices } from "../resp-services.ts";
+import type { ClientServices } from "../client.ts";
 
 /** A Redis replica that is connected to this node. */
 export interface AttachedReplica {
@@ -14,7 +14,7 @@ export interface AttachedReplica {
   readonly lagSeconds: number;
 }
 
-export function attachedReplicas({ clients }: RespServices): readonly AttachedReplica[] {
+export function attachedReplicas({ clients }: ClientServices): readonly AttachedReplica[] {
   const attached: AttachedReplica[] = [];
   for (const { replica, replicaWishes, connection } of clients.values()) {
     if (replica === null) continue;
@@ -30,7 +30,7 @@ export function attachedReplicas({ clients }: RespServices): readonly AttachedRe
 }
 
 /** The number of commands that the shard replicas on this node have applied. */
-export function replicationOffset({ admin }: RespServices): number {
+export function replicationOffset({ admin }: ClientServices): number {
   return admin.metrics().counters.cache_commands_applied_total ?? 0;
 }
 

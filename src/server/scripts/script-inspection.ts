@@ -44,6 +44,6 @@ function inspect(client: Client, args: readonly string[]): Inspection {
   const request = new Request(client, commands.find("pubsub") as CommandEntry, args, clock.nowMs(), {
     settled: () => {},
   });
-  request.spec.run(request);
+  request.run();
   return { reply: request.errorText === null ? request.value : refusal(request.errorText), steps };
 }

@@ -1,6 +1,6 @@
 /** The commands of the Sentinel port. @see https://redis.io/docs/latest/develop/reference/sentinel-clients/ */
 import { CLUSTER_VERSION_MIN } from "../../base/cluster-version.ts";
-import type { Subcommand, Subcommands } from "../../commands/command-spec.ts";
+import type { CommandSpec, Subcommand, Subcommands } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import {
   bulkForm,
@@ -13,7 +13,6 @@ import {
 } from "../../commands/replies/reply-forms.ts";
 import { runSubcommand } from "../../commands/subcommands.ts";
 import type { KnownSentinel } from "../../contracts/sentinel-api.ts";
-import type { ServerCommand } from "../command-table.ts";
 import {
   AUTH,
   CLIENT,
@@ -47,7 +46,7 @@ const NO_QUORUM =
 /** These concern only the caller's connection. */
 const CLIENT_SUBCOMMANDS = ["getname", "id", "info", "setinfo", "setname"];
 
-export function sentinelCommands(state: SentinelState): readonly ServerCommand[] {
+export function sentinelCommands(state: SentinelState): readonly CommandSpec<Request>[] {
   const subcommands = sentinelSubcommands(state);
   const ofClient = Object.fromEntries(
     Object.entries(CLIENT.subcommands?.() ?? {}).filter(([name]) => CLIENT_SUBCOMMANDS.includes(name)),

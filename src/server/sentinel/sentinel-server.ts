@@ -7,10 +7,10 @@ import type { Address } from "../../base/address.ts";
 import { Glob } from "../../base/glob.ts";
 import type { SentinelApi, SentinelNode, SentinelView } from "../../contracts/sentinel-api.ts";
 import { PubSub } from "../../pubsub/pubsub.ts";
+import type { ClientServices } from "../client.ts";
 import { runIdOf } from "../info-text.ts";
 import type { Subscriber } from "../messages/subscriber.ts";
 import { openRespServer, type RespServer, type RespServerOptions } from "../resp-server.ts";
-import type { RespServices } from "../resp-services.ts";
 import type { TlsCertificate } from "../resp-tls.ts";
 import { ClientMover, without } from "./client-mover.ts";
 import { choosePrimary } from "./primary-choice.ts";
@@ -27,7 +27,7 @@ export interface SentinelDeps {
   readonly name: string;
   readonly directory: SentinelApi;
   /** Of the Redis port. */
-  readonly redis: RespServices;
+  readonly redis: ClientServices;
 }
 
 export class SentinelServer {

@@ -124,7 +124,7 @@ function run(request: Request): void {
   const refusal = refusalInExec(request);
   if (refusal !== null) request.refuse(refusal);
   else if (request.spec.listsKeys === true) recordListing(request);
-  else request.spec.run(request);
+  else request.run();
 }
 
 function attempt(request: Request): void {

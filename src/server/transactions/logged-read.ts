@@ -10,7 +10,7 @@ export function runLoggedRead(request: Request): void {
   const { shardApi } = request.client;
   const recorded = new RecordedSteps(shardApi);
   request.steps = recorded;
-  request.spec.run(request);
+  request.run();
   if (recorded.steps.length === 0) return;
   shardApi.transact(recorded.steps, [], request.timeoutMs, {
     reply: (replies) => (Array.isArray(replies) ? recorded.answer(replies) : request.reply(replies)),

@@ -2,18 +2,18 @@
 import { formatAclFile, parseAclFile } from "../../access/acl-file.ts";
 import { assert, unreachable } from "../../base/assert.ts";
 import type { OtherWorkers, ProcessChange } from "../../contracts/other-workers.ts";
+import type { ClientServices } from "../client.ts";
 import { clientLines } from "../commands/client.ts";
 import { killMatching } from "../commands/client-kill.ts";
 import { INFO_SECTIONS, infoText } from "../info-text.ts";
-import type { RespServices } from "../resp-services.ts";
 
 export class WorkerCallHandlers {
-  readonly #services: RespServices;
+  readonly #services: ClientServices;
   readonly #workers: OtherWorkers;
   #hasSettings = false;
   #changes = 0;
 
-  constructor(services: RespServices, workers: OtherWorkers) {
+  constructor(services: ClientServices, workers: OtherWorkers) {
     this.#services = services;
     this.#workers = workers;
     workers.handle("change", (change) => this.#apply(change));

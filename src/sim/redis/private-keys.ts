@@ -100,7 +100,11 @@ export class PrivateKeys {
   draw(): Operation[] {
     const dice = this.#random.nextBelow(20);
     const [a, b] = this.#drawKeys(STRINGS);
-    if (dice < 8) return [alone(this.#drawCommand())];
+    if (dice < 6) return [alone(this.#drawCommand())];
+    if (dice < 8)
+      return [a, b, a]
+        .flatMap((key) => [`GET ${key}`, `APPEND ${key} r`])
+        .map((text) => alone(this.#step(text)));
     if (dice < 11) {
       const append = { ...this.#step(`APPEND ${b} u`), command: [...this.#eval(UNDECLARED_KEY), "1", a, b] };
       return [append, this.#step(`GET ${b}`), append].map(alone);

@@ -163,7 +163,7 @@ export class ServedWatches {
   }
 
   /** Whether it went; if not, the watch has ended. */
-  #send({ channel, id }: Served, change: Change): boolean {
+  #send({ channel, id, hearsNotes }: Served, change: Change): boolean {
     const writer = channel.beginFrame(FRAME_WATCH);
     if (writer === null) {
       this.#end(channel, id, false);
@@ -171,7 +171,8 @@ export class ServedWatches {
     }
     writer.u8(OP_CHANGE);
     writer.varint(id);
-    writeChange(writer, change);
+    // Invalidations and keyspace events need no values, and a paged one would have to be copied.
+    writeChange(writer, hearsNotes && typeof change.value === "object" ? { ...change, value: null } : change);
     channel.endFrame();
     return true;
   }

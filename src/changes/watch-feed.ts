@@ -10,7 +10,10 @@ export interface WatchChange {
   readonly shard: ShardId;
   /** Counts from 1 per shard. To resume, pass the last revision of each shard as `from`. */
   readonly revision: number;
-  /** `put` stored a string. `update` created or changed a value of another type, such as a hash, and does not include it. */
+  /**
+   * `put` stored a string. `update` does not include the value: it is of another type, such as a hash, or a string of more than 16 MiB, or one
+   * of more than 16 KiB whose next change follows at once.
+   */
   readonly type: "put" | "update" | "delete" | "expire" | "evict" | "clear";
   readonly key: string;
   /** The new value for `put`, otherwise null. */

@@ -67,7 +67,7 @@ export function writeChange(writer: ByteWriter, change: Change): void {
   writer.u8(CHANGE_TYPES.indexOf(change.type));
   writer.latin1(change.key);
   writer.bool(change.value !== null);
-  if (change.value !== null) writer.latin1(change.value);
+  if (change.value !== null) writer.latin1(change.value.toString());
   // The format of cluster version 1 ends here.
   writer.bool(change.event !== undefined);
   if (change.event !== undefined) writer.latin1(change.event);

@@ -145,7 +145,7 @@ export function watchChange(shard: ShardId, { revision, type, key, value }: Chan
     revision,
     type,
     key: textFromBinary(key),
-    value: value === null ? null : textFromBinary(value),
+    value: value === null ? null : textFromBinary(value.toString()),
   });
 }
 

@@ -11,6 +11,7 @@ import {
   TOO_MUCH_MEMORY,
   TOO_MUCH_WORK,
 } from "../shard/metering/entry-meter.ts";
+import { TOO_LONG_TO_READ } from "../shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
 
@@ -123,6 +124,8 @@ export function faultError(fault: ErrorReply): CremaError {
     case "no-such-key":
       return new CremaError("CREMA_WRONG_TYPE", "no such key");
     case "refused":
+      if (fault.text === TOO_LONG_TO_READ.text)
+        return new CremaError("CREMA_VALUE_TOO_LARGE", fault.text.slice("ERR ".length));
       if (fault.text === OUT_OF_MEMORY.text)
         return new CremaError(
           "CREMA_CAPACITY",

@@ -8,7 +8,7 @@ import { SortedSet } from "../store/collections/sorted-set.ts";
 import { Stream } from "../store/collections/stream.ts";
 import { TextList } from "../store/collections/text-list.ts";
 import type { TextTable } from "../store/collections/text-table.ts";
-import type { StoredValue } from "../store/value-table.ts";
+import { isString, type StoredValue } from "../store/value-table.ts";
 import { hashKind } from "../store/values/hash.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../store/work.ts";
 import { DumpBudget, OversizedDump } from "./dump-budget.ts";
@@ -25,6 +25,8 @@ const SET = 2;
 const HASH = 4;
 const SORTED_SET = 5;
 const STREAM = 19;
+
+const STRING_PIECE_BYTES = 128 * 1024;
 
 export function dumpOf(value: StoredValue): string {
   return finish(dumping(value));
@@ -81,7 +83,7 @@ function* bodyOf(value: StoredValue, withFieldExpiry: boolean): Work<string> {
 /** The byte that tells what kind of value follows. */
 export function kindText(value: StoredValue, withFieldExpiry: boolean): string {
   if (withFieldExpiry && isExpiringHash(value)) return String.fromCharCode(EXPIRING_HASH);
-  if (typeof value === "string") return String.fromCharCode(STRING);
+  if (isString(value)) return String.fromCharCode(STRING);
   if (value instanceof Stream) return String.fromCharCode(STREAM);
   if (value instanceof SortedSet) return String.fromCharCode(SORTED_SET);
   return String.fromCharCode(value instanceof TextList ? LIST : hashKind.is(value) ? HASH : SET);
@@ -91,6 +93,9 @@ export function kindText(value: StoredValue, withFieldExpiry: boolean): string {
 export function* valuePieces(value: StoredValue, withFieldExpiry: boolean): Generator<string, void> {
   if (typeof value === "string") {
     yield stringText(value);
+  } else if (isString(value)) {
+    yield lengthText(value.length);
+    yield* value.slices(STRING_PIECE_BYTES);
   } else if (withFieldExpiry && isExpiringHash(value)) {
     yield* expiringHashPieces(value);
   } else if (value instanceof Stream) {

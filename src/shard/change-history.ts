@@ -6,6 +6,7 @@
 
 import { assert } from "../base/assert.ts";
 import { readLatin1 } from "../base/latin1.ts";
+import type { StringValue } from "../store/value-table.ts";
 import type { Change } from "./change.ts";
 
 /** Where the fields of a change lie, from its first. */
@@ -25,7 +26,7 @@ export class ChangeHistory {
   #bytesMax: number;
   #scale = 1;
   /** The change of revision r is the (r % capacity)th. */
-  #ring: (string | Uint8Array | number | null | undefined)[];
+  #ring: (StringValue | Uint8Array | number | null | undefined)[];
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
@@ -64,7 +65,7 @@ export class ChangeHistory {
   }
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
-  record(type: Change["type"], key: string, value: string | null, event?: string): number {
+  record(type: Change["type"], key: string, value: StringValue | null, event?: string): number {
     return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length));
   }
 
@@ -90,7 +91,7 @@ export class ChangeHistory {
   #add(
     type: Change["type"],
     key: string | Uint8Array,
-    value: string | number | null,
+    value: StringValue | number | null,
     event: string | number | undefined,
     size: number,
   ): number {

@@ -3,6 +3,7 @@
  */
 
 import { DATABASES, nameIn } from "../base/databases.ts";
+import type { StringValue } from "../store/value-table.ts";
 
 export interface Change {
   /** 1, 2, 3, ... per shard: every change has its own. A key's version is the revision of its last change. */
@@ -10,8 +11,8 @@ export interface Change {
   readonly type: "put" | "update" | "delete" | "expire" | "evict" | "clear";
   /** Of `clear`: empty if database 0 was cleared, whether others were or not; else the name of the empty key in the database that was. */
   readonly key: string;
-  /** Only for `put`, which gives a key a string. An `update` changed a collection: its members are not told. */
-  readonly value: string | null;
+  /** Only for `put`, which gives a key a string; a paged one is frozen. An `update` changed a collection, or a string beyond the value limit. */
+  readonly value: StringValue | null;
   /** What Redis calls it where `type` does not tell, or the name of the call that did it; {@link UNTOLD}: it has no event there. */
   readonly event?: string | undefined;
 }

@@ -59,6 +59,16 @@ export class CurrentEntry implements VersionGate {
     return needed <= this.#rules.version;
   }
 
+  /**
+   * Whether an option of cluster version `needed` may be used. Outside the log any may, because only one replica runs the command. So may a
+   * replayed step, whose trial has seen the version before this leader.
+   */
+  allowsOption(needed: number): boolean {
+    return (
+      !this.#isApplying || this.allows(needed) || (this.isReplaying && this.allows(SINCE.crossShardExecution))
+    );
+  }
+
   begin(rules: EntryRules): void {
     this.#rules = rules;
     this.highestVersion = Math.max(this.highestVersion, rules.version);

@@ -3,10 +3,10 @@
  * before the command is proposed, so a refused command never enters the log.
  */
 
-import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { overheadOf } from "../store/memory-cost.ts";
 import type { MadeValue } from "./execution/shard-command.ts";
 import type { ShardState } from "./shard-state.ts";
+import { stringBytesMax } from "./string-values.ts";
 
 /** Accounted bytes and keys; `bytes` may be negative. */
 export interface Growth {
@@ -35,8 +35,8 @@ export function valueBytes(shard: ShardState, key: string): number {
 
 /** The length of the string at `key`; 0 if it has none. */
 export function stringBytes(shard: ShardState, key: string): number {
-  const value = shard.keyspace.get(key)?.value;
-  return typeof value === "string" ? value.length : 0;
+  const entry = shard.keyspace.get(key);
+  return entry?.isString === true ? entry.valueBytes : 0;
 }
 
 /** Digits of a 64-bit integer or a double: close enough for counters. */
@@ -48,5 +48,5 @@ export function growthOfNumber(shard: ShardState, key: string): Growth {
 
 /** The string of `key` after a write to a part of it that ends at byte `end`. */
 export function grownString(shard: ShardState, key: string, end: number): MadeValue {
-  return { key, bytes: Math.max(valueBytes(shard, key), Math.min(end, VALUE_BYTES_MAX)) };
+  return { key, bytes: Math.max(valueBytes(shard, key), Math.min(end, stringBytesMax(shard))) };
 }

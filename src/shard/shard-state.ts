@@ -1,6 +1,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../base/computed-keys.ts";
 import { databaseOf, nameIn } from "../base/databases.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { versionFloor } from "../base/version-floor.ts";
 import { layoutVersionOf } from "../placement/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
@@ -10,7 +11,7 @@ import { SegmentKeyspace } from "../store/engine/segment-keyspace.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { Entry, Keyspace } from "../store/keyspace.ts";
 import { costsAt, HEAP_COSTS, type MemoryCosts } from "../store/memory-cost.ts";
-import type { StoredValue } from "../store/value-table.ts";
+import { isString, type StoredValue, type StringValue } from "../store/value-table.ts";
 import { NOBODY_WAITS, type WaitLine } from "./blocking/wait-line.ts";
 import { blankChange, type Change, FIELDS_EXPIRED, type KeyNote, UNTOLD } from "./change.ts";
 import { ChangeHistory } from "./change-history.ts";
@@ -280,7 +281,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     if (!isLocal) this.rebase(value);
     this.observers.beforeChange(this.keyspace, key, entry);
     // Watchers of strings must learn that this one is gone.
-    if (typeof value !== "string" && entry.isString) this.#record("delete", key, null, UNTOLD);
+    if (!isString(value) && entry.isString) this.#record("delete", key, null, UNTOLD);
     this.keyspace.replace(key, entry, value, this.#recordValue(key, value, event));
   }
 
@@ -315,15 +316,18 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.#chance.skip(this.appliedIndex, count);
   }
 
-  /** To be called before the collection of a present key is changed in place. */
+  /** To be called before the value of a present key is changed in place. */
   willChange(key: string, entry: Entry): void {
     this.keyspace.willChange(key, entry);
     this.observers.beforeChange(this.keyspace, key, entry);
   }
 
-  /** The collection of a present key was changed in place. It took `bytesBefore`. */
+  /** The value of a present key was changed in place. It took `bytesBefore`. */
   changed(key: string, entry: Entry, bytesBefore: number, event: string): void {
-    this.keyspace.changed(key, entry, bytesBefore, this.#record("update", key, null, event));
+    const revision = entry.isString
+      ? this.#recordValue(key, entry.value, event)
+      : this.#record("update", key, null, event);
+    this.keyspace.changed(key, entry, bytesBefore, revision);
   }
 
   /** Reports a keyspace event that has no revision. */
@@ -467,12 +471,13 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   }
 
   #recordValue(key: string, value: StoredValue, event?: string): number {
-    return typeof value === "string"
-      ? this.#record("put", key, value, event)
+    if (typeof value === "string") return this.#record("put", key, value, event);
+    return isString(value) && value.length <= VALUE_BYTES_MAX
+      ? this.#record("put", key, value.copy(), event)
       : this.#record("update", key, null, event);
   }
 
-  #record(type: Change["type"], key: string, value: string | null, event?: string): number {
+  #record(type: Change["type"], key: string, value: StringValue | null, event?: string): number {
     if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);
     const revision = this.history.record(type, key, value, event);
     this.observers.changed({ revision, type, key, value, event });

@@ -23,6 +23,7 @@ export const NEVER_MS = Number.POSITIVE_INFINITY;
 export interface Entry {
   /** Reading a string may copy it: use {@link Entry.isString} and {@link Entry.valueBytes} where they suffice. */
   readonly value: StoredValue;
+  /** Flat, or paged if it has more than `COPIED_BYTES_MAX` bytes. */
   readonly isString: boolean;
   /** The length of a string, or the accounted size of a collection. */
   readonly valueBytes: number;
@@ -113,7 +114,7 @@ export interface ByteKeyspace {
   select(hash: number, key: DataView, start: number, length: number): boolean;
   readonly expiresAtMs: number;
   heat: number;
-  /** Returns false if the value is a collection. */
+  /** Returns false if the value is a collection or a paged string. */
   readString(to: StringSink): boolean;
   /** As {@link Keyspace.replace} if a string can be overwritten in place; otherwise returns false and changes nothing. */
   overwrite(value: DataView, start: number, length: number, version: number): boolean;
@@ -152,7 +153,7 @@ export interface Keyspace {
   ): Entry;
   /** Gives a key another value. Its position and expiry stay. */
   replace(key: string, entry: Entry, value: StoredValue | Text, version: number): void;
-  /** Must be called before the collection of a key is changed in place. Read {@link Entry.value} after it. */
+  /** Must be called before the value of a key is changed in place. Read {@link Entry.value} after it: a string is paged then. */
   willChange(key: string, entry: Entry): void;
   /** Must be called after that. `bytesBefore` is the former {@link Entry.valueBytes}. */
   changed(key: string, entry: Entry, bytesBefore: number, version: number): void;

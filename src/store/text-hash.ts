@@ -9,7 +9,13 @@ export class TextHash {
 
   text(text: string): void {
     this.#word(text.length);
-    for (let at = 0; at < text.length; at++) this.#word(text.charCodeAt(at) + 1);
+    this.#characters(text);
+  }
+
+  /** As {@link text}, for a text of `length` that comes in slices. */
+  slices(length: number, slices: Iterable<string>): void {
+    this.#word(length);
+    for (const slice of slices) this.#characters(slice);
   }
 
   number(value: number): void {
@@ -24,6 +30,10 @@ export class TextHash {
     this.#first = 0x9747b28c;
     this.#second = 0x3c6ef372;
     return lanes;
+  }
+
+  #characters(text: string): void {
+    for (let at = 0; at < text.length; at++) this.#word(text.charCodeAt(at) + 1);
   }
 
   #word(word: number): void {

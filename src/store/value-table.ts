@@ -1,12 +1,17 @@
 /** Finds the declaration of a value's kind, by the value or by its tag in a snapshot. */
 import { assert, InvariantError } from "../base/assert.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { PagedString } from "./collections/paged-string.ts";
 import type { CollectionKind, ValueKind, ValueOf } from "./value-kind.ts";
 import * as all from "./values/all-values.ts";
 
 /** Whatever a key may have. */
 export type StoredValue = ValueOf<(typeof all)[keyof typeof all]>;
 
-/** A value that consists of members: all but strings. */
+/** What Redis calls a string. Replicas may hold the same one in different forms. */
+export type StringValue = string | PagedString;
+
+/** A value that is changed in place and transferred in parts: all but flat strings. */
 export type Collection = Exclude<StoredValue, string>;
 
 /** Each declaration accepts only its own values, so look it up by the value. */
@@ -21,6 +26,18 @@ for (const kind of [stringKind, ...collectionKinds] as readonly AnyValueKind[]) 
     assert(byTag[tag] === undefined, "a tag belongs to one kind of value", { tag });
     byTag[tag] = kind;
   }
+}
+
+export function isString(value: unknown): value is StringValue {
+  return typeof value === "string" || value instanceof PagedString;
+}
+
+/**
+ * `value` as it leaves its shard. A string within the value limit is flat, which every release can read, and a longer one is paged. So the
+ * encoding does not depend on the form in which a replica holds it.
+ */
+export function portable(value: StoredValue): StoredValue {
+  return value instanceof PagedString && value.length <= VALUE_BYTES_MAX ? value.toString() : value;
 }
 
 export function kindOf(value: StoredValue): AnyValueKind {

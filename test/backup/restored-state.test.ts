@@ -69,6 +69,21 @@ it("a large collection that commands have built is returned in pieces, before th
   expect([from, entries.length > 1]).toEqual([1_999, true]);
 });
 
+it("a string that commands have built is whole up to 16 MiB, and in pieces beyond", async () => {
+  const entries = await restore(
+    [set("long", "a"), set("short", "a")],
+    [
+      run("SETRANGE", "long", `${2 ** 24}`, "b"),
+      run("SETRANGE", "short", `${2 ** 20}`, "b"),
+      run("APPEND", "long", "c"),
+    ],
+  );
+  const [short, long] = ["short", "long"].map((name) => entries.filter(({ key }) => key === name));
+  expect(short.map(({ value }) => [typeof value, value.length])).toEqual([["string", 2 ** 20 + 1]]);
+  expect(long.map(({ from = 0 }) => from)).toEqual(Array.from({ length: 257 }, (_, at) => at * 2 ** 16));
+  expect(long.map(({ value }) => value).join("") === `${"a".padEnd(2 ** 24, "\0")}bc`).toBe(true);
+});
+
 it("a second restore of a backup begins above the versions that the first has issued", () => {
   expect(versionFloor(7, 61_000)).toBeGreaterThan(versionFloor(7, 60_000) + 500_000);
   expect(versionFloor(7, -60_000)).toBe(versionFloor(7));

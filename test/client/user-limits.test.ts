@@ -44,7 +44,7 @@ const REFUSED_OPS = words(`
   set-placement set-range split stage swap-databases sweep-locks
 `);
 const REFUSED_QUERIES = words(`
-  copy-keys copy-piece expiry expiry-counts foreign-key get-many get-range held-listing key-counts key-sample keys
+  copy-keys copy-piece copy-small-keys expiry expiry-counts foreign-key get-many get-range held-listing key-counts key-sample keys
   known-scripts length libraries marked-exists marked-get-many object of-database random-key script-source
   session-owner try-calls ttl type-of versions
 `);

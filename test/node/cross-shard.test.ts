@@ -16,7 +16,12 @@ test("one element moves between large lists without a copy of either", async () 
     members(1, 500)[0],
   );
   const asked = read.mock.calls.map(([, query]) => query);
-  expect(asked.map(({ type }) => type)).toEqual(["copy-keys", "copy-keys", "try-calls", "try-calls"]);
+  expect(asked.map(({ type }) => type)).toEqual([
+    "copy-small-keys",
+    "copy-small-keys",
+    "try-calls",
+    "try-calls",
+  ]);
   expect(Math.max(...asked.map(({ bytesMax = 0 }) => bytesMax))).toBeLessThan(20_000);
   expect([await call("llen", from), await call("llen", to)]).toEqual([1_999, 2_001]);
 });
@@ -184,7 +189,7 @@ test("a blocked move survives the death of a leader, and fails when its node clo
 
 test.each([
   ["memory", "string.rep('x', 2^28)", /all its memory/],
-  ["a value", "redis.pcall('setbit', KEYS[2], 2^30, 1)", /a string has at most/],
+  ["a value", "redis.pcall('setrange', KEYS[2], 2^29, 'x')", /maximum allowed size/],
   ["growth", "for day = 1, 1500 do redis.pcall('setbit', 'day:' .. day, 4e6, 1) end", /^OOM/],
 ])(
   "a script that exceeds the limit on %s changes no shard, and spares its batch",

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { HeldChanges } from "../../src/replica/quarantine/held-changes.ts";
+import { PagedString } from "../../src/store/collections/paged-string.ts";
 
 const put = (revision, key, value = "v") => ({ revision, type: "put", key, value });
 
@@ -28,4 +29,17 @@ it("drops changes that are too large to hold, and makes watchers reconnect", () 
   held.begin(0);
   for (let at = 1; at <= 40; at++) held.changed(put(at, "a", value));
   expect(released(held)).toEqual(["replaced"]);
+});
+
+it("keeps a paged string only with the last change of its key that is not rolled back", () => {
+  const held = new HeldChanges();
+  const value = PagedString.from("x".repeat(1024 * 1024));
+  held.begin(0);
+  for (let at = 1; at <= 40; at++) held.changed(put(at, "a", value));
+  const rollBack = held.savepoint();
+  held.changed(put(41, "a", value));
+  rollBack();
+  const types = [];
+  held.release({ onChange: ({ type }) => types.push(type) });
+  expect(types).toEqual([...Array(39).fill("update"), "put"]);
 });

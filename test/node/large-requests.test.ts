@@ -1,6 +1,6 @@
 /** Requests that exceed one log entry, one query or the usual timeouts. */
 import { describe, expect, test, vi } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { STRING_BYTES_MAX } from "../../src/base/limits.ts";
 import { isLimitReply } from "../../src/shard/metering/limit-replies.ts";
 import { fleet, members } from "./cross-shard-fleet.ts";
 
@@ -137,9 +137,10 @@ test("a transaction across shards changes nothing if any of its parts exceeds a 
     cluster.settle(new Promise((reply, fail) => router.transact(steps, [], 5_000, { reply, fail })));
   // On the deciding shard, and on another one.
   for (const [large, other] of [keys, keys.toReversed()]) {
-    const append = step(large, { type: "append", key: large, value: "x".repeat(VALUE_BYTES_MAX / 2 + 1) });
+    const fill = step(large, { type: "set-range", key: large, offset: STRING_BYTES_MAX - 1, value: "x" });
+    const append = step(large, { type: "append", key: large, value: "x" });
     expect(
-      await transact([step(other, { type: "call", args: ["rpush", other, "x"] }), append, append]),
+      await transact([step(other, { type: "call", args: ["rpush", other, "x"] }), fill, append]),
     ).toSatisfy(isLimitReply);
     expect([await call("llen", large), await call("llen", other)]).toEqual([0, 0]);
   }

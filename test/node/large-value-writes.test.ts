@@ -1,4 +1,4 @@
-/** Short commands that write a large value anew: a pipeline of them is applied in parts, and others are served in between. */
+/** Short commands on a long string cost what they touch, so a pipeline of them is applied at once. */
 import { expect, test, vi } from "vitest";
 import { promisedReply } from "../../src/contracts/promised-reply.ts";
 import { decodeBatch } from "../../src/wire/log-op-codec.ts";
@@ -7,7 +7,7 @@ import { VirtualCluster } from "../support/virtual-cluster.ts";
 const MIB = 1024 * 1024;
 const WRITES = 30;
 
-test("one log entry writes few megabytes anew, however short its commands are, and their order stays", async () => {
+test("writes to parts of a long string share a log entry, and their order stays", async () => {
   const cluster = new VirtualCluster(47);
   const { node } = cluster.start(1);
   expect(await cluster.until(() => cluster.ready, 20_000)).toBe(true);
@@ -39,8 +39,7 @@ test("one log entry writes few megabytes anew, however short its commands are, a
   expect(applied.at(-1)).toBe(WRITES);
   applied.length = 0;
   await pipelined("large", () => MIB);
-  expect(applied.reduce((sum, commands) => sum + commands, 0)).toBe(WRITES);
-  expect(Math.max(...applied)).toBeLessThanOrEqual(4);
+  expect(applied).toEqual([WRITES]);
   expect(machine.cache.query({ type: "get-range", key: "map", first: MIB, last: -1 }, null)).toBe(
     `large${WRITES - 1}`,
   );

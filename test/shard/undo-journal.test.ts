@@ -82,16 +82,14 @@ const transaction = (...commands) => ({
   conditions: [],
   steps: commands.map((command) => ({ command, query: null })),
 });
-const TOO_LONG = " redis.pcall('setbit', 'bits', 2^30, 1)";
-const tooLong = { type: "set-bit", key: "bits", offset: 2 ** 30, bit: 1 };
+const TOO_LONG = " redis.pcall('setrange', 'bits', 2^29, 'x')";
+const tooLong = { type: "set-bit", key: "bits", offset: 2 ** 32, bit: 1 };
 
 test.each([
   ["steps", "while true do end", /all its steps/],
   ["memory", "pcall(string.rep, 'x', 2^28)", /all its memory/],
   ["depth", "local function f() return 1 + f() end f()", /stack overflow/],
-  ["a stored value", TOO_LONG, /a string has at most/],
-  ["a bit field", "redis.pcall('bitfield', 'bits', 'set', 'u8', 2^30, 1)", /a string has at most/],
-  ["an offset", "redis.pcall('setrange', 'bits', 2^25, 'x')", /maximum allowed size/],
+  ["an offset", TOO_LONG, /maximum allowed size/],
   ["an argument", "redis.pcall('set', 'text', string.rep('x', 2^24 + 1))", /too large/],
   ["a key", "redis.pcall('get', string.rep('k', 2^16))", /too long/],
   ["the result", "local s = string.rep('x', 2^24) return {s, s}", /result of the script/],
@@ -99,9 +97,13 @@ test.each([
   [
     "a value after FLUSHALL",
     `redis.call('flushall') redis.call('set', 'text', 'x') redis.call('del', 'text')${TOO_LONG}`,
-    /at most/,
+    /allowed size/,
   ],
-  ["a value after FLUSHDB", `redis.call('move', 'large', 1) redis.call('flushdb')${TOO_LONG}`, /at most/],
+  [
+    "a value after FLUSHDB",
+    `redis.call('move', 'large', 1) redis.call('flushdb')${TOO_LONG}`,
+    /allowed size/,
+  ],
 ])("a script that exceeds the limit on %s leaves no trace", (_, source, error) => {
   const { text } = replyWithoutTrace(script(`${CHANGE} ${source}`, 1), {
     ...NEWEST_RULES,
@@ -110,6 +112,14 @@ test.each([
   expect(text).toMatch(error);
   expect(text).toContain("rolled back");
 });
+
+test.each(["'setbit', 'bits', 2^30, 1", "'bitfield', 'bits', 'set', 'u8', 2^30, 1"])(
+  "in cluster version 4, a script that exceeds the length of a string by %s leaves no trace",
+  (words) => {
+    const { text } = replyWithoutTrace(script(`${CHANGE} redis.pcall(${words})`, 1), unlimitedRules(4));
+    expect(text).toMatch(/a string has at most.*rolled back/);
+  },
+);
 
 test("a script on a full shard does not remove what it then cannot store", () => {
   const move = script("redis.call('rpush', 'other', redis.call('lpop', 'list'))");

@@ -29,6 +29,11 @@ const VALUES: Readonly<Record<keyof typeof all, fc.Arbitrary<StoredValue>>> = {
     for (const each of texts) list.push(each, "right");
     return list;
   }),
+  pagedStringKind: fc.array(fc.tuple(fc.nat(40_000), text), { maxLength: 5 }).map((patches) => {
+    const string = all.pagedStringKind.create(7);
+    for (const [offset, bytes] of patches) string.set(offset, bytes);
+    return string;
+  }),
   setKind: fc.array(text, { minLength: 1, maxLength: 200 }).map((members) => {
     const set = setKind.create(7);
     for (const member of members) set.set(member);

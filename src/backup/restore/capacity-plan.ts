@@ -6,7 +6,7 @@ import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { entryBytes, type MemoryCosts } from "../../store/memory-cost.ts";
-import { bytesOf } from "../../store/value-table.ts";
+import { bytesOf, isString } from "../../store/value-table.ts";
 import type { BackupEntry } from "../../wire/backup/backup-codec.ts";
 
 const UNITS = ["bytes", "entries"] as const;
@@ -127,7 +127,7 @@ export class BackupSize {
 }
 
 function isPinned({ key, value }: BackupEntry): boolean {
-  return typeof value !== "string" && isTagRecord(key, { isString: false, valueBytes: 0, value });
+  return !isString(value) && isTagRecord(key, { isString: false, valueBytes: 0, value });
 }
 
 function sizeOf(costs: MemoryCosts, { key, value, from, remainingMs }: BackupEntry): Size {

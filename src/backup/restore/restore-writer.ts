@@ -2,6 +2,8 @@
  * Writes the contents of a backup to shards, for `crema restore`, `--restore-from` and the refill of lost shards.
  * Every write can be repeated, so it is retried after any passing failure, also one that may have been applied.
  */
+
+import { firstRelease, SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { faultError } from "../../contracts/promised-reply.ts";
@@ -9,6 +11,7 @@ import { NO_TTL } from "../../shard/log-op.ts";
 import type { FencedOp } from "../../shard/ops/fenced.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
+import { pagedStringKind } from "../../store/values/paged-string.ts";
 import { type BackupEntry, backupEntryBytes } from "../../wire/backup/backup-codec.ts";
 
 /** Writes of one block without a reply, and the bytes of their keys and values. */
@@ -23,7 +26,7 @@ const LIBRARY_EXISTS = / already exists$/;
 export type LibrariesOp = Extract<FencedOp["op"], { type: "change-libraries" }>;
 
 /** How the writes reach the shards. */
-export interface RestoreTarget {
+export interface RestoreTarget extends VersionGate {
   /** Whether keys and libraries that exist are replaced. */
   readonly overwrites: boolean;
   shardOf(key: string): ShardId;
@@ -57,6 +60,11 @@ export async function writeKeys(
   entries: readonly BackupEntry[],
   elapsedMs: number,
 ): Promise<RestoredKeys> {
+  if (entries.some(({ value }) => pagedStringKind.is(value)) && !target.allows(SINCE.longStrings))
+    throw new CremaError(
+      "CREMA_VALUE_TOO_LARGE",
+      `strings of more than 16 MiB need a cluster that was upgraded to ${firstRelease(SINCE.longStrings)}`,
+    );
   const counts: RestoredKeys = { written: 0, skipped: 0, expired: 0 };
   const write = async (entry: BackupEntry): Promise<void> => {
     const op = opOf(entry, elapsedMs, target.overwrites);

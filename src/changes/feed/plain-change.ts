@@ -7,7 +7,7 @@ import type { Change, ChangeValue, DataChange } from "../../contracts/change-fee
 import type { ChangeRecord, RedisFormRecord } from "../../shard/changes/change-record.ts";
 import { isExpiringHash } from "../../store/collections/hash.ts";
 import { idText } from "../../store/collections/stream-id.ts";
-import type { StoredValue } from "../../store/value-table.ts";
+import { isString, type StoredValue } from "../../store/value-table.ts";
 import { listKind, sortedSetKind } from "../../store/values/all-values.ts";
 import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
@@ -140,7 +140,7 @@ function convert(record: DataRecord, commit: CommitEvent | null, last: boolean, 
 }
 
 function plainValue(value: StoredValue, text: Convert): ChangeValue {
-  if (typeof value === "string") return { type: "string", value: text(value) };
+  if (isString(value)) return { type: "string", value: text(value.toString()) };
   if (listKind.is(value)) return { type: "list", value: [...value.inPieces()].flat().map(text) };
   if (sortedSetKind.is(value)) {
     const members: [string, string][] = [];

@@ -24,7 +24,7 @@ import type { ShardState } from "../../shard/shard-state.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { plainBytesOf } from "../../store/value-table.ts";
+import { plainBytesOf, portable } from "../../store/value-table.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { type TransactionTag, writeGroupTag } from "../../wire/changes/entry-frame.ts";
 import { commandsByKey, type KeyCommands } from "./key-commands.ts";
@@ -227,10 +227,10 @@ export class ChangeRecorder implements ShardObserver {
     const expiresAtMs = this.#expiryOf(entry);
     if (how === EXPIRY) return { type: "expire", key, version, expiresAtMs };
     // A new collection is recorded whole, because its seed decides the order of its members.
-    const isWhole = how === CREATED || (entry.isString && entry.valueBytes <= WHOLE_STRING_BYTES_MAX);
+    const isWhole = entry.isString ? entry.valueBytes <= WHOLE_STRING_BYTES_MAX : how === CREATED;
     const commands = isWhole ? undefined : byKey?.get(key);
     if (commands !== undefined) return { type: "command", key, version, expiresAtMs, atMs, commands };
-    return { type: "set", key, version, expiresAtMs, value: entry.value };
+    return { type: "set", key, version, expiresAtMs, value: portable(entry.value) };
   }
 
   #expiryOf(entry: Entry): number {

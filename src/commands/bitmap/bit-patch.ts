@@ -1,10 +1,12 @@
-/** A string that gets some new bits: what changes lies beside it until all is done, for the string itself never changes. */
+import type { Patch } from "../../shard/string-values.ts";
+import type { StringValue } from "../../store/value-table.ts";
+
+/** Collects writes of bits beside a string, which stays unchanged. Reads see them. */
 export class BitPatch {
-  readonly #value: string;
+  readonly #value: StringValue;
   readonly #changed = new Map<number, number>();
 
-  /** `value` as long as it will be. */
-  constructor(value: string) {
+  constructor(value: StringValue) {
     this.#value = value;
   }
 
@@ -27,19 +29,19 @@ export class BitPatch {
     }
   }
 
-  /** The string with its new bits. */
-  toString(): string {
-    const parts: string[] = [];
-    let done = 0;
-    for (const [at, byte] of [...this.#changed].sort(([left], [right]) => left - right)) {
-      parts.push(this.#value.slice(done, at), String.fromCharCode(byte));
-      done = at + 1;
-    }
-    parts.push(this.#value.slice(done));
-    return parts.join("");
+  /** The bytes that differ from the string, in ascending order. */
+  patches(): Patch[] {
+    return [...this.#changed]
+      .filter(([offset, byte]) => byte !== this.#storedByteAt(offset))
+      .sort(([left], [right]) => left - right)
+      .map(([offset, byte]) => ({ offset, bytes: String.fromCharCode(byte) }));
   }
 
   #byteAt(at: number): number {
-    return this.#changed.get(at) ?? (at < this.#value.length ? this.#value.charCodeAt(at) : 0);
+    return this.#changed.get(at) ?? this.#storedByteAt(at);
+  }
+
+  #storedByteAt(at: number): number {
+    return at < this.#value.length ? this.#value.charCodeAt(at) : 0;
   }
 }

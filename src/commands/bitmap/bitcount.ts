@@ -5,10 +5,11 @@ import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.t
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
-import { stringKind } from "../../store/values/string.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 
 const PIECE_BITS = 8 * 1_024;
+const SLICE_BYTES = 8 * 1_024;
 
 /** By byte. */
 const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
@@ -28,7 +29,7 @@ export const BITCOUNT = defineCommand({
   summary: "Counts the number of set bits (population counting) in a string.",
   since: SINCE.collections,
   run(context) {
-    const value = context.find(context.arg(1), stringKind);
+    const value = context.findString(context.arg(1));
     if (value === undefined) return 0;
     if (value instanceof ErrorReply) return value;
     if (context.args.length === 3) return SYNTAX_ERROR;
@@ -52,7 +53,7 @@ export const BITPOS = defineCommand({
     const bit = integerArgument(context.arg(2));
     if (bit instanceof ErrorReply) return bit;
     if (bit !== 0 && bit !== 1) return refusal("ERR The bit argument must be 1 or 0.");
-    const value = context.find(context.arg(1), stringKind);
+    const value = context.findString(context.arg(1));
     if (value === undefined) return bit === 0 ? 0 : -1;
     if (value instanceof ErrorReply) return value;
     const range = bitRange(value, context.args, 3);
@@ -77,7 +78,12 @@ function rangeSteps({ first, last }: BitRange): number {
 }
 
 /** As {@link firstBit}. Charges piece by piece, because the search mostly ends early. */
-function findBit(context: ShardContext, value: string, bit: 0 | 1, range: BitRange): number | ErrorReply {
+function findBit(
+  context: ShardContext,
+  value: StringValue,
+  bit: 0 | 1,
+  range: BitRange,
+): number | ErrorReply {
   for (let first = range.first; first <= range.last; first += PIECE_BITS) {
     const last = Math.min(range.last, first + PIECE_BITS - 1);
     const found = context.spend(rangeSteps({ first, last })) ?? firstBit(value, bit, first, last);
@@ -87,7 +93,7 @@ function findBit(context: ShardContext, value: string, bit: 0 | 1, range: BitRan
 }
 
 /** The bits that `[start [end [BYTE|BIT]]]` names, which begins at `at`. */
-function bitRange({ length }: string, args: readonly string[], at: number): BitRange | ErrorReply {
+function bitRange({ length }: StringValue, args: readonly string[], at: number): BitRange | ErrorReply {
   const [start = "0", end = "-1", given = "BYTE", ...more] = args.slice(at);
   const from = integerArgument(start);
   if (from instanceof ErrorReply) return from;
@@ -104,21 +110,26 @@ function bitRange({ length }: string, args: readonly string[], at: number): BitR
   return isEmpty ? { first: 1, last: 0 } : { first: first * bits, last: (last + 1) * bits - 1 };
 }
 
-function countOnes(value: string, first: number, last: number): number {
+function countOnes(value: StringValue, first: number, last: number): number {
   if (first > last) return 0;
   const lastByte = last >>> 3;
   let ones = 0;
-  for (let at = first >>> 3; at <= lastByte; at++) ones += ONES[value.charCodeAt(at)] as number;
+  for (let start = first >>> 3; start <= lastByte; start += SLICE_BYTES) {
+    const slice = value.slice(start, Math.min(start + SLICE_BYTES, lastByte + 1));
+    for (let at = 0; at < slice.length; at++) ones += ONES[slice.charCodeAt(at)] as number;
+  }
   const before = value.charCodeAt(first >>> 3) >>> (8 - (first & 7));
   const behind = value.charCodeAt(lastByte) & ((1 << (7 - (last & 7))) - 1);
   return ones - (ONES[before] as number) - (ONES[behind] as number);
 }
 
 /** Where the first bit that equals `bit` is, from `first` to `last`; -1: nowhere. */
-function firstBit(value: string, bit: 0 | 1, first: number, last: number): number {
+function firstBit(value: StringValue, bit: 0 | 1, first: number, last: number): number {
   const without = bit === 1 ? 0 : 0xff;
+  const start = first >>> 3;
+  const slice = value.slice(start, (last >>> 3) + 1);
   for (let at = first; at <= last; ) {
-    const byte = value.charCodeAt(at >>> 3);
+    const byte = slice.charCodeAt((at >>> 3) - start);
     if ((at & 7) === 0 && byte === without) {
       at += 8;
       continue;

@@ -2,7 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { narrowInt64, parseInt64 } from "../../base/integer-text.ts";
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
@@ -10,9 +10,9 @@ import { valueBytes } from "../../shard/growth.ts";
 import { BIT_OFFSET_TOO_LARGE } from "../../shard/metering/limit-replies.ts";
 import { copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../shard/reply.ts";
-import { stringKind } from "../../store/values/string.ts";
+import { stringBytesMax } from "../../shard/string-values.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import { VALUE_LIMIT } from "../shared/differences.ts";
+import { STRING_LIMIT } from "../shared/differences.ts";
 import { BitPatch } from "./bit-patch.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
@@ -20,8 +20,6 @@ const TYPE_INVALID = refusal(
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
 );
 const STEPS_PER_FIELD = 250;
-/** As long as a string of Redis may be. */
-const READ_BYTES_MAX = 512 * 1024 * 1024;
 
 export const BITFIELD = defineCommand({
   name: "bitfield",
@@ -33,7 +31,7 @@ export const BITFIELD = defineCommand({
   syntax:
     "key [GET encoding offset] [OVERFLOW (WRAP|SAT|FAIL)] [SET encoding offset value] [INCRBY encoding offset increment]",
   summary: "Performs arbitrary bitfield integer operations on strings.",
-  differences: VALUE_LIMIT,
+  differences: STRING_LIMIT,
   since: SINCE.collections,
   notifies: events("string", "setbit"),
   replicates: VERBATIM,
@@ -42,30 +40,35 @@ export const BITFIELD = defineCommand({
     args.some((arg) => /^(?:set|incrby)$/i.test(arg)) ? null : ["bitfield_ro", ...args.slice(1)],
   makes(shard, args) {
     const key = args[1] as string;
-    const steps = parseSteps(args);
+    const steps = parseSteps(args, stringBytesMax(shard));
     return {
       key,
+      isEdit: true,
       bytes: Math.max(valueBytes(shard, key), steps instanceof ErrorReply ? 0 : bytesWritten(steps)),
     };
   },
   run(context): Reply {
-    const steps = parseSteps(
-      context.args,
-      context.allows(SINCE.atomicLimits) ? BIT_OFFSET_TOO_LARGE : OFFSET_INVALID,
-    );
+    const steps = context.allows(SINCE.longStrings)
+      ? parseSteps(context.args, STRING_BYTES_MAX)
+      : parseSteps(
+          context.args,
+          VALUE_BYTES_MAX,
+          context.allows(SINCE.atomicLimits) ? BIT_OFFSET_TOO_LARGE : OFFSET_INVALID,
+        );
     if (steps instanceof ErrorReply) return steps;
     const key = context.arg(1);
-    const value = context.find(key, stringKind) ?? "";
+    const value = context.findString(key) ?? "";
     if (value instanceof ErrorReply) return value;
-    const needed = bytesWritten(steps);
+    const length = Math.max(value.length, bytesWritten(steps));
     const refused = context.spend(
-      steps.length * STEPS_PER_FIELD + copySteps(2 * Math.max(value.length, needed)),
+      steps.length * STEPS_PER_FIELD + copySteps(2 * context.rewrittenBytes(key, length)),
     );
     if (refused !== null) return refused;
-    const patch = new BitPatch(value.padEnd(needed, "\0"));
+    const patch = new BitPatch(value);
     const replies = steps.map((step) => doStep(patch, step));
-    const patched = patch.toString();
-    return patched === value ? replies : (context.put(key, patched, true) ?? replies);
+    const patches = patch.patches();
+    if (patches.length === 0 && length === value.length) return replies;
+    return context.editString(key, value, { patches, length }) ?? replies;
   },
 });
 
@@ -80,10 +83,10 @@ export const BITFIELD_RO = defineCommand({
   summary: "Performs arbitrary read-only bitfield integer operations on strings.",
   since: SINCE.collections,
   run(context): Reply {
-    const steps = parseSteps(context.args);
+    const steps = parseSteps(context.args, VALUE_BYTES_MAX);
     if (steps instanceof ErrorReply) return steps;
     if (bytesWritten(steps) > 0) return refusal("ERR BITFIELD_RO only supports the GET subcommand");
-    const value = context.find(context.arg(1), stringKind) ?? "";
+    const value = context.findString(context.arg(1)) ?? "";
     if (value instanceof ErrorReply) return value;
     const refused = context.spend(steps.length * STEPS_PER_FIELD);
     if (refused !== null) return refused;
@@ -105,8 +108,12 @@ interface Step {
   readonly overflow: Overflow;
 }
 
-/** `tooLarge`: the error for a write beyond the largest string. */
-function parseSteps(args: readonly string[], tooLarge = OFFSET_INVALID): readonly Step[] | ErrorReply {
+/** `tooLarge`: the error for a write beyond `bytesMax`. */
+function parseSteps(
+  args: readonly string[],
+  bytesMax: number,
+  tooLarge = OFFSET_INVALID,
+): readonly Step[] | ErrorReply {
   const steps: Step[] = [];
   let overflow: Overflow = "WRAP";
   for (let at = 2; at < args.length; ) {
@@ -130,7 +137,7 @@ function parseSteps(args: readonly string[], tooLarge = OFFSET_INVALID): readonl
     if (type === null || width > (signed ? 64 : 63)) return TYPE_INVALID;
     const offset = parseOffset(position, width);
     if (offset === null) return OFFSET_INVALID;
-    if (word !== "GET" && bytesUpTo(offset, width) > VALUE_BYTES_MAX) return tooLarge;
+    if (word !== "GET" && bytesUpTo(offset, width) > bytesMax) return tooLarge;
     const operand = parseInt64(number);
     if (operand === null) return FAULTS["not-an-integer"];
     steps.push({ operation: word, signed, width, offset, operand: BigInt(operand), overflow });
@@ -144,7 +151,7 @@ function parseOffset(text: string, width: number): number | null {
   const given = parseInt64(counted ? text.slice(1) : text);
   if (given === null || given < 0) return null;
   const offset = Number(given) * (counted ? width : 1);
-  return offset / 8 < READ_BYTES_MAX ? offset : null;
+  return offset / 8 < STRING_BYTES_MAX ? offset : null;
 }
 
 function bytesUpTo(offset: number, width: number): number {

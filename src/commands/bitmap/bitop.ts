@@ -1,6 +1,7 @@
 /** BITOP: strings combined bit by bit. */
 
 import { SINCE } from "../../base/cluster-version.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
 import { SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
@@ -10,7 +11,8 @@ import { valueBytes } from "../../shard/growth.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
 import { bytesOfText, textOfBytes } from "../../store/byte-text.ts";
-import { stringKind } from "../../store/values/string.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import { defineCommand } from "../define-command.ts";
 
@@ -70,9 +72,9 @@ export const BITOP = defineCommand({
         return refusal(`ERR BITOP ${name} must be called with at least two source keys.`);
       if (name === "NOT" && context.args.length !== 4)
         return refusal("ERR BITOP NOT must be called with a single source key.");
-      const sources: string[] = [];
+      const sources: StringValue[] = [];
       for (const key of context.args.slice(3)) {
-        const value = context.find(key, stringKind);
+        const value = context.findString(key);
         if (value instanceof ErrorReply) return value;
         sources.push(value ?? "");
       }
@@ -83,15 +85,17 @@ export const BITOP = defineCommand({
         return 0;
       }
       const parts: string[] = [];
+      const paged = length > VALUE_BYTES_MAX ? new PagedString() : null;
       for (let from = 0; from < length; from += PIECE_BYTES) {
         const bytes = Math.min(PIECE_BYTES, length - from);
         const pieces = sources.map((source) => source.slice(from, from + bytes));
-        parts.push(
-          selection === undefined ? combined(pieces, bytes, operation) : selected(pieces, bytes, selection),
-        );
+        const part =
+          selection === undefined ? combined(pieces, bytes, operation) : selected(pieces, bytes, selection);
+        if (paged === null) parts.push(part);
+        else paged.set(from, part);
         yield;
       }
-      return context.put(target, parts.join("")) ?? length;
+      return context.put(target, paged ?? parts.join("")) ?? length;
     },
     EFFORT_OF_BYTE,
   ),

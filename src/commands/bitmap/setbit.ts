@@ -6,7 +6,7 @@ import { BIT_OFFSET_TOO_LARGE } from "../../shard/metering/limit-replies.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import type { ReplyForm } from "../replies/reply-forms.ts";
 import { integerForm } from "../replies/reply-forms.ts";
-import { VALUE_LIMIT } from "../shared/differences.ts";
+import { STRING_LIMIT } from "../shared/differences.ts";
 import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
 
 export const SETBIT = defineCommand({
@@ -21,12 +21,13 @@ export const SETBIT = defineCommand({
   categories: ["bitmap"],
   syntax: "key offset value",
   summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
-  differences: VALUE_LIMIT,
+  differences: STRING_LIMIT,
   since: SINCE.bits,
   run(context) {
     const offset = parseBitOffset(context.arg(2));
     const value = context.arg(3);
-    const isTooLarge = offset !== null && offset >= VALUE_BYTES_MAX * 8;
+    const isTooLarge =
+      offset !== null && offset >= VALUE_BYTES_MAX * 8 && !context.shardApi.allows(SINCE.longStrings);
     if (isTooLarge && context.isScripted === true && context.shardApi.allows(SINCE.atomicLimits))
       context.reply(BIT_OFFSET_TOO_LARGE);
     else if (offset === null || isTooLarge) context.refuse(BIT_OFFSET_INVALID);

@@ -6,6 +6,7 @@ import { BY_VALUE, VERBATIM } from "../../shard/effects/replication.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { wholeString } from "../../shard/string-values.ts";
 import {
   DENSE_BYTES,
   isHyperLogLog,
@@ -14,7 +15,7 @@ import {
   SPARSE_BYTES_MAX,
 } from "../../store/collections/register-text.ts";
 import { Registers, withMember } from "../../store/collections/registers.ts";
-import { stringKind } from "../../store/values/string.ts";
+import { isString } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 
 const NOT_ONE = refusal("WRONGTYPE Key is not a valid HyperLogLog string value.");
@@ -134,6 +135,8 @@ function unionOf(context: ShardContext, keys: readonly string[]): Registers | Er
 }
 
 function find(context: ShardContext, key: string): string | undefined | ErrorReply {
-  const value = context.find(key, stringKind);
-  return typeof value === "string" && !isHyperLogLog(value) ? NOT_ONE : value;
+  const value = context.findString(key);
+  if (!isString(value)) return value;
+  // One byte more than a dense value tells that it is too long for one.
+  return isHyperLogLog(value.slice(0, DENSE_BYTES + 1)) ? wholeString(value) : NOT_ONE;
 }

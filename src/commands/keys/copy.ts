@@ -2,14 +2,14 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { DATABASES, databaseOf, keyOf, nameIn } from "../../base/databases.ts";
-import { KEY_BYTES_MAX } from "../../base/limits.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { onKey } from "../../shard/effects/effect.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { integerArgument, SYNTAX_ERROR } from "../../shard/execution/arguments.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { affordableOnce, copySteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, refusal } from "../../shard/reply.ts";
-import { plainBytesOf } from "../../store/value-table.ts";
+import { isString, plainBytesOf } from "../../store/value-table.ts";
 import { defineCommand } from "../define-command.ts";
 
 export const COPY = defineCommand({
@@ -28,12 +28,12 @@ export const COPY = defineCommand({
   ],
   resolve,
   makes: (shard, args) => ({ key: args[2] as string, bytes: valueBytes(shard, args[1] as string) }),
-  /** A copy shares the pages of a collection. */
+  /** A copy shares the pages of a collection. That of a flat string is paged by its first change, which is paid here. */
   price(context) {
     const value = context.valueOf(context.arg(1));
-    return value === undefined || typeof value === "string"
-      ? 0
-      : affordableOnce(copySteps(plainBytesOf(value) / 16));
+    if (value === undefined) return 0;
+    if (!isString(value)) return affordableOnce(copySteps(plainBytesOf(value) / 16));
+    return context.chargesEdits ? copySteps(Math.min(value.length, VALUE_BYTES_MAX)) : 0;
   },
   run(context) {
     const replaces = parseOptions(context.args);

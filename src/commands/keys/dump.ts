@@ -3,8 +3,8 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { dumping } from "../../rdb/dump-payload.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import { TOO_LARGE_TO_DUMP } from "../../shard/metering/limit-replies.ts";
-import { plainBytesOf } from "../../store/value-table.ts";
+import { TOO_LARGE_TO_DUMP, TOO_LONG_TO_READ } from "../../shard/metering/limit-replies.ts";
+import { isString, plainBytesOf } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 
 /** To dump so many takes as long as to find a member. */
@@ -20,7 +20,7 @@ export const DUMP = defineCommand({
   syntax: "key",
   summary: "Returns a serialized representation of the value stored at a key.",
   differences:
-    "Uses the format of Redis 7.0, without compression; for a hash whose fields expire, that of Redis 7.4. A collection may take at most 16 MiB.",
+    "Uses the format of Redis 7.0, without compression; for a hash whose fields expire, that of Redis 7.4. A value may take at most 16 MiB.",
   since: SINCE.collections,
   ...inSteps(
     (context) => {
@@ -30,9 +30,8 @@ export const DUMP = defineCommand({
     function* (context) {
       const value = context.valueOf(context.arg(1));
       if (value === undefined) return null;
-      return typeof value !== "string" && plainBytesOf(value) > VALUE_BYTES_MAX
-        ? TOO_LARGE_TO_DUMP
-        : yield* dumping(value);
+      if (plainBytesOf(value) <= VALUE_BYTES_MAX) return yield* dumping(value);
+      return isString(value) ? TOO_LONG_TO_READ : TOO_LARGE_TO_DUMP;
     },
   ),
 });

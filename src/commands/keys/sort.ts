@@ -13,12 +13,11 @@ import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { copySteps, nameSteps, STEPS_PER_RETURNED, scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, FAULTS, refusal } from "../../shard/reply.ts";
 import { unshared } from "../../store/flat-string.ts";
-import { collectionKindOf } from "../../store/value-table.ts";
+import { collectionKindOf, isString } from "../../store/value-table.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { listKind } from "../../store/values/list.ts";
 import { setKind } from "../../store/values/set.ts";
 import { sortedSetKind } from "../../store/values/sorted-set.ts";
-import { stringKind } from "../../store/values/string.ts";
 import { orderOf, PIECE_MEMBERS, type Work } from "../../store/work.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { unpackSteps } from "../list/prices.ts";
@@ -116,7 +115,7 @@ function findPatterns(args: readonly string[]): readonly number[] {
 /** What SORT has to go through. */
 function elementCount(context: ShardContext): number {
   const value = context.valueOf(context.arg(1));
-  return value === undefined || typeof value === "string" ? 0 : collectionKindOf(value).sizeOf(value);
+  return value === undefined || isString(value) ? 0 : collectionKindOf(value).sizeOf(value);
 }
 
 function* sort(context: ShardContext, options: SortOptions): Work<readonly (string | null)[] | ErrorReply> {
@@ -230,7 +229,7 @@ function valueAt(context: ShardContext, pattern: string, element: string): strin
   const isField = arrow >= 0 && arrow + 2 < pattern.length;
   const key = pattern.slice(0, star) + element + pattern.slice(star + 1, isField ? arrow : undefined);
   if (!isField) {
-    const value = context.find(key, stringKind);
+    const value = context.findWholeString(key);
     return value === FAULTS["wrong-type"] ? null : (value ?? null);
   }
   const hash = context.find(key, hashKind);

@@ -3,7 +3,7 @@
 import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { STEPS_PER_CHANGED, STEPS_PER_LOOKUP, scanSteps } from "../../shard/metering/prices.ts";
-import { collectionKindOf } from "../../store/value-table.ts";
+import { collectionKindOf, isString } from "../../store/value-table.ts";
 
 export type SetOperation = "union" | "inter" | "diff";
 
@@ -24,7 +24,7 @@ export function algebraPrice(
 ): number {
   const inputs = keys.map((key): Extent => {
     const value = context.valueOf(key);
-    if (value === undefined || typeof value === "string") return EMPTY;
+    if (value === undefined || isString(value)) return EMPTY;
     const kind = collectionKindOf(value);
     return { size: kind.sizeOf(value), bytes: kind.bytesOf(value) };
   });

@@ -6,8 +6,9 @@ import { BY_VALUE } from "../../shard/effects/replication.ts";
 import { wrongArguments } from "../../shard/execution/arguments.ts";
 import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { wholeString } from "../../shard/string-values.ts";
 import { comparisonOf, comparisonSteps, digestSteps, passes } from "../../shard/value-test.ts";
-import { stringKind } from "../../store/values/string.ts";
+import { isString } from "../../store/value-table.ts";
 import { xxh3 } from "../../store/xxh3.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 
@@ -30,11 +31,13 @@ export const DELEX = defineCommand({
     if (length !== 2 && length !== 4) return wrongArguments("delex");
     const value = context.valueOf(context.arg(1));
     if (value === undefined || length === 2) return deleteIf(context, value !== undefined);
-    if (typeof value !== "string")
-      return refusal("ERR Key should be of string type if conditions are specified");
+    if (!isString(value)) return refusal("ERR Key should be of string type if conditions are specified");
     const comparison = comparisonOf(context.arg(2));
     if (comparison === undefined) return refusal("ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE");
-    return deleteIf(context, passes({ comparison, operand: context.arg(3) }, value));
+    const text = wholeString(value);
+    return text instanceof ErrorReply
+      ? text
+      : deleteIf(context, passes({ comparison, operand: context.arg(3) }, text));
   },
 });
 
@@ -53,7 +56,7 @@ export const DELIFEQ = defineCommand({
   replicates: BY_VALUE,
   price: (context) => comparisonSteps("IFEQ", context.stringLength(context.arg(1))),
   run(context) {
-    const value = context.find(context.arg(1), stringKind);
+    const value = context.findWholeString(context.arg(1));
     return deleteIf(context, value instanceof ErrorReply ? value : value === context.arg(2));
   },
 });
@@ -70,7 +73,7 @@ export const DIGEST = defineCommand({
   since: SINCE.commandsOfVersion3,
   price: (context) => digestSteps(context.stringLength(context.arg(1))),
   run(context) {
-    const value = context.find(context.arg(1), stringKind);
+    const value = context.findWholeString(context.arg(1));
     return typeof value === "string" ? xxh3(value) : (value ?? null);
   },
 });

@@ -1,13 +1,16 @@
 /** Commands on the length and parts of a string: STRLEN, GETRANGE, SUBSTR, SETRANGE and APPEND. */
 
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { uncounted } from "../../shard/query.ts";
 import type { CommandSpec } from "../command-spec.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { NOT_AN_INTEGER, OFFSET_OUT_OF_RANGE, STRING_TOO_LONG } from "../replies/error-text.ts";
 import { bulkForm, integerForm } from "../replies/reply-forms.ts";
-import { VALUE_LIMIT } from "../shared/differences.ts";
+import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
+
+const ARGUMENT_LIMIT = "One call writes at most 16 MiB.";
 
 export const STRLEN = defineCommand({
   name: "strlen",
@@ -41,6 +44,7 @@ function rangeSpec(name: string, summary: string): CommandSpec {
     group: "string",
     syntax: "key start end",
     summary,
+    differences: "Returns at most 16 MiB.",
     run(context) {
       const first = parseInteger(context.arg(2));
       const last = parseInteger(context.arg(3));
@@ -66,7 +70,7 @@ export const SETRANGE = defineCommand({
   syntax: "key offset value",
   summary:
     "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
-  differences: VALUE_LIMIT,
+  differences: `${ARGUMENT_LIMIT} ${STRING_LIMIT}`,
   run(context) {
     const key = context.arg(1);
     const value = context.arg(3);
@@ -76,10 +80,12 @@ export const SETRANGE = defineCommand({
       return;
     }
     const offset = clamped(given);
+    const bytesMax = context.shardApi.allows(SINCE.longStrings) ? STRING_BYTES_MAX : VALUE_BYTES_MAX;
     if (offset < 0) context.refuse(OFFSET_OUT_OF_RANGE);
     else if (value === "")
       context.readKey(key, uncounted(context.shardApi, { type: "length", key }), integerForm);
-    else if (offset + value.length > VALUE_BYTES_MAX) context.refuse(STRING_TOO_LONG);
+    else if (offset + value.length > bytesMax || value.length > VALUE_BYTES_MAX)
+      context.refuse(STRING_TOO_LONG);
     else context.writeKey(key, { type: "set-range", key, offset, value }, integerForm);
   },
 });
@@ -95,7 +101,7 @@ export const APPEND = defineCommand({
   group: "string",
   syntax: "key value",
   summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
-  differences: VALUE_LIMIT,
+  differences: `${ARGUMENT_LIMIT} ${STRING_LIMIT}`,
   run(context) {
     const value = context.arg(2);
     if (!context.valueFits(value)) return;

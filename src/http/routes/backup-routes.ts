@@ -308,6 +308,7 @@ function targetOf(request: HttpRequest, { shardApi, requestTimeoutMs }: HttpServ
   if (existing !== "skip" && existing !== "overwrite") throw badRequest("existing must be skip or overwrite");
   return {
     overwrites: existing === "overwrite",
+    allows: (needed) => shardApi.allows(needed),
     shardOf: (key) => shardApi.shardOf(key),
     write: (shard, op, sink) => shardApi.write(shard, op, requestTimeoutMs, sink),
     writeAll(command, sink) {

@@ -19,19 +19,28 @@ export class HeldChanges implements ShardObserver {
   #bytesLeft = 0;
   /** The changed keys, once the changes were too large to hold. */
   #overflow: Set<string> | null = null;
+  /**
+   * By key, its last change and where that is held, if it has a paged string. Such a value takes no memory of its own, and is copied only
+   * for a watcher. A later change of the key drops it, so that one entry has each string copied at most once.
+   */
+  #paged = new Map<string, readonly [at: number, change: Change]>();
 
   begin(entryBytes: number): void {
     this.#bytesLeft = HELD_BYTES_MAX + entryBytes;
   }
 
   changed(change: Change): void {
-    this.#bytesLeft -= CHANGE_BYTES + (change.value?.length ?? 0);
+    const { key, value } = change;
+    if (this.#paged.size !== 0)
+      for (const each of change.type === "clear" ? this.#paged.keys() : [key]) this.#dropValue(each);
+    this.#bytesLeft -= CHANGE_BYTES + (typeof value === "string" ? value.length : 0);
     if (this.#bytesLeft >= 0) {
+      if (value !== null && typeof value !== "string") this.#paged.set(key, [this.#count, change]);
       this.#held[this.#count++] = change;
       return;
     }
     const keys = this.#overflow ?? this.takeKeys(0);
-    this.#overflow = keys.add(change.key);
+    this.#overflow = keys.add(key);
   }
 
   revisionSkipped(blank: Change): void {
@@ -43,11 +52,14 @@ export class HeldChanges implements ShardObserver {
 
   savepoint(): () => void {
     const [count, bytesLeft] = [this.#count, this.#bytesLeft];
+    const paged = this.#paged.size === 0 ? null : new Map(this.#paged);
     return () => {
       if (this.#overflow !== null) return;
       this.#held.fill(null, count, this.#count);
       this.#count = count;
       this.#bytesLeft = bytesLeft;
+      this.#paged = new Map(paged);
+      for (const [at, change] of this.#paged.values()) this.#held[at] = change;
     };
   }
 
@@ -86,11 +98,20 @@ export class HeldChanges implements ShardObserver {
     return keys;
   }
 
+  #dropValue(key: string): void {
+    const found = this.#paged.get(key);
+    if (found === undefined) return;
+    const [at, change] = found;
+    this.#held[at] = { ...change, type: "update", value: null, event: change.event ?? "set" };
+    this.#paged.delete(key);
+  }
+
   /** A short list keeps its memory for the next entry. */
   #clear(): void {
     if (this.#count > 4_096) this.#held.length = 0;
     else for (let at = 0; at < this.#count; at++) this.#held[at] = null;
     this.#count = 0;
     this.#overflow = null;
+    if (this.#paged.size !== 0) this.#paged.clear();
   }
 }

@@ -6,11 +6,13 @@ import type { CollectionKind } from "../../store/value-kind.ts";
 import {
   type Collection,
   collectionKindOf,
+  isString,
   kindOf,
   kindOfTag,
   plainBytesOf,
   type StoredValue,
 } from "../../store/value-table.ts";
+import { pagedStringKind } from "../../store/values/paged-string.ts";
 import { askedAtMs, isExpired, remainingMs, watchedExpiryOf } from "../key-lookup.ts";
 import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
@@ -27,7 +29,7 @@ export interface KeyCopy {
   readonly copiedAtMs: number;
   /** May be changed by its receiver. null: the key is absent. */
   readonly value: StoredValue | null;
-  /** Above 0: the collection takes this many bytes and was not copied. `value` is an empty one of its kind. */
+  /** Above 0: the value takes this many bytes and was not copied. `value` is an empty one of its kind. */
   readonly omittedBytes: number;
 }
 
@@ -67,12 +69,15 @@ export function copyOfKey(shard: ShardState, key: string, nowMs: number | null):
 
 const STRING = 0;
 
-/** Omits a collection of more than `bytesMax`. */
-export function packCopy(copy: KeyCopy, bytesMax: number): Reply {
+/** Omits a collection of more than `bytesMax`, and a string of more than `stringBytesMax`. */
+export function packCopy(copy: KeyCopy, bytesMax: number, stringBytesMax: number): Reply {
   const { value } = copy;
   if (value === null) return [];
   const state = [copy.version, copy.expiresAtMs, copy.remainingMs, copy.momentMs, copy.copiedAtMs];
-  if (typeof value === "string") return [...state, STRING, value];
+  if (isString(value))
+    return value.length > stringBytesMax
+      ? [...state, pagedStringKind.tags[0], value.length]
+      : [...state, STRING, value.toString()];
   const bytes = plainBytesOf(value);
   return [...state, collectionKindOf(value).tags[0], bytes > bytesMax ? bytes : packCollection(value)];
 }

@@ -1,5 +1,5 @@
 /**
- * The keys that one attempt of cross-shard execution has copied into its scratch state. A large collection on another node stays there: the scratch
+ * The keys that one attempt of cross-shard execution has copied into its scratch state. A large collection or string on another node stays there: the scratch
  * state has an empty placeholder with its type and expiry, and calls on it are tried at its replica.
  */
 
@@ -9,16 +9,17 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Random } from "../../base/random.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { bytesOf, type Collection, collectionKindOf, kindOf } from "../../store/value-table.ts";
 import { UNTOLD } from "../change.ts";
-import { callOp } from "../ops/call.ts";
 import type { SeededCall } from "../queries/key-copies.ts";
 import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { type KeyCopy, unpackCopy } from "./key-copy.ts";
 import { alignFields, loadCopy } from "./scratch.ts";
 import { type KeySource, Restart, type ShardRequest, type Task } from "./task.ts";
+import { runTriedCall } from "./tried-call.ts";
 
 /** A collection of this size costs about as much to copy as one further query. */
 const SMALL_BYTES_MAX = 16 * 1024;
@@ -136,7 +137,7 @@ export class WorkingSet {
     return reply;
   }
 
-  /** Replaces the placeholder of `key`, if it has one, by the whole collection. */
+  /** Replaces the placeholder of `key`, if it has one, by the whole value. */
   *copyWhole(key: string): Task<void> {
     const copied = this.keys.get(key) as CopiedKey;
     const { shard, remote } = copied;
@@ -152,7 +153,7 @@ export class WorkingSet {
     scratch.replace(key, scratch.keyspace.get(key) as Entry, value, UNTOLD, true);
     for (const { call, seed } of remote.writes) {
       scratch.fixSeed(seed);
-      callOp.apply(scratch, { ...call, type: "call" }, 0);
+      runTriedCall(scratch, key, call);
     }
     scratch.fixSeed(null);
   }
@@ -190,9 +191,9 @@ export class WorkingSet {
       if (answer === null) throw new Restart("changed");
       const next = unpackCopy(this.#received(answer));
       if (next.value === null) return copy ?? next;
-      if (copy === null) copy = next;
-      else
-        collectionKindOf(copy.value as Collection).join(copy.value as Collection, next.value as Collection);
+      const part = typeof next.value === "string" ? PagedString.from(next.value) : next.value;
+      if (copy === null) copy = { ...next, value: part };
+      else collectionKindOf(part).join(copy.value as Collection, part);
     }
   }
 
@@ -224,7 +225,7 @@ export class WorkingSet {
       return {
         shard,
         query: {
-          type: "copy-keys",
+          type: this.#scratch.entry.allows(SINCE.longStrings) ? "copy-small-keys" : "copy-keys",
           keys: waits ? [] : this.#withListed(shard, own),
           bytesMax: SMALL_BYTES_MAX,
         } as const,

@@ -13,14 +13,14 @@ import { COMMAND_BYTES_MAX, COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "..
 import type { Random } from "../../base/random.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { kindOf, plainBytesOf } from "../../store/value-table.ts";
+import { kindOf, plainBytesOf, portable } from "../../store/value-table.ts";
 import type { Change } from "../change.ts";
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { isLong, refusalInScript } from "../execution/effort.ts";
 import { Precomputations } from "../execution/precomputations.ts";
 import type { ShardCommand } from "../execution/shard-command.ts";
-import { ShardContext } from "../execution/shard-context.ts";
+import { type CommandInvocation, ShardContext } from "../execution/shard-context.ts";
 import { DeferredCharges } from "../metering/call-charges.ts";
 import { OUT_OF_MEMORY } from "../metering/entry-meter.ts";
 import { LimitExceeded } from "../metering/limit-replies.ts";
@@ -35,6 +35,7 @@ import { carryStep, isScript, runStep, type SingleOp, type Step } from "../trans
 import type { Condition } from "../transactions/transaction.ts";
 import { asListing, enlarged, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
+import { ignoresValue, partialCallOf } from "./string-steps.ts";
 import { type KeySource, Restart, type Task } from "./task.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
 
@@ -134,6 +135,14 @@ export class Workspace {
     yield* this.copies.use(keys);
     if (command?.type === "rename" || query?.type === "object")
       yield* this.copies.copyWhole(keys[0] as string);
+    for (const key of keys) {
+      if (!this.copies.isRemote(key) || this.copies.keys.get(key)?.kind !== "string" || ignoresValue(step))
+        continue;
+      const call = partialCallOf(step);
+      const reply = call === null ? undefined : yield* this.#tryRemotely(key, call, command);
+      if (reply !== undefined) return reply;
+      yield* this.copies.copyWhole(key);
+    }
     return this.#runOnCopies(step, this.#commonShard(keys));
   }
 
@@ -157,15 +166,10 @@ export class Workspace {
       shard !== null &&
       // A replica tries calls with the options of this version only.
       (spec.optionsSince?.(call.args) ?? 0) <= SINCE.crossShardExecution &&
-      this.copies.isRemote(only) &&
-      !this.copies.isWorthCopying(only)
+      this.copies.isRemote(only)
     ) {
-      const seed = this.deps.random.nextU32();
-      const reply = yield* this.copies.tryCall(only, { call, seed }, writes);
-      if (reply !== undefined) {
-        if (writes && !(reply instanceof ErrorReply)) this.#plan(shard, call, seed);
-        return reply;
-      }
+      const reply = yield* this.#tryRemotely(only, call, step.command);
+      if (reply !== undefined) return reply;
     }
     for (const [at, key] of named.entries()) if (!isOverwritten(spec, at)) yield* this.copies.copyWhole(key);
     const refused = isScripted ? refusalInScript(this.#scratch, call) : null;
@@ -174,6 +178,16 @@ export class Workspace {
     if ((shard === null || !writes) && isLong(this.#scratch, call)) yield* this.#precompute(call);
     const reply = this.#runOnCopies(step, shard);
     this.#scratch.precomputed.forget();
+    return reply;
+  }
+
+  /** Tries `call` at a replica of `key`, and plans `write`, which does the same. undefined: the value has to be copied instead. */
+  *#tryRemotely(key: string, call: CommandInvocation, write: SingleOp | null): Task<Reply | undefined> {
+    if (this.copies.isWorthCopying(key)) return undefined;
+    const seed = this.deps.random.nextU32();
+    const reply = yield* this.copies.tryCall(key, { call, seed }, write !== null);
+    if (write !== null && reply !== undefined && !(reply instanceof ErrorReply))
+      this.#plan(this.deps.source.shardMap.shardOf(key), write, seed);
     return reply;
   }
 
@@ -273,7 +287,7 @@ export class Workspace {
     this.#changes = null;
     for (const [key, { event }] of changes) {
       const entry = keyspace.get(key);
-      const value = entry === undefined ? null : kindOf(entry.value).freeze(entry.value);
+      const value = entry === undefined ? null : portable(kindOf(entry.value).freeze(entry.value));
       const bytes = value === null ? 0 : plainBytesOf(value);
       if (bytes > VALUE_BYTES_MAX && !this.#canStage) throw tooLargeToCopy(bytes);
       const expiresAtMs = expiryOf(key);

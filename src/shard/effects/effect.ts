@@ -6,7 +6,7 @@
 import { databaseOf, keyOf } from "../../base/databases.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { type Collection, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
+import { type Collection, collectionKindOf, portable, type StoredValue } from "../../store/value-table.ts";
 import type { ShardState } from "../shard-state.ts";
 
 export interface Effect {
@@ -36,8 +36,9 @@ export class Aftermath {
 
   /** Gives the key what it has now. That is right after any command, and long for a large value. */
   whole(name: string): Effect {
-    const value = this.valueOf(name);
-    if (value === undefined) return onKey("DEL", name);
+    const stored = this.valueOf(name);
+    if (stored === undefined) return onKey("DEL", name);
+    const value = portable(stored);
     const moment = this.#momentOf(name);
     if (typeof value === "string")
       return moment === null ? onKey("SET", name, value) : onKey("SET", name, value, "PXAT", moment);

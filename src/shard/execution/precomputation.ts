@@ -8,7 +8,7 @@
 
 import type { DeterministicRandom } from "../../store/deterministic-random.ts";
 import { dueHashOf } from "../../store/keyspace.ts";
-import { bytesOf, collectionKindOf, type StoredValue } from "../../store/value-table.ts";
+import { bytesOf, collectionKindOf, isString, type StoredValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
 import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
@@ -127,7 +127,7 @@ export class Precomputation implements ExecutionStage {
   }
 
   #change(call: ShardContext, { key, value, isNew, event }: PlannedChange): ErrorReply | null | undefined {
-    if (typeof value === "string") return call.put(key, value);
+    if (isString(value)) return call.put(key, value);
     if (value === null) call.remove(key);
     else if (isNew) return call.store(key, collectionKindOf(value), value);
     else call.replace(key, collectionKindOf(value), value, event);

@@ -5,7 +5,7 @@
  */
 
 import { DeterministicRandom } from "../../store/deterministic-random.ts";
-import { type Collection, collectionKindOf } from "../../store/value-table.ts";
+import { type Collection, collectionKindOf, isString } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
 import type { LogOp, SessionOp } from "../log-op.ts";
 import { DeferredCharges, type MeteredCharges } from "../metering/call-charges.ts";
@@ -162,5 +162,9 @@ export class Precomputations implements PrecomputedResults {
 
 /** One that follows another part is always small. */
 function isLarge({ value, from }: RestoreOp): boolean {
-  return from === 0 && collectionKindOf(value).sizeOf(value) * EFFORT_OF_MEMBER > EFFORT_AT_ONCE_MAX;
+  return (
+    from === 0 &&
+    !isString(value) &&
+    collectionKindOf(value).sizeOf(value) * EFFORT_OF_MEMBER > EFFORT_AT_ONCE_MAX
+  );
 }

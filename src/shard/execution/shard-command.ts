@@ -35,6 +35,8 @@ export type ReplyShape =
 export interface MadeValue {
   readonly key: string;
   readonly bytes: number;
+  /** The call writes only a part of the value. */
+  readonly isEdit?: true;
 }
 
 /** Of a call that may wait until somebody writes. Where it may not, as in a transaction, it answers at once. @see waits/waits.ts */
@@ -94,7 +96,7 @@ export interface ShardExecution {
    * runs as usual. @see cross-shard/workspace.ts
    */
   readonly split?: (args: readonly string[]) => SplitCommand;
-  /** For those that write a whole string anew, which may be large although the call is short. */
+  /** For those that write a string, which may be large although the call is short. */
   readonly makes?: (shard: ShardState, args: readonly string[]) => MadeValue;
   /** For a command that pauses: the cluster version that it may ask {@link ShardContext.allows} for, given these arguments. */
   readonly optionsSince?: (args: readonly string[]) => number | undefined;

@@ -8,8 +8,15 @@ import { visibleAt } from "../../store/collections/hash-view.ts";
 import { PACKED_BYTES_MAX } from "../../store/collections/packed-texts.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import type { CollectionKind, ValueKind } from "../../store/value-kind.ts";
-import { bytesOf, type Collection, kindOf, type StoredValue } from "../../store/value-table.ts";
+import type { CollectionKind } from "../../store/value-kind.ts";
+import {
+  bytesOf,
+  type Collection,
+  isString,
+  kindOf,
+  type StoredValue,
+  type StringValue,
+} from "../../store/value-table.ts";
 import type { KeyNote } from "../change.ts";
 import { refusalOfFieldExpiry, removeNamedFields } from "../field-expiry.ts";
 import { isExpired } from "../key-lookup.ts";
@@ -18,6 +25,7 @@ import { TOO_MUCH_MEMORY } from "../metering/entry-meter.ts";
 import { ErrorReply, FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { refusalOfValue, store } from "../store-value.ts";
+import { chargesEdits, editString, rewrittenBytes, type StringEdit, wholeString } from "../string-values.ts";
 
 /** A command and its arguments, as the log carries them. */
 export interface CommandInvocation {
@@ -123,14 +131,27 @@ export class ShardContext {
     return this.args[index] as string;
   }
 
-  /** The value of `key`, undefined when absent, or the fault `wrong-type`. Not to be changed. */
-  find<Value>(key: string, kind: ValueKind<Value>): Value | undefined | ErrorReply {
+  /** The collection of `key`, undefined when absent, or the fault `wrong-type`. Not to be changed. */
+  find<Value extends Collection>(key: string, kind: CollectionKind<Value>): Value | undefined | ErrorReply {
     const value = this.valueOf(key);
     if (value === undefined) return undefined;
-    if (!kind.is(value)) return FAULTS["wrong-type"];
+    return kind.is(value) ? value : FAULTS["wrong-type"];
+  }
+
+  /** As {@link ShardContext.find}, for a command that reads parts of a string. */
+  findString(key: string): StringValue | undefined | ErrorReply {
+    const value = this.valueOf(key);
+    if (value === undefined) return undefined;
+    if (!isString(value)) return FAULTS["wrong-type"];
     const isCopy =
       typeof value === "string" && value.length > UNCOUNTED_BYTES_MAX && value.length <= COPIED_BYTES_MAX;
-    return isCopy ? (this.#countCopy(key, value) as Value | ErrorReply) : value;
+    return isCopy ? this.#countCopy(key, value) : value;
+  }
+
+  /** As {@link ShardContext.findString}, for a command that needs all bytes at once. */
+  findWholeString(key: string): string | undefined | ErrorReply {
+    const value = this.findString(key);
+    return isString(value) ? wholeString(value) : value;
   }
 
   /** Bounds the memory of a command that holds many values, such as SORT or BITOP. A key that is read again gets the same copy. */
@@ -152,17 +173,9 @@ export class ShardContext {
     return keyspace.fieldExpiries.nextMs > machineTimeMs ? value : visibleAt(value, machineTimeMs);
   }
 
-  /**
-   * Whether an option of cluster version `needed` may be used. A query outside the log may use any, because only one replica runs it. So may a
-   * replayed step, whose trial has seen the version before this leader. A command that pauses must declare `optionsSince` too.
-   */
+  /** A command that pauses must declare `optionsSince` too. @see CurrentEntry.allowsOption */
   allows(needed: number): boolean {
-    const { entry } = this.#shard;
-    return (
-      !entry.isApplying ||
-      entry.allows(needed) ||
-      (entry.isReplaying && entry.allows(SINCE.crossShardExecution))
-    );
+    return this.#shard.entry.allowsOption(needed);
   }
 
   /** The time by which fields of hashes expire. Not for a command that pauses. */
@@ -179,7 +192,7 @@ export class ShardContext {
   stringLength(key: string): number {
     if (this.#stage !== null) {
       const value = this.#stage.valueOf(key);
-      return typeof value === "string" ? value.length : 0;
+      return isString(value) ? value.length : 0;
     }
     const entry = this.#entry(key);
     return entry?.isString === true ? entry.valueBytes : 0;
@@ -277,6 +290,25 @@ export class ShardContext {
     const entry = store(this.#shard, key, old, value, this.arg(0), isLocal);
     if (!keepsExpiry) this.#shard.setExpiry(key, entry, NEVER_MS);
     return null;
+  }
+
+  /** @see chargesEdits */
+  get chargesEdits(): boolean {
+    return chargesEdits(this.#shard);
+  }
+
+  /** @see rewrittenBytes */
+  rewrittenBytes(key: string, wholeBytes: number): number {
+    return rewrittenBytes(this.#shard, key, wholeBytes);
+  }
+
+  /** Applies `edit` to `old`, the string of `key`. Returns the fault if the shard cannot take the result. */
+  editString(key: string, old: StringValue, edit: StringEdit): ErrorReply | null {
+    assert(this.#stage === null, "an edit of a string never pauses");
+    const entry = this.#shard.live(key);
+    const refused = refusalOfValue(this.#shard, key, entry, edit.length);
+    if (refused === null) editString(this.#shard, key, entry, old, edit, this.arg(0));
+    return refused;
   }
 
   /** Gives `to` the value of `from` and its expiry. Answers 0 when there is none, or `to` exists and is not to be replaced. */

@@ -12,6 +12,10 @@ export const TOO_LARGE_TO_DUMP = refusal(
   `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
 );
 
+export const TOO_LONG_TO_READ = refusal(
+  `ERR the string is too long to be read at once: a reply may have ${VALUE_BYTES_MAX} bytes of it. Read it in parts with GETRANGE`,
+);
+
 /** For an offset that Redis accepts. It begins like the error for an invalid one. */
 export const BIT_OFFSET_TOO_LARGE = refusal(
   `ERR bit offset is not an integer or out of range: a string has at most ${VALUE_BYTES_MAX} bytes`,
@@ -22,6 +26,7 @@ const LIMIT_TEXTS: ReadonlySet<string> = new Set(
     BIT_OFFSET_TOO_LARGE,
     OUT_OF_MEMORY,
     TOO_LARGE_TO_DUMP,
+    TOO_LONG_TO_READ,
     TOO_MANY_MEMBERS,
     TOO_MUCH_MEMORY,
     TOO_MUCH_WORK,

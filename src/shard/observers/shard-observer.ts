@@ -29,7 +29,7 @@ export interface ShardObserver {
   beforeClear?(database: number | null): void;
   beforeSessionChange?(session: Session): void;
 
-  /** A change has got its revision. The keyspace does not reflect it yet, unless a collection was changed in place. */
+  /** A change has got its revision. The keyspace does not reflect it yet, unless its value was changed in place. */
   changed?(change: Change): void;
   /**
    * Replaces all other calls for a SET that was applied from its bytes. The shard takes that fast path only while every observer has this

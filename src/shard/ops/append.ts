@@ -1,13 +1,12 @@
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
-import { VALUE_BYTES_MAX } from "../../base/limits.ts";
-import { flatConcat } from "../../store/flat-string.ts";
+import { isString } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { copySteps } from "../metering/prices.ts";
 import { FAULTS } from "../reply.ts";
-import { store } from "../store-value.ts";
+import { editString, rewrittenBytes, stringBytesMax } from "../string-values.ts";
 
 /** Appends; the expiry stays. Reply: the new length in bytes, or a fault. */
 export interface AppendOp {
@@ -33,19 +32,19 @@ export const appendOp: LogOpSpec<AppendOp> = {
     payload.value(value);
   },
   growth: (shard, { key, value }) => growthOfValue(shard, key, valueBytes(shard, key) + value.length),
-  rewrites: (shard, { key }) => valueBytes(shard, key),
-  price: (shard, { key }) => copySteps(stringBytes(shard, key)),
+  rewrites: (shard, { key }) => rewrittenBytes(shard, key, valueBytes(shard, key)),
+  price: (shard, { key }) => copySteps(rewrittenBytes(shard, key, stringBytes(shard, key))),
   isPredictable: () => true,
   notifies: events("string", "append"),
   replicates: ({ key, value }) => [onKey("APPEND", key, value)],
   apply(shard, { key, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;
-    if (typeof old !== "string") return FAULTS["wrong-type"];
+    if (!isString(old)) return FAULTS["wrong-type"];
     const length = old.length + value.length;
-    if (length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
+    if (length > stringBytesMax(shard)) return FAULTS["value-too-large"];
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
-    store(shard, key, entry, flatConcat(old, value), "append");
+    editString(shard, key, entry, old, { patches: [{ offset: old.length, bytes: value }], length }, "append");
     return length;
   },
 };

@@ -14,6 +14,7 @@ import { growthOfValue, NO_GROWTH } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { ErrorReply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
+import { rewrittenBytes } from "../string-values.ts";
 
 /**
  * One of Redis' commands on collections, with its own arguments, name first. Reply: as it declares, or a fault. Needs
@@ -76,8 +77,8 @@ export const callOp: LogOpSpec<CallOp> = {
   /** Each member that it names means to write the texts around it anew. A long call has much more, and so an entry of its own. */
   rewrites(shard, call) {
     const { args } = call;
-    const made = madeBy(shard, args)?.bytes;
-    if (made !== undefined) return made;
+    const made = madeBy(shard, args);
+    if (made !== undefined) return made.isEdit ? rewrittenBytes(shard, made.key, made.bytes) : made.bytes;
     const bytes = isOrdered(shard.commands.find(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
     return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
   },

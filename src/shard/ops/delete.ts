@@ -6,7 +6,7 @@ import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
-import { FAULTS } from "../reply.ts";
+import { wholeString } from "../string-values.ts";
 
 /** Removes keys. Reply: how many existed. */
 export interface DeleteOp {
@@ -113,8 +113,8 @@ export const getDeleteOp: LogOpSpec<GetDeleteOp> = {
     shard.dropGuard(key);
     const entry = shard.live(key);
     if (entry === undefined) return null;
-    const { value } = entry;
-    if (typeof value !== "string") return FAULTS["wrong-type"];
+    const value = wholeString(entry.value);
+    if (typeof value !== "string") return value;
     shard.remove(key, entry);
     return value;
   },

@@ -4,6 +4,7 @@ import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { addDecimals, decimalSteps, parseDecimal } from "../../base/float-text.ts";
 import { addInt64, parseInt64 } from "../../base/integer-text.ts";
+import { isString } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { growthOfNumber } from "../growth.ts";
@@ -44,8 +45,9 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
   apply(shard, { key, by }) {
     const entry = shard.live(key);
     const text = entry === undefined ? "0" : entry.value;
-    if (typeof text !== "string") return FAULTS["wrong-type"];
-    const old = parseInt64(text);
+    if (!isString(text)) return FAULTS["wrong-type"];
+    // A paged string is longer than any number.
+    const old = typeof text === "string" ? parseInt64(text) : null;
     if (old === null) return FAULTS["not-an-integer"];
     const sum = addInt64(old, by);
     if (sum === null) return FAULTS["increment-overflow"];
@@ -91,8 +93,8 @@ export const incrementFloatOp: LogOpSpec<IncrementFloatOp> = {
     const { key } = op;
     const entry = shard.live(key);
     const text = entry === undefined ? "0" : entry.value;
-    if (typeof text !== "string") return FAULTS["wrong-type"];
-    const old = parseDecimal(text);
+    if (!isString(text)) return FAULTS["wrong-type"];
+    const old = typeof text === "string" ? parseDecimal(text) : null;
     if (old === null) return FAULTS["not-a-float"];
     const by = parseDecimal(String(op.by));
     if (old === "infinite" || by === "infinite" || by === null) return FAULTS["increment-nan"];

@@ -1,11 +1,21 @@
 import { readKey, writeKey } from "../../base/field-codec.ts";
+import { STRING_BYTES_MAX } from "../../base/limits.ts";
 import { isExpiringHash } from "../../store/collections/hash.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../../store/value-table.ts";
+import type { CollectionKind } from "../../store/value-kind.ts";
+import {
+  bytesOf,
+  type Collection,
+  collectionKindOf,
+  isString,
+  kindOf,
+  kindOfTag,
+  type StoredValue,
+} from "../../store/value-table.ts";
 import { finish, type Work } from "../../store/work.ts";
 import { UNTOLD } from "../change.ts";
+import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
-import { BY_VALUE } from "../effects/replication.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { refusalOfFieldExpiry } from "../field-expiry.ts";
 import { growthOfValue, NO_GROWTH } from "../growth.ts";
@@ -15,8 +25,8 @@ import { store } from "../store-value.ts";
 import { NO_TTL } from "../time-to-live.ts";
 
 /**
- * Stores a collection from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
- * Needs `SINCE.collections`, and for a hash whose fields expire `SINCE.fieldExpiry`.
+ * Stores a collection or a paged string from a backup. A large one comes in several commands. Reply: the new version, or null when nothing was done.
+ * Needs `SINCE.collections`, for a hash whose fields expire `SINCE.fieldExpiry`, and for a string `SINCE.longStrings`.
  */
 export interface RestoreOp extends WithMoment {
   readonly type: "restore";
@@ -70,7 +80,8 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
     return from === 0 ? growthOfValue(shard, key, bytesOf(value)) : { ...NO_GROWTH, bytes: bytesOf(value) };
   },
   notifies: events("generic", "restore"),
-  replicates: BY_VALUE,
+  replicates: ({ key, value, from }) =>
+    from > 0 && isString(value) ? [onKey("SETRANGE", key, String(from), value.toString())] : null,
   apply(shard, { key, value, from, ttlMs, overwrites, momentMs }) {
     const kind = collectionKindOf(value);
     const refused = isExpiringHash(value) ? refusalOfFieldExpiry(shard) : null;
@@ -85,15 +96,22 @@ export const restoreOp: LogOpSpec<RestoreOp> = withMoment<RestoreOp>(RESTORE_WIT
       shard.keyspace.computed.restored(key, shard.machineTimeMs);
       return stored.version;
     }
-    if (entry === undefined || !kind.is(entry.value) || kind.sizeOf(entry.value) !== from) return null;
-    const bytesBefore = kind.bytesOf(entry.value);
+    if (entry === undefined || sizeAs(kind, entry.value) !== from) return null;
+    if (isString(value) && from + value.length > STRING_BYTES_MAX) return FAULTS["value-too-large"];
+    const bytesBefore = entry.valueBytes;
     shard.willChange(key, entry);
-    finish(kind.merge(entry.value, value));
+    finish(kind.merge(entry.value as Collection, value));
     shard.rebase(entry.value);
     shard.changed(key, entry, bytesBefore, UNTOLD);
     return entry.version;
   },
 });
+
+/** The members of `value`, or its bytes; -1 if it has another type than `kind`. */
+function sizeAs(kind: CollectionKind<Collection>, value: StoredValue): number {
+  if (kindOf(value).name !== kind.name) return -1;
+  return typeof value === "string" ? value.length : kind.sizeOf(value);
+}
 
 function copyOf(value: Collection, seed: number): Collection {
   return finish(restoring(value, seed));

@@ -1,6 +1,6 @@
 import { choiceAt, readValue, writeValue } from "../../base/field-codec.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
-import { FAULTS } from "../reply.ts";
+import { wholeString } from "../string-values.ts";
 import { COMPARISONS, comparisonSteps, passes, type ValueTest } from "../value-test.ts";
 import { type SetOp, setOp } from "./set.ts";
 
@@ -47,8 +47,8 @@ export const setIfOp: LogOpSpec<SetIfOp> = {
   apply(shard, op, index) {
     const { key, returnOld } = op.set;
     const entry = shard.live(key);
-    const old = entry?.value;
-    if (old !== undefined && typeof old !== "string") return FAULTS["wrong-type"];
+    const old = entry && wholeString(entry.value);
+    if (old !== undefined && typeof old !== "string") return old;
     const holds = passes(op, old);
     if (typeof holds !== "boolean") return holds;
     if (holds && !op.isOver) return setOp.apply(shard, op.set, index);

@@ -12,6 +12,7 @@ import { leasedName } from "../locks/key-leases.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import { storeCarried } from "../store-value.ts";
+import { wholeString } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
@@ -81,8 +82,8 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
     const { key, value } = op;
     if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
     const entry = shard.live(key);
-    const old = op.returnOld && entry !== undefined ? entry.value : null;
-    if (old !== null && typeof old !== "string") return FAULTS["wrong-type"];
+    const old = op.returnOld && entry !== undefined ? wholeString(entry.value) : null;
+    if (old !== null && typeof old !== "string") return old;
     if (!conditionHolds(op, entry)) return op.returnOld ? [null, old] : null;
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
     const lock = shard.locks.isActive ? leaseTakenBy(op) : null;

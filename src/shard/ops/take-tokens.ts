@@ -7,6 +7,7 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { store } from "../store-value.ts";
+import { wholeString } from "../string-values.ts";
 
 /**
  * Takes `count` tokens from a limit if there are so many, by the time of the shard: clocks of those who ask do not matter. Reply: [1 or 0,
@@ -67,8 +68,8 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
     const { key } = op;
     const entry = shard.live(key);
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
-    const value = entry === undefined ? "" : entry.value;
-    if (typeof value !== "string") return FAULTS["wrong-type"];
+    const value = entry === undefined ? "" : wholeString(entry.value);
+    if (typeof value !== "string") return value;
     const numbers = value === "" ? [] : value.split(" ").map(Number);
     if (numbers.some(Number.isNaN)) return FAULTS["wrong-type"];
     const take = op.way === "bucket" ? takeFromBucket : takeFromWindow;

@@ -3,7 +3,7 @@ export { callQuery } from "./call.ts";
 export { copyPieceQuery } from "./copy-piece.ts";
 export { expiryCountsQuery } from "./expiry-counts.ts";
 export { foreignKeyQuery } from "./foreign-key.ts";
-export { copyKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
+export { copyKeysQuery, copySmallKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
 export { keySampleQuery } from "./key-sample.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";

@@ -1,4 +1,4 @@
-/** Reads a large collection in pieces, from a frozen copy that the answering replica keeps meanwhile. */
+/** Reads a large collection or a paged string in pieces, from a frozen copy that the answering replica keeps meanwhile. */
 import { readKey, writeKey } from "../../base/field-codec.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
 import { copyOfKey, type KeyCopy, packCopy } from "../cross-shard/key-copy.ts";
@@ -53,5 +53,5 @@ export const copyPieceQuery: QuerySpec<CopyPieceQuery> = {
 function* piecesOf(copy: KeyCopy): Iterator<Reply> {
   if (copy.value === null || typeof copy.value === "string") return;
   for (const value of collectionKindOf(copy.value).split(copy.value, PIECE_BYTES, false))
-    yield packCopy({ ...copy, value }, Number.POSITIVE_INFINITY);
+    yield packCopy({ ...copy, value }, Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
 }

@@ -3,18 +3,20 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import { readKey, readKeys, readList, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { isString } from "../../store/value-table.ts";
 import { copyOfKey, packCopy } from "../cross-shard/key-copy.ts";
 import { createScratch, loadCopy } from "../cross-shard/scratch.ts";
+import { runTriedCall } from "../cross-shard/tried-call.ts";
 import { carryInvocation, readCall, writeArguments } from "../execution/command-codec.ts";
-import { checkedCommand } from "../execution/command-table.ts";
-import { runCall } from "../execution/run-command.ts";
 import type { CommandInvocation } from "../execution/shard-context.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { ErrorReply, type Reply, replyBytes } from "../reply.ts";
+import { type Reply, replyBytes } from "../reply.ts";
 import { type OfDatabaseQuery, ofDatabaseQuery } from "./of-database.ts";
 
 /** A reply ends with the first copy beyond this size. */
 const COPIES_BYTES_MAX = 4 * 1024 * 1024;
+/** A longer string is mostly read and written in parts. */
+const SMALL_STRING_BYTES_MAX = 256 * 1024;
 
 /** Reply: a packed `KeyCopy` for each of the first keys, at least one. Needs `SINCE.crossShardExecution`. */
 export interface CopyKeysQuery {
@@ -24,31 +26,53 @@ export interface CopyKeysQuery {
   readonly bytesMax: number;
 }
 
-export const copyKeysQuery: QuerySpec<CopyKeysQuery> = {
-  type: "copy-keys",
-  tag: 112,
-  uses: false,
-  ignoresKeyLocks: true,
-  write(writer, { keys, bytesMax }) {
-    writeKeys(writer, keys);
-    writer.varint(bytesMax);
-  },
-  read: (reader) => ({ type: "copy-keys", keys: readKeys(reader), bytesMax: reader.varint() }),
-  carry({ keys }, payload) {
-    for (const key of keys) payload.key(key);
-  },
-  answer({ shard }, { keys, bytesMax }, nowMs) {
-    const copies: Reply[] = [];
-    let bytes = 0;
-    for (const key of keys) {
-      if (bytes > COPIES_BYTES_MAX) break;
-      const copy = packCopy(copyOfKey(shard, key, nowMs), Math.min(bytesMax, VALUE_BYTES_MAX));
-      copies.push(copy);
-      bytes += replyBytes(copy);
-    }
-    return copies;
-  },
-};
+/** As {@link CopyKeysQuery}, but long strings are omitted too. Needs `SINCE.longStrings`. */
+export interface CopySmallKeysQuery extends Omit<CopyKeysQuery, "type"> {
+  readonly type: "copy-small-keys";
+}
+
+export const copyKeysQuery: QuerySpec<CopyKeysQuery> = copyingSpec("copy-keys", 112, VALUE_BYTES_MAX);
+export const copySmallKeysQuery: QuerySpec<CopySmallKeysQuery> = copyingSpec(
+  "copy-small-keys",
+  180,
+  SMALL_STRING_BYTES_MAX,
+);
+
+function copyingSpec<Type extends string>(
+  type: Type,
+  tag: number,
+  stringBytesMax: number,
+): QuerySpec<Omit<CopyKeysQuery, "type"> & { readonly type: Type }> {
+  return {
+    type,
+    tag,
+    uses: false,
+    ignoresKeyLocks: true,
+    write(writer, { keys, bytesMax }) {
+      writeKeys(writer, keys);
+      writer.varint(bytesMax);
+    },
+    read: (reader) => ({ type, keys: readKeys(reader), bytesMax: reader.varint() }),
+    carry({ keys }, payload) {
+      for (const key of keys) payload.key(key);
+    },
+    answer({ shard }, { keys, bytesMax }, nowMs) {
+      const copies: Reply[] = [];
+      let bytes = 0;
+      for (const key of keys) {
+        if (bytes > COPIES_BYTES_MAX) break;
+        const copy = packCopy(
+          copyOfKey(shard, key, nowMs),
+          Math.min(bytesMax, VALUE_BYTES_MAX),
+          stringBytesMax,
+        );
+        copies.push(copy);
+        bytes += replyBytes(copy);
+      }
+      return copies;
+    },
+  };
+}
 
 export interface SeededCall {
   readonly call: CommandInvocation;
@@ -89,16 +113,16 @@ export const tryCallsQuery: QuerySpec<TryCallsQuery> = {
   },
   answer({ shard }, { key, calls }, nowMs) {
     const copy = copyOfKey(shard, key, nowMs);
-    // The query names no version, so it has that of its introduction.
-    const scratch = createScratch(shard, copy.copiedAtMs, SINCE.crossShardExecution);
+    // The query names no version, so it has the one that introduced it for this type.
+    const version = isString(copy.value) ? SINCE.longStrings : SINCE.crossShardExecution;
+    const scratch = createScratch(shard, copy.copiedAtMs, version);
     loadCopy(scratch, key, copy);
     let reply: Reply = null;
     let stepsBefore = 0;
     for (const { call, seed } of calls) {
-      const spec = checkedCommand(shard.commands, call.args);
       stepsBefore = scratch.entryMeter.steps;
       scratch.fixSeed(seed);
-      reply = spec instanceof ErrorReply ? spec : runCall(scratch, spec, call, true);
+      reply = runTriedCall(scratch, key, call);
     }
     return [copy.version, reply, scratch.entryMeter.steps - stepsBefore, scratch.keyspace.has(key) ? 1 : 0];
   },

@@ -1,12 +1,15 @@
 /** Queries that read string values. */
 
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
-import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../base/limits.ts";
+import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
+import { isString, type StringValue } from "../../store/value-table.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
+import { TOO_LONG_TO_READ } from "../metering/limit-replies.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { FAULTS } from "../reply.ts";
+import { ErrorReply, FAULTS } from "../reply.ts";
+import { wholeString } from "../string-values.ts";
 
 /** Reply: the value, null, or a fault when it is no string. */
 export interface GetQuery {
@@ -26,8 +29,7 @@ export const getQuery: QuerySpec<GetQuery> = {
     const entry = lookUp(shard, key, nowMs);
     if (entry === undefined) return null;
     if (entry instanceof ExpiredFirst) return entry;
-    const { value } = entry;
-    return typeof value === "string" ? value : FAULTS["wrong-type"];
+    return wholeString(entry.value);
   },
 };
 
@@ -55,7 +57,8 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
       copiedBytes(entries) > COMMAND_COPIED_BYTES_MAX
     )
       return FAULTS["value-too-large"];
-    return entries.map((entry) => (entry?.isString === true ? (entry.value as string) : null));
+    const values = entries.map((entry) => (entry?.isString === true ? wholeString(entry.value) : null));
+    return values.includes(TOO_LONG_TO_READ) ? TOO_LONG_TO_READ : values;
   },
 };
 
@@ -83,8 +86,8 @@ export const getVersionedQuery: QuerySpec<GetVersionedQuery> = {
     const entry = lookUp(shard, key, nowMs);
     if (entry === undefined) return null;
     if (entry instanceof ExpiredFirst) return entry;
-    const { value } = entry;
-    return [typeof value === "string" ? value : null, entry.version, remainingMs(shard, entry, nowMs)];
+    const value = entry.isString ? wholeString(entry.value) : null;
+    return value instanceof ErrorReply ? value : [value, entry.version, remainingMs(shard, entry, nowMs)];
   },
 };
 
@@ -115,15 +118,16 @@ export const getRangeQuery: QuerySpec<GetRangeQuery> = {
     if (entry === undefined) return "";
     if (entry instanceof ExpiredFirst) return entry;
     const { value } = entry;
-    return typeof value === "string" ? byteRange(value, first, last) : FAULTS["wrong-type"];
+    return isString(value) ? byteRange(value, first, last) : FAULTS["wrong-type"];
   },
 };
 
 /** Redis GETRANGE: both ends included, negative ones count from the end. */
-function byteRange(value: string, first: number, last: number): string {
+function byteRange(value: StringValue, first: number, last: number): string | ErrorReply {
   if (first < 0 && last < 0 && first > last) return "";
   const start = first < 0 ? Math.max(0, value.length + first) : first;
   const end = last < 0 ? Math.max(0, value.length + last) : Math.min(last, value.length - 1);
+  if (end - start >= VALUE_BYTES_MAX) return TOO_LONG_TO_READ;
   return start > end ? "" : value.slice(start, end + 1);
 }
 

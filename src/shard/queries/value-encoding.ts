@@ -5,7 +5,7 @@
 import type { FieldReader, FieldWriter } from "../../base/field-codec.ts";
 import { parseInt64 } from "../../base/integer-text.ts";
 import type { TextList } from "../../store/collections/text-list.ts";
-import type { StoredValue } from "../../store/value-table.ts";
+import { isString, type StoredValue } from "../../store/value-table.ts";
 import { hashKind } from "../../store/values/hash.ts";
 import { listKind } from "../../store/values/list.ts";
 import { namesOf, setKind } from "../../store/values/set.ts";
@@ -45,8 +45,8 @@ const LOOKED_AT_MAX = 10_000;
 
 /** The encoding that Redis with these `limits` would choose if it loaded `value` now. */
 export function encodingOf(value: StoredValue, limits: EncodingLimits): string {
-  if (typeof value === "string") {
-    if (parseInt64(value) !== null) return "int";
+  if (isString(value)) {
+    if (typeof value === "string" && parseInt64(value) !== null) return "int";
     return value.length <= EMBEDDED_BYTES_MAX ? "embstr" : "raw";
   }
   if (hashKind.is(value)) {

@@ -68,7 +68,7 @@ export class UndoJournal implements ShardObserver {
     this.#removals++;
     const before = this.#before.get(key);
     if (keyspace !== this.#keyspace || before?.detached !== null) return false;
-    if (entry.isString && entry.version === before.version) before.value = null;
+    if (typeof before.value === "string" && entry.version === before.version) before.value = null;
     before.detached = keyspace.detach(key, entry);
     return true;
   }

@@ -264,8 +264,8 @@ export class ShardSnapshotSink {
   #takeMore({ value }: SnapshotMore): void {
     const before = this.#entry;
     const kind = collectionKindOf(value);
+    if (before !== null) this.#keyspace.willChange(this.#key, before);
     if (before === null || !kind.is(before.value)) throw damaged("members belong to no collection");
-    this.#keyspace.willChange(this.#key, before);
     const bytesBefore = before.valueBytes;
     kind.join(before.value, value);
     this.#keyspace.changed(this.#key, before, bytesBefore, before.version);

@@ -5,7 +5,7 @@
 import { type ClockMarks, NO_MOMENT } from "../../store/clock-marks.ts";
 import type { FrozenEntry, KeyspaceSnapshot } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
-import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
+import { collectionKindOf, plainBytesOf, portable } from "../../store/value-table.ts";
 import type { WaitRecord } from "../blocking/wait-line.ts";
 import { type LockTableRecord, TICKET_RECORD_BYTES } from "../locks/lock-records.ts";
 import { type CopyProgress, type MergeState, NO_MERGES } from "../merge/merge-state.ts";
@@ -234,7 +234,7 @@ function entryRecord({
   const record: { -readonly [Field in keyof SnapshotEntry]: SnapshotEntry[Field] } = {
     type: "entry",
     key,
-    value,
+    value: portable(value),
     version,
     createdRevision,
     expiresAtMs: expiresAtMs === NEVER_MS ? null : expiresAtMs,

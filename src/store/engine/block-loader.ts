@@ -11,7 +11,7 @@ import { isExpiringHash } from "../collections/hash.ts";
 import { mayBeComputed } from "../computed-index.ts";
 import type { FieldExpiryIndex } from "../field-expiry-index.ts";
 import { type KeyBlock, NEVER_MS } from "../keyspace.ts";
-import { bytesOf, type Collection, collectionKindOf, kindOfTag } from "../value-table.ts";
+import { bytesOf, type Collection, collectionKindOf, isString, kindOfTag } from "../value-table.ts";
 import type { ExpiryHeap } from "./expiry-heap.ts";
 import type { HashIndex } from "./hash-index.ts";
 import { KeyBlockReader } from "./key-block.ts";
@@ -149,7 +149,7 @@ function readCollection(reader: ValueReader): Collection {
   const tag = reader.u8();
   const kind = kindOfTag(tag);
   const value = kind?.tags[0] === tag ? kind.read(reader) : "";
-  if (typeof value === "string") return reader.fail(`tag ${tag} is not that of a collection`);
+  if (isString(value)) return reader.fail(`tag ${tag} is not that of a collection`);
   if (collectionKindOf(value).isWhole?.(value) === false) reader.fail("members of a collection are missing");
   return value;
 }

@@ -12,6 +12,7 @@ import {
   inlineBytesAt,
   isCollectionAt,
   NOT_EXPIRING,
+  OBJECT,
   placeAt,
   recordBytesAt,
   setHeat,
@@ -73,7 +74,7 @@ export class ByteAccess implements ByteKeyspace {
     const segment = this.#segment;
     const { view } = segment;
     const at = offsetOf(this.#address);
-    if (isCollectionAt(view, at)) return false;
+    if (isCollectionAt(view, at) || placeAt(view, at) === OBJECT) return false;
     if (placeAt(view, at) === INLINE) to.bytes(view, valueAt(view, at), inlineBytesAt(view, at));
     else to.text(this.#parts.values.read(segment, at) as string);
     return true;

@@ -4,12 +4,14 @@
  * - a short string in the record itself;
  * - a string of up to 16 KiB in the value log;
  * - a longer string in a chunk outside the heap;
+ * - such a string that was changed in place as an object, whose pages lie outside the heap;
  * - a small collection packed like a string. It is an object only while it is being changed;
  * - a larger collection as an object on the heap, which moves most of its pages outside it.
  */
 
 import { readLatin1 } from "../../base/latin1.ts";
 import { COPIED_BYTES_MAX } from "../../base/limits.ts";
+import { PagedString } from "../collections/paged-string.ts";
 import { isText, type Text, writeText } from "../value-bytes.ts";
 import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
 import type { KeyLog } from "./key-log.ts";
@@ -88,8 +90,8 @@ export class RecordValues {
 
   read(segment: Segment, at: number): StoredValue {
     const { view } = segment;
-    if (!isCollectionAt(view, at)) return this.#text(segment, at);
     if (placeAt(view, at) === OBJECT) return (this.#objectAt(view, at) as HeapCollection).value;
+    if (!isCollectionAt(view, at)) return this.#text(segment, at);
     const createdRevision = segment.baseRevision + revisionOffsetAt(view, at);
     let value = this.#decoded.get(createdRevision);
     if (value === undefined) {
@@ -112,8 +114,8 @@ export class RecordValues {
 
   /** Replaces the value. The record itself does not move. */
   write(segment: Segment, at: number, value: StoredValue | Text): void {
-    if (isText(value)) {
-      this.#writeText(segment, at, value, false);
+    if (isText(value) || isShortPaged(value)) {
+      this.#writeText(segment, at, isText(value) ? value : value.toString(), false);
       return;
     }
     this.release(segment, at);
@@ -138,17 +140,19 @@ export class RecordValues {
     return block;
   }
 
-  /** Makes a packed collection an object that can be changed in place: the one that {@link RecordValues.read} returned last. */
+  /** Makes the value an object that can be changed in place. For a packed collection it is the one that {@link RecordValues.read} returned last. */
   unpack(segment: Segment, at: number): void {
-    if (!isCollectionAt(segment.view, at) || placeAt(segment.view, at) === OBJECT) return;
-    const value = this.read(segment, at) as Collection;
+    if (placeAt(segment.view, at) === OBJECT) return;
+    const value = this.read(segment, at);
     this.release(segment, at);
-    this.#hold(segment, at, value);
+    this.#hold(segment, at, typeof value === "string" ? PagedString.from(value) : value);
   }
 
-  /** An unpacked collection was changed in place. */
-  changed({ view }: Segment, at: number): void {
-    this.#noteChange(this.#objectAt(view, at) as HeapCollection);
+  /** An unpacked value was changed in place. */
+  changed(segment: Segment, at: number): void {
+    const held = this.#objectAt(segment.view, at) as HeapCollection;
+    if (isShortPaged(held.value)) this.write(segment, at, held.value);
+    else this.#noteChange(held);
   }
 
   /** Frees whatever the value takes outside its record, and leaves the record with an empty string. */
@@ -246,7 +250,7 @@ export class RecordValues {
   #hold(segment: Segment, at: number, value: Collection): void {
     const held = new HeapCollection(value, segment.addressOf(at));
     segment.view.setInt32(valueAt(segment.view, at), this.#addObject(held), true);
-    setPlace(segment.view, at, OBJECT, true);
+    setPlace(segment.view, at, OBJECT, !(value instanceof PagedString));
     this.#noteChange(held);
   }
 
@@ -290,6 +294,11 @@ export class RecordValues {
       this.#count(object, 0, 0);
     }
   }
+}
+
+/** Such a string is stored flat, so code that looks only at short strings never meets a paged one. */
+function isShortPaged(value: Collection): boolean {
+  return value instanceof PagedString && value.length <= COPIED_BYTES_MAX;
 }
 
 function locatorAt(view: DataView, at: number): number {

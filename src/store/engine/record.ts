@@ -26,7 +26,7 @@ export const INLINE = 1;
 /** In the value log. */
 export const OVERFLOW = 2;
 export const LARGE_STRING = 3;
-/** A collection on V8's heap. */
+/** A collection or a paged string on V8's heap. */
 export const OBJECT = 4;
 
 const KEY_MASK = (1 << 18) - 1;

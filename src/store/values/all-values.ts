@@ -5,6 +5,7 @@
 
 export { hashKind } from "./hash.ts";
 export { listKind } from "./list.ts";
+export { pagedStringKind } from "./paged-string.ts";
 export { setKind } from "./set.ts";
 export { sortedSetKind } from "./sorted-set.ts";
 export { streamKind } from "./stream.ts";

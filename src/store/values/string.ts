@@ -1,7 +1,7 @@
 import { readValue, writeValue } from "../../base/field-codec.ts";
 import type { ValueKind } from "../value-kind.ts";
 
-/** Bytes as a binary string: one character for each. Never changed in place. */
+/** Bytes as a binary string: one character for each. A long one becomes a `PagedString` when a part of it is written. */
 export const stringKind: ValueKind<string> = {
   name: "string",
   tags: [4, 5],

@@ -198,6 +198,20 @@ test("long strings, moves, consumer groups, libraries and flushes are copied exa
     ]);
   }));
 
+test("a change of a long string is recorded as its command, from the one that creates it", () =>
+  withServer(async (send, shard) => {
+    await send(["SETBIT", "bits", `${2 ** 27}`, "1"]);
+    await send(
+      ["MULTI"],
+      ["APPEND", "bits", "more"],
+      ["BITFIELD", "bits", "INCRBY", "u8", `${2 ** 27 + 99}`, "3"],
+      ["EVAL", "redis.call('setrange', 'bits', 7, 'seven')", "0"],
+      ["EXEC"],
+    );
+    expect([...shard.types]).toEqual(["command"]);
+    await send(["RENAME", "bits", "moved"], ["SETBIT", "moved", "3", "1"]);
+  }));
+
 test("recording ends with the first entry after its time", () => {
   const shard = new RecordedShard();
   const [{ tap }] = shard.replicas;

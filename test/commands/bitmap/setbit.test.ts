@@ -20,9 +20,11 @@ test("GETBIT reads each bit, and zeros behind the end", async () => {
 
 test("offsets and bits that cannot be are refused in Redis' words", async () => {
   const offset = refusal("ERR bit offset is not an integer or out of range");
-  for (const words of ["SETBIT k -1 1", "SETBIT k x 1", "SETBIT k 134217728 1", "GETBIT k 4294967296"])
+  for (const words of ["SETBIT k -1 1", "SETBIT k x 1", "SETBIT k 4294967296 1", "GETBIT k 4294967296"])
     expect(await use.ask(words), words).toEqual(offset);
   expect(await use.ask("SETBIT k 1 2")).toEqual(refusal("ERR bit is not an integer or out of range"));
+  use.door.clusterVersion = 4;
+  expect(await use.ask("SETBIT k 134217728 1")).toEqual(offset);
 });
 
 test("SETBIT waits until every member can read it", async () => {

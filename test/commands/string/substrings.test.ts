@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
+import { STRING_BYTES_MAX } from "../../../src/base/limits.ts";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 
 const use = useDoor();
@@ -31,8 +31,10 @@ test("SETRANGE of nothing changes nothing and is sent as a read", async () => {
 
 test("SETRANGE refuses to make a value too large", async () => {
   const text = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-  expect(await use.ask("SETRANGE k 16777216 x")).toEqual(refusal(text));
+  expect(await use.ask("SETRANGE k 536870912 x")).toEqual(refusal(text));
   expect(await use.ask("SETRANGE k 9223372036854775807 x")).toEqual(refusal(text));
+  use.door.clusterVersion = 4;
+  expect(await use.ask("SETRANGE k 16777216 x")).toEqual(refusal(text));
   expect(await use.ask("SETRANGE k 16777215 x")).toBe(16_777_216);
 });
 
@@ -43,9 +45,9 @@ test("APPEND answers the new length", async () => {
 });
 
 test("APPEND beyond the largest value is refused and changes nothing", async () => {
-  await use.ask(`SET k ${"x".repeat(VALUE_BYTES_MAX)}`);
+  await use.ask(`SETRANGE k ${STRING_BYTES_MAX - 1} x`);
   expect(await use.ask("APPEND k y")).toEqual(
     refusal("ERR string exceeds maximum allowed size (proto-max-bulk-len)"),
   );
-  expect(await use.ask("STRLEN k")).toBe(VALUE_BYTES_MAX);
+  expect(await use.ask("STRLEN k")).toBe(STRING_BYTES_MAX);
 });

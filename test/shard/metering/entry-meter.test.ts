@@ -271,11 +271,7 @@ describe("a read outside of the log", () => {
 
 describe("a large string", () => {
   it.each([
-    ["SETBIT", setBit("key", 2 * MIB)],
-    ["SETRANGE", { type: "set-range", key: "key", offset: 0, value: "y" }],
-    ["APPEND", { type: "append", key: "key", value: "y" }],
     ["BITOP", call("bitop", "NOT", "key", "key")],
-    ["BITFIELD", call("bitfield", "key", "SET", "u8", "0", "1")],
     ["a script", script("redis.call('set', 'key', string.rep('y', 2 ^ 21))")],
   ])("counts as heap memory once %s has computed it", (_, command) => {
     const shard = new MeteredShard();

@@ -1,0 +1,29 @@
+/** Runs a call on the copy of one key. Steps on parts of a string are tried as calls too. @see string-steps.ts */
+import { STRING_COMMANDS } from "../changes/apply-record.ts";
+import { checkedCommand } from "../execution/command-table.ts";
+import { runCall } from "../execution/run-command.ts";
+import type { CommandInvocation } from "../execution/shard-context.ts";
+import { ScanCursors } from "../queries/scan-cursors.ts";
+import { getRangeQuery, lengthQuery } from "../queries/strings.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+
+/** `key` is the only key of `call`. */
+export function runTriedCall(scratch: ShardState, key: string, call: CommandInvocation): Reply {
+  const { args } = call;
+  const [name = "", , first, last] = args;
+  const write = STRING_COMMANDS.get(name);
+  if (write !== undefined) return write(scratch, key, args);
+  if (name === "GETRANGE" || name === "STRLEN") {
+    const asked = { shard: scratch, cursors: new ScanCursors() };
+    const range = { type: "get-range", key, first: Number(first), last: Number(last) } as const;
+    // At machine time nothing is left to expire first.
+    return (
+      name === "STRLEN"
+        ? lengthQuery.answer(asked, { type: "length", key }, null)
+        : getRangeQuery.answer(asked, range, null)
+    ) as Reply;
+  }
+  const spec = checkedCommand(scratch.commands, args);
+  return spec instanceof ErrorReply ? spec : runCall(scratch, spec, call, true);
+}

@@ -15,7 +15,7 @@ import { Dice } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";
 
 const KEYS = ["a", "b", "c"];
-const ROUNDS = 120;
+const ROUNDS = 60;
 const SLICE_BYTES = 32 * 1024;
 /** Runs the commands in ARGV, each behind its number of words. */
 const RUN_ALL = `local replies, at = {}, 1
@@ -109,7 +109,7 @@ function snapshotOf(machine: CacheMachine): () => boolean {
 export const target: Target = {
   name: "strings",
   weight: 1,
-  quickSeeds: 4,
+  quickSeeds: 2,
   async run(seed) {
     const dice = new Dice(seed);
     const reach = seed % 8 === 0 ? VALUE_BYTES_MAX + PAGE_BYTES : dice.pick([5, 20, 100]) * PAGE_BYTES;

@@ -35,6 +35,8 @@ interface Stored extends Omit<UseCacheEntry, "value"> {
 
 /** Distinct stamps that a process remembers. */
 const STAMPS_MAX = 1_000;
+/** How long a write in progress delays the reads of its key. A computation that hangs must not block the key for ever. */
+const WRITE_WAIT_MS_MAX = 30_000;
 
 /** Returns the object to export from a file that `cacheHandlers` names. */
 export function cremaUseCacheHandler(connect: Connect, options: NextCacheOptions = {}): UseCacheHandler {
@@ -72,12 +74,19 @@ export function cremaUseCacheHandler(connect: Connect, options: NextCacheOptions
     },
     async set(key, pending) {
       const write = store(key, pending);
-      writes.set(key, write);
+      let timer: NodeJS.Timeout | undefined;
+      const overdue = new Promise<void>((resolve) => {
+        timer = setTimeout(resolve, WRITE_WAIT_MS_MAX).unref();
+      });
+      const wait = Promise.race([write, overdue]);
+      writes.set(key, wait);
       try {
-        await write;
+        await wait;
       } finally {
-        if (writes.get(key) === write) writes.delete(key);
+        clearTimeout(timer);
+        if (writes.get(key) === wait) writes.delete(key);
       }
+      await write;
     },
     /** `get` reads the tags of each entry from the cluster, so there is no copy to refresh. */
     refreshTags: async () => {},

@@ -11,6 +11,7 @@ import { StoreList } from "./collections/store-list.ts";
 import { StoreSession } from "./collections/store-session.ts";
 import { StoreSet } from "./collections/store-set.ts";
 import { StoreSortedSet } from "./collections/store-sorted-set.ts";
+import { sweepExpired } from "./engine/cleaning.ts";
 import { Field } from "./engine/control.ts";
 import type { Engine } from "./engine/engine.ts";
 import { type Key, retainedKey } from "./engine/key.ts";
@@ -22,6 +23,13 @@ import { defaultExpiry, type Stripe } from "./engine/stripe.ts";
 import { ANY_VERSION, DONE, KEEP_EXPIRY, NO_ROOM, PRESENT, Write } from "./engine/write.ts";
 import { binaryKeys, statsOf } from "./inspection.ts";
 import { GROUP_KEYS } from "./kernel/scratch.ts";
+import {
+  type AnyLoad,
+  type NullableLoadOptions,
+  type StoreLoad,
+  type StoreLoadOptions,
+  storeLoadTermsOf,
+} from "./loads.ts";
 import {
   expiryAfter,
   expiryOption,
@@ -143,37 +151,32 @@ export abstract class EmbeddedStore {
   }
 
   /**
-   * Returns the value as text, or calls `load` and stores its result. Concurrent calls on this object share one load. The result is
-   * returned but not stored if the key was set meanwhile, or deleted through this object.
+   * Returns the value as text, or calls `load` and stores its result. Concurrent calls on this object share one load. A write or deletion
+   * of the key wins over a load in flight. Rejects with the error of `load`, `CREMA_TIMEOUT` or `CREMA_ABORTED`, and with `TypeError` inside
+   * the loader of the same key.
    */
-  async getOrSet(
+  getOrSet(key: StoreKey, load: StoreLoad<string>, options?: StoreLoadOptions): Promise<string>;
+  /** With `nullTtlMs`, `load` may return null or undefined for a missing row. */
+  getOrSet(
     key: StoreKey,
-    load: () => string | PromiseLike<string>,
-    options?: TtlOptions,
-  ): Promise<string> {
-    const found = await this.getOrSetBytes(key, load, options);
-    return Buffer.from(found.buffer, found.byteOffset, found.length).toString();
+    load: StoreLoad<string | null | undefined>,
+    options: NullableLoadOptions,
+  ): Promise<string | null>;
+  async getOrSet(key: StoreKey, load: AnyLoad, options?: StoreLoadOptions): Promise<string | null> {
+    const found = await this.#getOrLoad(key, load, options);
+    return found && Buffer.from(found.buffer, found.byteOffset, found.length).toString();
   }
 
   /** As `getOrSet`, but returns a copy of the bytes. */
-  async getOrSetBytes(
+  getOrSetBytes(key: StoreKey, load: StoreLoad<StoreValue>, options?: StoreLoadOptions): Promise<Uint8Array>;
+  /** With `nullTtlMs`, `load` may return null or undefined for a missing row. */
+  getOrSetBytes(
     key: StoreKey,
-    load: () => StoreValue | PromiseLike<StoreValue>,
-    options?: TtlOptions,
-  ): Promise<Uint8Array> {
-    if (typeof load !== "function") throw new TypeError("load must be a function");
-    // Only checks the options: the time to live begins when the value is stored.
-    expiryOption(options, NEVER);
-    const found = this.getBytes(key);
-    if (found !== null) return found;
-    const retained = retainedKey(this.core.key(key));
-    this.core.checkOwner(retained);
-    const value = sourceOf(
-      await this.core.loads.join(retained, load, (loaded) =>
-        this.set(retained, loaded, { ...options, ifAbsent: true }),
-      ),
-    );
-    return new Uint8Array(typeof value === "string" ? Buffer.from(value) : value);
+    load: StoreLoad<StoreValue | null | undefined>,
+    options: NullableLoadOptions,
+  ): Promise<Uint8Array | null>;
+  async getOrSetBytes(key: StoreKey, load: AnyLoad, options?: StoreLoadOptions): Promise<Uint8Array | null> {
+    return this.#getOrLoad(key, load, options);
   }
 
   /** Returns whether the key exists. This does not count as a use for eviction. */
@@ -221,7 +224,7 @@ export abstract class EmbeddedStore {
     let keyBytes = 0;
     for (const [key, value] of collected(entries)) {
       const staged = core.key(key);
-      core.checkOwner(staged);
+      core.admit(staged);
       keyBytes += staged.byteLength;
       keys.push(core.views.stable(key));
       sources.push(this.#checkedSource(value));
@@ -268,7 +271,7 @@ export abstract class EmbeddedStore {
     write.by = by;
     write.firstExpiryMs = expiryOption(options, this.#defaultExpiry);
     const staged = this.core.key(key);
-    this.core.checkOwner(staged);
+    this.core.admit(staged);
     this.core.write(staged, operations.increment, write);
     if (typeof write.result !== "string") return write.result;
     if (write.result === "overflow")
@@ -280,7 +283,7 @@ export abstract class EmbeddedStore {
   /** Deletes a key of any type. Returns whether it existed. */
   delete(key: StoreKey): boolean {
     const staged = this.core.key(key);
-    this.core.loads.abandon(staged);
+    this.core.loads.invalidate(staged);
     const outcome = this.core.beginRemovals().write(staged, operations.remove, undefined);
     this.core.endRemovals();
     return outcome === DONE;
@@ -309,13 +312,16 @@ export abstract class EmbeddedStore {
 
   /** Deletes all keys. A shared store does so stripe by stripe, and may keep keys that are written meanwhile. */
   clear(): void {
-    const { engine, views, persistence, decoded, loads } = this.core;
+    const { engine, views, persistence, decoded, loads, removals } = this.core;
     views.end();
+    // Entries that have expired are reported, not deleted.
+    if (removals !== null) this.#removeExpired();
     persistence?.clear();
     for (const stripe of engine.stripes) engine.exclusive(stripe, clear);
     engine.context.pool.trim();
     decoded.clear();
-    loads.abandonAll();
+    loads.invalidateAll();
+    removals?.deliver();
   }
 
   /** Encodes and hashes a key once, for a key that is used often. */
@@ -408,6 +414,32 @@ export abstract class EmbeddedStore {
     return defaultExpiry(this.core.engine.context);
   }
 
+  #getOrLoad(
+    key: StoreKey,
+    load: AnyLoad,
+    options: StoreLoadOptions | undefined,
+  ): Uint8Array | Promise<Uint8Array | null> {
+    if (typeof load !== "function") throw new TypeError("load must be a function");
+    const terms = storeLoadTermsOf(options);
+    const found = this.getBytes(key);
+    if (found !== null) return found;
+    const retained = retainedKey(this.core.key(key));
+    this.core.checkOwner(retained);
+    const read = (): Uint8Array | null => this.getBytes(retained);
+    // The condition protects a value that another thread has stored.
+    const store = (value: Uint8Array, ttlMs: number | undefined): void =>
+      void this.#put(retained, value, ttlMs === undefined ? this.#defaultExpiry : expiryAfter(ttlMs), 0);
+    return this.core.loads.obtain({ key: retained, read, store }, load, terms);
+  }
+
+  #removeExpired(): void {
+    const engine = this.core.beginRemovals();
+    const nowMs = Date.now();
+    for (const stripe of engine.stripes)
+      while (engine.exclusive(stripe, () => sweepExpired(stripe, nowMs, Number.POSITIVE_INFINITY)));
+    this.core.persistence?.endRemovals();
+  }
+
   #put(
     key: StoreKey,
     value: StoreValue,
@@ -429,7 +461,7 @@ export abstract class EmbeddedStore {
     }
     this.#writeOf(source, expiresAtMs, ifVersion, write);
     const staged = core.key(key);
-    core.checkOwner(staged);
+    core.admit(staged);
     const isDone = core.write(staged, operations.put, write);
     write.value = "";
     return isDone;

@@ -1,5 +1,6 @@
 /** `crema-node/local`: stores that live in this process, without network or consensus. */
 export type { Codec } from "../api/cache-api.ts";
+export type { LoadOptions } from "../api/computed/load-wait.ts";
 export type { CodecChoice } from "../api/value-codec.ts";
 export { CremaError, type CremaErrorCode } from "../base/errors.ts";
 export type { CodecOptions } from "./codecs.ts";
@@ -15,6 +16,7 @@ export type {
 } from "./collections/store-sorted-set.ts";
 export type { EmbeddedStore } from "./embedded-store.ts";
 export { KeyvLocal } from "./keyv-local.ts";
+export type { NullableLoadOptions, StoreLoad, StoreLoadContext, StoreLoadOptions } from "./loads.ts";
 export { LocalStore } from "./local-store.ts";
 export type {
   LocalStoreOptions,

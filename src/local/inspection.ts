@@ -9,11 +9,13 @@ import type { StoreStats, StripeStats } from "./store-types.ts";
 const HASHES = 2 ** 32;
 
 /** Yields the keys in the order of their index pages, with one byte in each code unit. No lock is held between pages. */
-export function* binaryKeys(currentEngine: () => Engine): Generator<string, void> {
+export function* binaryKeys(currentEngine: () => Engine, includesExpired = false): Generator<string, void> {
   for (let cursor = 0; cursor < HASHES; ) {
     const engine = currentEngine();
     const keys: string[] = [];
-    cursor = engine.exclusive(engine.stripeOf(cursor), (stripe) => scanKeys(stripe, cursor, keys));
+    cursor = engine.exclusive(engine.stripeOf(cursor), (stripe) =>
+      scanKeys(stripe, cursor, keys, includesExpired),
+    );
     yield* keys;
   }
 }

@@ -34,7 +34,7 @@ export interface LocalStoreOptions extends StoreOptions {
   /** Makes this store one part of a larger one. It gets its share of the limits, and refuses to store keys of other parts. */
   readonly part?: Part;
   /**
-   * Called for each evicted or expired key, at the end of the write or `maintain` that removed it. It may use the store. If it throws,
+   * Called for each evicted or expired key, at the end of the write, `maintain` or `clear` that removed it. It may use the store. If it throws,
    * so does that call, which has taken effect.
    */
   readonly onEviction?: (entry: EvictedEntry) => void;

@@ -90,7 +90,7 @@ function checkedPayloads(core: StoreCore, data: PartData) {
     const payload = Buffer.from(buffer);
     const isValid = everyChange(payload, (change, key, { value }) => {
       if (change !== Change.PUT) return false;
-      core.checkOwner(core.key(key));
+      core.admit(core.key(key));
       core.engine.checkLength(value.length);
       keys++;
       keyBytes += key.length;

@@ -74,6 +74,12 @@ export class StoreCore {
       );
   }
 
+  /** Precedes every write that may create `key`. Throws as {@link StoreCore.checkOwner} does, and invalidates the key's loads. */
+  admit(key: Key): void {
+    this.checkOwner(key);
+    this.loads.invalidate(key);
+  }
+
   /** Runs one write. Returns whether its condition was met, and throws CREMA_CAPACITY. */
   write<Argument>(key: Key, writer: Writer<Argument>, argument: Argument): boolean {
     const engine = this.beginWrites();
@@ -110,14 +116,23 @@ export class StoreCore {
     this.removals?.deliver();
   }
 
+  /** Reports the removals that no write has delivered yet, such as those of opening a store beyond its limits. */
   close(): void {
+    try {
+      this.removals?.deliver();
+    } finally {
+      this.#release();
+    }
+  }
+
+  #release(): void {
     const { persistence } = this;
     if (this.#engine?.context.memory.isShared)
       reportClosedStore(this.#engine.parts.settings.seed[0], this.#engine.memoryBytes);
     this.#engine = null;
     this.persistence = null;
     this.decoded.clear();
-    this.loads.abandonAll();
+    this.loads.invalidateAll();
     persistence?.close();
     this.views.end();
   }

@@ -2,6 +2,13 @@ import { Buffer } from "node:buffer";
 import type { ValueCodec } from "../api/value-codec.ts";
 import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
+import {
+  type AnyLoad,
+  callLoader,
+  type NullableLoadOptions,
+  type StoreLoad,
+  type StoreLoadOptions,
+} from "./loads.ts";
 import type { SetOptions, TtlOptions } from "./options.ts";
 import type { StoreKey, StoreValue, VersionedValue } from "./store-types.ts";
 import { sourceOf } from "./text.ts";
@@ -11,7 +18,7 @@ interface PlainValues {
   getBytes(key: StoreKey): Uint8Array | null;
   getManyBytes(keys: readonly StoreKey[]): (Uint8Array | null)[];
   getVersionedBytes(key: StoreKey): VersionedValue<Uint8Array> | null;
-  getOrSetBytes(key: StoreKey, load: () => Promise<StoreValue>, options?: TtlOptions): Promise<Uint8Array>;
+  getOrSetBytes(key: StoreKey, load: AnyLoad, options?: StoreLoadOptions): Promise<Uint8Array | null>;
   set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean;
   setMany(entries: Iterable<readonly [StoreKey, StoreValue]>, options?: TtlOptions): void;
   cas(key: StoreKey, expectedVersion: number, value: StoreValue, options?: TtlOptions): number | null;
@@ -50,20 +57,28 @@ export class TypedStore<Value> {
     return found === null ? null : { ...found, value: this.#codec.decode(nameOf(key), found.value) };
   }
 
-  /** As {@link EmbeddedStore.getOrSet}. Each caller gets a copy of the value. */
+  /** As {@link EmbeddedStore.getOrSet}. With `nullTtlMs`, a result of null or undefined stands for a missing row. */
+  getOrSet(
+    key: StoreKey,
+    load: StoreLoad<Value | null | undefined>,
+    options: NullableLoadOptions,
+  ): Promise<Value | null>;
+  /** Without `nullTtlMs`, null and undefined are values like any other. Each caller gets its own copy of a value. */
+  getOrSet(key: StoreKey, load: StoreLoad<Value>, options?: StoreLoadOptions): Promise<Value>;
   async getOrSet(
     key: StoreKey,
-    load: () => Value | PromiseLike<Value>,
-    options?: TtlOptions,
-  ): Promise<Value> {
+    load: StoreLoad<Value | null | undefined>,
+    options?: StoreLoadOptions,
+  ): Promise<Value | null> {
     if (typeof load !== "function") throw new TypeError("load must be a function");
-    // The copy is made at once, because a codec may reuse its buffer.
-    const bytes = await this.#store.getOrSetBytes(
-      key,
-      async () => Buffer.from(sourceOf(this.#codec.encode(await load()))),
-      options,
-    );
-    return this.#codec.decode(nameOf(key), bytes);
+    const acceptsMiss = options?.nullTtlMs !== undefined;
+    const loadEncoded: AnyLoad = async (context) => {
+      const value = await callLoader(load, context);
+      if (acceptsMiss && (value === null || value === undefined)) return null;
+      // The copy is made at once, because a codec may reuse its buffer.
+      return Buffer.from(sourceOf(this.#codec.encode(value as Value)));
+    };
+    return this.#decode(key, await this.#store.getOrSetBytes(key, loadEncoded, options));
   }
 
   /** As {@link EmbeddedStore.set}. */

@@ -54,10 +54,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "crema-cache api contracts/call-options.ts base/errors.ts",
     "node:* express-session rate-limiter-flexible",
   ),
-  // The embedded store shares collections, codecs and checksums with the cluster. Of `api/cache-api.ts` it imports one type.
+  // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster. Of `api/cache-api.ts` it imports one type.
   local: system(
     `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts wire/binary-text.ts wire/crc32c.ts
-     wire/packed-values.ts store base`,
+     api/computed/load-scope.ts api/computed/load-wait.ts ports/clock.ts wire/packed-values.ts store base`,
   ),
   keyv: system("base/system-error.ts", "node:events"),
   opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),

@@ -1,4 +1,4 @@
-/** `getOrSet`, the default time to live and the eviction callback. */
+/** What `getOrSet` adds to the common contract (test/api/computed/contract.test.ts), the default time to live and the eviction callback. */
 import { afterEach, expect, test, vi } from "vitest";
 import { LocalStore, SharedStore } from "../../src/local/index.ts";
 import { checkInvariants } from "./invariants.ts";
@@ -26,15 +26,59 @@ test("a load that fails or returns no value is not remembered", async () => {
   expect(await store.getOrSet("key", () => "é")).toBe("é");
 });
 
-test.each([
-  ["set", "newer"],
-  ["delete", null],
-  ["clear", null],
-])("a load does not undo a %s", async (method, expected) => {
-  const store = new LocalStore();
+test.each(
+  Object.entries({
+    setMany: (store) => store.setMany([["key", "1"]]),
+    cas: (store) => store.cas("key", 0, "1"),
+    increment: (store) => store.increment("key"),
+    push: (store) => store.list("key").push("1"),
+    importPart: (store) => {
+      const source = new LocalStore({ defaultTtlMs: 10 });
+      source.set("key", "1");
+      store.importPart(source.split(1)[0]);
+    },
+  }),
+)("%s invalidates a load, even if its value has expired when the load ends", async (_, write) => {
+  vi.useFakeTimers({ toFake: ["Date"] });
+  const store = new LocalStore({ defaultTtlMs: 10 });
   const loading = store.getOrSet("key", async () => "stale");
-  store[method]("key", "newer");
-  expect([await loading, store.get("key")]).toEqual(["stale", expected]);
+  write(store);
+  vi.setSystemTime(Date.now() + 10);
+  expect([await loading, store.has("key")]).toEqual(["stale", false]);
+});
+
+test("a load does not replace the value of another thread", async () => {
+  const store = SharedStore.create({ maxBytes: 16 * MIB });
+  const loading = store.getOrSet("key", async () => "stale");
+  SharedStore.attach(store.handle).set("key", "newer");
+  expect([await loading, store.get("key")]).toEqual(["stale", "newer"]);
+});
+
+test("without the newer options, null is a typed value, ttlMs may be 0, and default parameters apply", async () => {
+  const store = new LocalStore({ defaultTtlMs: 10 });
+  expect(await store.typed().getOrSet("null", () => null, { ttlMs: 0 })).toBeNull();
+  expect(store.ttl("null")).toBe(Infinity);
+  const load = (page = 1) => `page ${page}`;
+  expect([await store.getOrSet("a", load), await store.typed().getOrSet("b", load)]).toEqual([
+    "page 1",
+    "page 1",
+  ]);
+});
+
+test("without loadTimeoutMs, others stop waiting for a slow loader, but its result is returned and stored", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  const store = new LocalStore();
+  const slowly = (value) => () => new Promise((resolve) => setTimeout(resolve, 45_000, value));
+  const calls = ["first", "second", "third"].map((value) => store.getOrSet("key", slowly(value)));
+  await vi.advanceTimersByTimeAsync(75_000);
+  expect([...(await Promise.all(calls)), store.get("key")]).toEqual(["first", "second", "first", "first"]);
+});
+
+test("remembered misses are no keys, and the oldest are forgotten at their limit", async () => {
+  const store = new LocalStore();
+  const ask = (at, row) => store.getOrSet(`${at}`.padEnd(10_000), () => row, { nullTtlMs: 60_000 });
+  for (let at = 0; at < 500; at++) await ask(at, null);
+  expect([store.size, await ask(499, "row"), await ask(0, "row")]).toEqual([0, null, "row"]);
 });
 
 test.each([

@@ -36,22 +36,54 @@ function shared(options) {
   return [store, SharedStore.attach(structuredClone(store.handle))];
 }
 
-/** Each returns the objects through which the store is used in turn, as threads would. */
+/** Each returns the objects through which the store is used in turn, as threads would. Some pass on the option `onEviction`. */
 const KINDS = {
-  "a private store": () => [new LocalStore()],
+  "a private store with a callback": (_, onEviction) => [new LocalStore({ webAssembly: false, onEviction })],
   "a private store in debug mode that keeps nothing decoded": () => [
     new LocalStore({ maxBytes: 16 * MIB, debug: true, decodedBytesMax: 0 }),
   ],
-  "a private store with the kernel": () => [new LocalStore({ maxBytes: 16 * MIB })],
+  "a private store with the kernel and a callback": (_, onEviction) => [
+    new LocalStore({ maxBytes: 16 * MIB, onEviction }),
+  ],
+  "a private store with the kernel and a callback that evicts by entries": (_, onEviction) => [
+    new LocalStore({ maxBytes: 16 * MIB, maxEntries: 4, onEviction }),
+  ],
   "a shared store with the kernel": () => shared({ maxBytes: 16 * MIB, eviction: "none" }),
   "a shared store that evicts by entries": () =>
     shared({ maxBytes: 8 * MIB, maxEntries: 3, eviction: "lfu" }),
-  "a private store that evicts by bytes": () => [new LocalStore({ maxBytes: MIB })],
+  "a private store that evicts by bytes, with a callback": (_, onEviction) => [
+    new LocalStore({ maxBytes: MIB, onEviction }),
+  ],
   "a private store that evicts by bytes with lfu": () => [new LocalStore({ maxBytes: MIB, eviction: "lfu" })],
-  "a persistent store that is reopened": async (directory) => [
-    await LocalStore.open({ directory, fsync: "never", snapshotLogBytes: 30_000, maxEntries: 5 }),
+  "a persistent store that is reopened, with a callback": async (directory, onEviction) => [
+    await LocalStore.open({ directory, fsync: "never", snapshotLogBytes: 30_000, maxEntries: 5, onEviction }),
   ],
 };
+
+/** Compares the calls of `onEviction` with the model: each expired entry is reported once, with its last value. */
+class Reports {
+  readonly #expected: string[] = [];
+  readonly #reported = { expired: [] as string[], evicted: [] as string[] };
+
+  readonly onEviction = ({ key, value, reason }) =>
+    void this.#reported[reason].push(`${key}=${value && Buffer.from(value).toString("latin1")}`);
+
+  /** Call whenever time has passed, before the model drops its expired entries. */
+  expectExpired(model: Model) {
+    for (const [key, { type, value }] of [...model.entries])
+      if (model.find(key) === undefined)
+        this.#expected.push(`${key}=${type === "string" ? value.toString("latin1") : null}`);
+  }
+
+  check(store, wasReopened: boolean) {
+    store.maintain();
+    const { expired, evicted } = this.#reported;
+    assert.deepEqual(expired.sort(), this.#expected.sort());
+    if (wasReopened) return;
+    const { expirations, evictions } = store.stats();
+    assert.deepEqual([expired.length, evicted.length], [expirations, evictions]);
+  }
+}
 
 const steps = fc.constantFrom(...CALL_PREFIXES).chain((prefix) => {
   const step = fc.record({
@@ -67,24 +99,48 @@ test.each(Object.entries(KINDS))("%s behaves as the model", async (name, open) =
   const property = fc.asyncProperty(steps, async (run) => {
     const directory = isPersistent ? mkdtempSync(join(ROOT, "run-")) : "";
     const model = new Model();
-    let stores = await open(directory);
+    const reports = new Reports();
+    let stores = await open(directory, reports.onEviction);
     try {
       for (const { call, choice, elapsedMs } of run) {
         vi.setSystemTime(Date.now() + elapsedMs);
+        reports.expectExpired(model);
         if (isPersistent && choice < 3) {
           stores[0].close();
-          stores = await open(directory);
+          stores = await open(directory, reports.onEviction);
           assert.deepEqual(contentsOfStore(stores[0]), contentsOfModel(model));
         }
         compare(stores[choice % stores.length], model, call, choice);
       }
       for (const store of stores) assert.deepEqual(contentsOfStore(store), contentsOfModel(model));
       checkInvariants(stores[0]);
+      if (name.includes("callback")) reports.check(stores[0], isPersistent);
     } finally {
       for (const store of stores) store.close();
     }
   });
-  await fc.assert(property, { numRuns: amount(60, 2_000) });
+  const set = (elapsedMs) => ({ call: ["set", ["a", ["ascii", 4, 1], 10, "always"]], choice: 8, elapsedMs });
+  const clear = { call: ["clear", [0]], choice: 8, elapsedMs: 50 };
+  const examples = [[[set(0), set(50)]], [[set(0), clear]]];
+  await fc.assert(property, { numRuns: amount(60, 2_000), examples });
+});
+
+test("the callback gets a key that expired before a snapshot, although only opening removes it", async () => {
+  const directory = mkdtempSync(join(ROOT, "run-"));
+  const seen = [];
+  const options = {
+    directory,
+    fsync: "never",
+    onEviction: ({ key, reason }) => seen.push(`${key} ${reason}`),
+  };
+  const store = await LocalStore.open(options);
+  store.set("brief", "1", { ttlMs: 10 });
+  store.set("lasting", "1");
+  vi.setSystemTime(Date.now() + 10);
+  store.snapshot();
+  store.close();
+  (await LocalStore.open({ ...options, maxEntries: 1 })).close();
+  assert.deepEqual(seen, ["brief expired"]);
 });
 
 const LARGE_KINDS = {

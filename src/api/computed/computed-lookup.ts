@@ -4,6 +4,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
 import { binaryFromBytes } from "../../wire/binary-text.ts";
+import { freezeDeeply } from "../near/frozen-values.ts";
 import type { NearCache } from "../near/near-cache.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import type { Terms } from "./computed-options.ts";
@@ -21,9 +22,21 @@ export interface Place<Value> {
   readonly near?: NearCache<Value> | null;
 }
 
+/** An encoded value, from which each caller decodes its own copy, or one that needs no copy, such as null or a frozen object. */
+export type Content<Value> = { readonly bytes: Uint8Array } | { readonly value: Value };
+
+/** The value for one caller. Hits and loaded values both pass through here, so they have the same form. */
+export function valueFor<Value>(place: Place<Value>, content: Content<Value>): Value {
+  if ("value" in content) return content.value;
+  // A custom codec may return a view of its argument.
+  const value = place.decode(place.key, new Uint8Array(content.bytes));
+  if (place.near) freezeDeeply(value);
+  return value;
+}
+
 export interface Look<Value> {
   /** null: neither a value nor a miss that the caller accepts. A stale value should be loaded again. */
-  readonly found: { readonly value: Value; readonly isStale: boolean } | null;
+  readonly found: (Content<Value> & { readonly isStale: boolean }) | null;
   /** Versions are 0 where the key is absent or was not read. */
   readonly valueVersion: number;
   readonly guardVersion: number;
@@ -44,7 +57,7 @@ export async function look<Value>(
   const stored = await requests.lookUp(keys.value, consistency);
   const valueVersion = stored?.version ?? 0;
   const found = stored && {
-    value: place.decode(place.key, stored.bytes),
+    bytes: stored.bytes,
     isStale: isStale(stored.ttlMs, terms),
   };
   const acceptsMiss = found === null && terms.nullTtlMs > 0;
@@ -67,10 +80,13 @@ export async function lookNear<Value>(
   name: string,
 ): Promise<Look<Value> | null> {
   const { clock } = requests.source;
-  const { value, expiresMs } =
+  const { value, encoded, expiresMs } =
     near.look(name) ?? (await within(clock, terms.unreachableAfterMs, near.read(name)));
   if (value === null) return null;
-  const found = { value, isStale: isStale(expiresMs - clock.nowMs(), terms) };
+  const found = {
+    ...(encoded === null ? { value } : { bytes: encoded }),
+    isStale: isStale(expiresMs - clock.nowMs(), terms),
+  };
   return { found, valueVersion: 0, ...NO_GUARD };
 }
 

@@ -3,6 +3,7 @@ import type { AbortSignalLike } from "../../base/abort-signal.ts";
 import type { CremaError } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
+import { LOAD_OPTIONS, type LoadTerms, loadTermsOf, TIMER_MS_MAX } from "./load-wait.ts";
 
 /** The argument of a loader. */
 export interface LoadContext {
@@ -48,7 +49,7 @@ export interface GetOrSetOptions {
   readonly earlyMs?: number;
   /** The largest fraction, 0 to 1, by which `ttlMs` is randomly shortened, so that values do not expire together. Default 0. */
   readonly jitter?: number;
-  /** How long a null or undefined result of `load` is cached, in milliseconds. Default 0. */
+  /** How long a null or undefined result of `load` is cached, in milliseconds. Above 0, the call returns null for both. Default 0. */
   readonly nullTtlMs?: number;
   /** Tags by which `invalidateTag` removes the value. */
   readonly tags?: readonly string[];
@@ -71,16 +72,12 @@ export interface GetOrSetOptions {
 }
 
 /** How one value is kept. */
-export interface Terms {
+export interface Terms extends LoadTerms {
   readonly ttlMs: number | undefined;
   readonly staleMs: number;
   readonly earlyMs: number;
   readonly jitter: number;
-  readonly nullTtlMs: number;
   readonly tags: readonly string[];
-  readonly loadTimeoutMs: number;
-  readonly signal: AbortSignalLike | undefined;
-  readonly timeoutMs: number | undefined;
   readonly consistency: Consistency;
   /** undefined without `loadIfUnreachable`. */
   readonly unreachableAfterMs: number | undefined;
@@ -93,40 +90,31 @@ const OPTIONS: Readonly<Record<keyof GetOrSetOptions, true>> = Object.freeze({
   staleMs: true,
   earlyMs: true,
   jitter: true,
-  nullTtlMs: true,
   tags: true,
-  loadTimeoutMs: true,
-  signal: true,
-  timeoutMs: true,
+  ...LOAD_OPTIONS,
   consistency: true,
   loadIfUnreachable: true,
   unreachableAfterMs: true,
   onUnreachable: true,
   onRefreshError: true,
 });
-const LOAD_TIMEOUT_MS = 30_000;
 const UNREACHABLE_AFTER_MS = 1_000;
-/** A timer cannot wait longer. */
-const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Throws `TypeError` and `RangeError` for options that mean nothing. */
 export function termsOf(options: GetOrSetOptions): Terms {
   checkOptions(options, OPTIONS);
-  const { ttlMs, staleMs = 0, earlyMs = 0, jitter = 0, nullTtlMs = 0, tags = [] } = options;
-  const { loadTimeoutMs = LOAD_TIMEOUT_MS } = options;
+  const { ttlMs, staleMs = 0, earlyMs = 0, jitter = 0, tags = [] } = options;
+  const { nullTtlMs, loadTimeoutMs, signal, timeoutMs } = loadTermsOf(options);
   if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
-  for (const [name, value] of Object.entries({ staleMs, earlyMs, nullTtlMs }))
+  for (const [name, value] of Object.entries({ staleMs, earlyMs }))
     if (!(value >= 0)) throw new RangeError(`${name} must be >= 0, got ${value}`);
-  if (!(loadTimeoutMs > 0)) throw new RangeError(`loadTimeoutMs must be > 0, got ${loadTimeoutMs}`);
   if (!(jitter >= 0 && jitter <= 1)) throw new RangeError(`jitter must be 0 .. 1, got ${jitter}`);
   checkTags(tags);
   if (ttlMs === undefined && (staleMs > 0 || earlyMs > 0 || jitter > 0))
     throw new TypeError("staleMs, earlyMs and jitter need ttlMs");
   if (ttlMs !== undefined && earlyMs >= ttlMs)
     throw new RangeError(`earlyMs must be below ttlMs, got ${earlyMs}`);
-  const { signal, timeoutMs, consistency = "linearizable", onUnreachable, onRefreshError } = options;
-  if (timeoutMs !== undefined && !(timeoutMs > 0))
-    throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
+  const { consistency = "linearizable", onUnreachable, onRefreshError } = options;
   if (consistency !== "linearizable" && consistency !== "local")
     throw new TypeError(`consistency must be 'linearizable' or 'local', got '${consistency}'`);
   return {
@@ -136,9 +124,9 @@ export function termsOf(options: GetOrSetOptions): Terms {
     jitter,
     nullTtlMs,
     tags,
-    loadTimeoutMs: Math.min(loadTimeoutMs, TIMER_MS_MAX),
+    loadTimeoutMs,
     signal,
-    timeoutMs: timeoutMs && Math.min(timeoutMs, TIMER_MS_MAX),
+    timeoutMs,
     consistency,
     unreachableAfterMs: unreachableAfterMsOf(options),
     onUnreachable,

@@ -6,13 +6,14 @@
  */
 
 import type { DataSource } from "../data-source.ts";
-import { ComputedCall, gaveUp, isOutage } from "./computed-call.ts";
-import { type Look, look, lookNear, type Place } from "./computed-lookup.ts";
+import { ComputedCall, isOutage } from "./computed-call.ts";
+import { type Look, look, lookNear, type Place, valueFor } from "./computed-lookup.ts";
 import { type GetOrSetOptions, type Load, type LoadMany, termsOf } from "./computed-options.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { LoadFlight, type Outcome } from "./load-flight.ts";
 import { LoadRequests } from "./load-requests.ts";
-import { LoadScope } from "./load-scope.ts";
+import { LoadScope, selfWait } from "./load-scope.ts";
+import { gaveUp } from "./load-wait.ts";
 
 export type { Load, Place };
 
@@ -79,10 +80,7 @@ export class ComputedValues {
     if (terms.signal?.aborted) throw gaveUp(what);
     const scope = LoadScope.current;
     const nested = scope && places.find(({ key }) => scope.loads(this, key));
-    if (nested !== undefined)
-      throw new TypeError(
-        `getOrSet of '${nested.key}' was called inside the loader of the same key, and would wait for itself`,
-      );
+    if (nested !== undefined) throw selfWait(nested.key);
     const source = this.#source();
     const names = places.map(({ name }) => name);
     const batch = new LoadBatch(this, source.clock, names, load, scope);
@@ -104,20 +102,26 @@ export class ComputedValues {
       }
       if (seen?.found?.isStale === false) {
         batch.skip(place.name);
-        return seen.found.value;
+        return valueFor(place, seen.found);
       }
       if (call.ended !== null) batch.skip(place.name);
       call.throwIfEnded();
       const flight = this.#flightFor(call, place, seen);
       if (seen?.found) {
         flight.keep(terms.onRefreshError);
-        return seen.found.value;
+        return valueFor(place, seen.found);
       }
       const { result, failure } = await flight.join(call);
       call.throwIfEnded();
       if (failure !== null && !failure.byLoader && fallsBack(call, failure.error)) isReachable = false;
       else if (failure !== null && !isOwnersFailure(flight.owner, call, failure)) throw failure.error;
-      if (result !== null && call.begunAt < result.validAt) return result.value;
+      if (result !== null && call.begunAt < result.validAt) {
+        const { content, isOwnersOnly } = result;
+        if (isOwnersOnly && flight.owner !== call) continue;
+        const value = valueFor(place, content);
+        // A remembered miss is null, whether the loader returned null or undefined.
+        return terms.nullTtlMs > 0 ? (value ?? (null as Value)) : value;
+      }
     }
   }
 

@@ -5,6 +5,7 @@
 import type { Clock } from "../../ports/clock.ts";
 import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
 import { LoadScope } from "./load-scope.ts";
+import { checkChosenTtl } from "./load-wait.ts";
 
 /** How long a further batch waits for more keys. */
 const GATHER_MS = 20;
@@ -117,7 +118,7 @@ function contextOf<Value>(results: ReadonlyMap<string, Loaded<Value>>, signal: A
   return {
     signal,
     setTtl(name, ttlMs) {
-      if (!Number.isFinite(ttlMs) || ttlMs < 0) throw new RangeError(`ttlMs must be >= 0, got ${ttlMs}`);
+      checkChosenTtl(ttlMs);
       resultOf(name).ttlMs = ttlMs;
     },
     addTags(name, tags) {

@@ -2,21 +2,29 @@
  * One attempt of this process to obtain a value, shared by the callers that want it meanwhile. It waits while another program loads the key, and
  * otherwise takes the guard, runs the loader of the call that began it, and stores the result.
  */
-import { CremaError } from "../../base/errors.ts";
+import { bytesFromBinary } from "../../wire/binary-text.ts";
+import { binaryOf } from "../cache-values.ts";
 import { sleep } from "../data-source.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";
-import { type Look, look, type Place } from "./computed-lookup.ts";
+import { type Content, type Look, look, type Place } from "./computed-lookup.ts";
 import type { Loaded } from "./load-batch.ts";
 import { LoadGuard, ValueKeys } from "./load-guard.ts";
+import { loadTimedOut } from "./load-wait.ts";
 
 /** A flight that waits for another program reads again after this long, and then less and less often. */
 const POLL_MS_MIN = 10;
 const POLL_MS_MAX = 100;
 
+interface Result<Value> {
+  readonly content: Content<Value>;
+  /** The content is the loader's own object, which cannot be copied. Other calls have to load for themselves. */
+  readonly isOwnersOnly?: boolean;
+}
+
 export interface Outcome<Value> {
   /** The value reflects every invalidation that returned before tick `validAt`. A call that began later must not be given it. */
-  result: { readonly value: Value; readonly validAt: number } | null;
+  result: (Result<Value> & { readonly validAt: number }) | null;
   /** A result may come with a failure to store it. */
   failure: { readonly error: unknown; readonly byLoader: boolean } | null;
 }
@@ -102,7 +110,7 @@ export class LoadFlight<Value> {
       const validAt = this.#tick();
       seen = await look(this.owner, this.#place, "linearizable", true);
       if (seen.found?.isStale === false) {
-        this.#outcome.result = { value: seen.found.value, validAt };
+        this.#outcome.result = { content: seen.found, validAt };
         return;
       }
     }
@@ -127,24 +135,38 @@ export class LoadFlight<Value> {
     }
   }
 
-  async #load(): Promise<Loaded<Value>> {
+  async #load(): Promise<Loaded<Result<Value>>> {
+    const validAt = this.#tick();
+    const loaded = await this.#callLoader();
+    const result = this.#resultOf(loaded);
+    this.#outcome.result = { ...result, validAt };
+    return { ...loaded, value: result };
+  }
+
+  #resultOf({ value, ttlMs }: Loaded<Value>): Result<Value> {
+    if (value === null || value === undefined) return { content: { value } };
+    try {
+      return { content: { bytes: bytesFromBinary(binaryOf(this.#place.encode(value))) } };
+    } catch (error) {
+      // A loader may call `setTtl(0)` precisely because its result cannot be stored.
+      if (ttlMs === 0) return { content: { value }, isOwnersOnly: true };
+      throw error;
+    }
+  }
+
+  async #callLoader(): Promise<Loaded<Value>> {
     const { batch, requests, terms } = this.owner;
     const { name, key } = this.#place;
     const timer = requests.source.clock.setTimer(terms.loadTimeoutMs, () =>
-      this.#abandon.abort(
-        new CremaError("CREMA_TIMEOUT", `'${key}' was not computed within ${terms.loadTimeoutMs} ms`),
-      ),
+      this.#abandon.abort(loadTimedOut(key, terms.loadTimeoutMs)),
     );
-    const validAt = this.#tick();
     try {
-      const loaded = await batch.load({
+      return await batch.load({
         name,
         key,
         signal: this.#abandon.signal,
         isRefresh: this.#isRefresh,
       });
-      this.#outcome.result = { value: loaded.value, validAt };
-      return loaded;
     } catch (error) {
       this.#outcome.failure = { error, byLoader: true };
       throw error;
@@ -154,20 +176,22 @@ export class LoadFlight<Value> {
   }
 
   /** A result that is stored was still valid just before, so the calls that began during the load may have it too. */
-  async #store(guard: LoadGuard, loaded: Loaded<Value>): Promise<void> {
+  async #store(guard: LoadGuard, loaded: Loaded<Result<Value>>): Promise<void> {
     const validAt = this.#tick();
     if (!(await guard.tags.registerLate(loaded.tags, loaded.begunMs))) return;
-    if (await this.#commit(guard, loaded)) this.#outcome.result = { value: loaded.value, validAt };
+    if (await this.#commit(guard, loaded)) this.#outcome.result = { ...loaded.value, validAt };
   }
 
-  #commit(guard: LoadGuard, { value, ttlMs: chosenMs }: Loaded<Value>): Promise<boolean> {
+  #commit(
+    guard: LoadGuard,
+    { value: { content }, ttlMs: chosenMs }: Loaded<Result<Value>>,
+  ): Promise<boolean> {
     const { terms, requests } = this.owner;
     const { staleMs, jitter, nullTtlMs } = terms;
     if (chosenMs === 0) return guard.storeNothing();
-    if (value === null || value === undefined)
-      return nullTtlMs === 0 ? guard.storeNothing() : guard.storeMiss(nullTtlMs);
+    if ("value" in content) return nullTtlMs === 0 ? guard.storeNothing() : guard.storeMiss(nullTtlMs);
     const ttlMs = chosenMs ?? terms.ttlMs;
     const share = 1 - (jitter * requests.source.router.randomU32()) / 2 ** 32;
-    return guard.storeValue(this.#place.encode(value), ttlMs && Math.max(1, ttlMs * share) + staleMs);
+    return guard.storeValue(content.bytes, ttlMs && Math.max(1, ttlMs * share) + staleMs);
   }
 }

@@ -10,7 +10,7 @@ export class LoadScope {
   readonly #parent: LoadScope | undefined;
   #keys: ReadonlySet<string> | null;
 
-  /** `cache` identifies the node or client. `parent` is the load that waits for this one. */
+  /** `cache` identifies the node, client or embedded store. `parent` is the load that waits for this one. */
   constructor(cache: object, keys: Iterable<string>, parent: LoadScope | undefined) {
     this.#cache = cache;
     this.#keys = new Set(keys);
@@ -39,4 +39,11 @@ export class LoadScope {
     // Before Node.js 24, an enabled storage slows down every promise of the process.
     if (--openScopes === 0) storage.disable();
   }
+}
+
+/** The error for a call inside the loader of its own key. */
+export function selfWait(key: string): TypeError {
+  return new TypeError(
+    `getOrSet of '${key}' was called inside the loader of the same key, and would wait for itself`,
+  );
 }

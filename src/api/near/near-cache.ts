@@ -11,6 +11,7 @@ import { type CallOptions, checkOptions } from "../../contracts/call-options.ts"
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
 import type { StoredValue } from "../cache-values.ts";
 import type { WatchedSource } from "../data-source.ts";
+import { freezeDeeply } from "./frozen-values.ts";
 import { NearFeed, type NearShard } from "./near-feed.ts";
 
 /** Limits of a near cache. */
@@ -35,6 +36,8 @@ export interface NearStats {
 /** What a read has found; null: there is no such key. */
 export interface Kept<Value> {
   readonly value: Value | null;
+  /** The stored form of a value with parts that cannot be frozen, for readers that need their own copy; otherwise null. */
+  readonly encoded: Uint8Array | null;
   /** When the key expires, on the monotonic clock. */
   readonly expiresMs: number;
 }
@@ -187,9 +190,10 @@ export class NearCache<Value> {
     const expiresMs = stored?.ttlMs == null ? Number.POSITIVE_INFINITY : nowMs + stored.ttlMs;
     const untilMs = Math.min(expiresMs, nowMs + this.#ttlMs);
     const version = stored?.version ?? 0;
-    const value = stored === null ? null : frozen(this.#decode(at, stored.bytes));
+    const value = stored === null ? null : this.#decode(at, new Uint8Array(stored.bytes));
+    const encoded = freezeDeeply(value) ? null : (stored?.bytes ?? null);
     const bytes = at.length + (stored?.bytes.length ?? 0);
-    return { value, expiresMs, untilMs, version, bytes, shard };
+    return { value, encoded, expiresMs, untilMs, version, bytes, shard };
   }
 
   #keep(entries: LRUCache<string, Entry<Value>>, key: string, entry: Entry<Value>): Entry<Value> {
@@ -243,13 +247,4 @@ export class NearCache<Value> {
     });
     return this.#entries;
   }
-}
-
-/** Everybody in the program gets the same object: who changed it would change it for all. */
-function frozen<Value>(value: Value): Value {
-  if (typeof value !== "object" || value === null) return value;
-  const prototype = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== Array.prototype) return value;
-  for (const part of Object.values(value)) frozen(part);
-  return Object.freeze(value);
 }

@@ -93,7 +93,7 @@ export class LoggedValue<State, Delta, Change> {
   /** Plans and stores a change atomically. `plan` runs under the lock, perhaps several times, and must not call the user's code. */
   update<Result>(plan: (state: State) => Plan<Change, Result>, expiresAtMs = KEEP_EXPIRY): Result {
     const core = this.#core;
-    core.checkOwner(this.#key);
+    core.admit(this.#key);
     // Most of the decoding happens here, outside the lock.
     if (core.engine.context.memory.isShared) this.#load();
     let result: Result | undefined;

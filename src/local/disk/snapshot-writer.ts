@@ -21,7 +21,8 @@ export class SnapshotWriter {
   constructor(engine: Engine, file: FrameFile) {
     this.file = file;
     this.#engine = engine;
-    this.#keys = binaryKeys(() => engine);
+    // An expired key that `onEviction` has not seen yet must outlast a restart.
+    this.#keys = binaryKeys(() => engine, engine.context.onDrop !== null);
     this.#stage = new KeyStage(engine.context.hasher);
   }
 

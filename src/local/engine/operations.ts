@@ -110,11 +110,11 @@ export function readExistence(_: Stripe, record: number): boolean {
   return record !== NONE;
 }
 
-/** Appends the unexpired keys of one index page to `keys`, one byte in each code unit. Returns the next cursor. */
-export function scanKeys(stripe: Stripe, cursor: number, keys: string[]): number {
+/** Appends the keys of one index page to `keys`, one byte in each code unit. Returns the next cursor. */
+export function scanKeys(stripe: Stripe, cursor: number, keys: string[], includesExpired: boolean): number {
   const { memory } = stripe;
   return stripe.index.scan(cursor, (record) => {
-    if (stripe.isExpired(record)) return;
+    if (!includesExpired && stripe.isExpired(record)) return;
     const start = offsetOf(record) + HEADER_BYTES;
     keys.push(readLatin1(memory.bytes(record), start, keyLengthOf(memory.view(record), offsetOf(record))));
   });

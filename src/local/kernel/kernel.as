@@ -189,6 +189,8 @@ export function overwrite(keyLength: u32, length: u32, isAscii: bool, expiresAtM
   if (flags & NOT_PLAIN || padded(length) != padded(load<u32>(record, LENGTH_AT))) return 0;
   const keyEnd = record + HEADER_BYTES + padded(keyLength);
   if (expiresAtMs < (flags & EXPIRES ? load<f64>(keyEnd) : Infinity)) return 0;
+  // The engine removes an expired entry first, and reports it.
+  if (flags & EXPIRES && load<f64>(keyEnd) <= nowMs()) return 0;
   if (flags & EXPIRES) store<f64>(keyEnd, expiresAtMs);
   const version = load<f64>(stateOf(hash), VERSION_COUNTER_AT) + 1;
   store<f64>(stateOf(hash), version, VERSION_COUNTER_AT);

@@ -1,5 +1,6 @@
 /** `getOrSet` against invalidations, eviction and outages, in virtual time. */
 import { beforeAll, describe, expect, test } from "vitest";
+import { loadLruCache } from "../../../src/api/near/near-cache.ts";
 import { guardedKeyOf, guardKeyOf } from "../../../src/base/computed-keys.ts";
 import { promisedReply } from "../../../src/contracts/promised-reply.ts";
 import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
@@ -297,6 +298,34 @@ describe("callers", () => {
         500,
       ),
     ).toBe(1);
+  });
+
+  test("of getOrSetMany, and of a fallback, get copies", async () => {
+    const { cluster, member, client, settle } = await open();
+    const row = { label: Buffer.from("tea") };
+    const ask = async (keys) => {
+      const calls = [1, 2].map(() =>
+        client.getOrSetMany(keys, (some) => some.map(() => row), { loadIfUnreachable: true }),
+      );
+      const rows = (await settle(Promise.all(calls))).flat();
+      expect([...new Set(rows)]).toStrictEqual(Array(4).fill({ label: new Uint8Array(row.label) }));
+    };
+    await ask(["a", "b"]);
+    cluster.kill(member, "power-lost");
+    await ask(["c", "d"]);
+  });
+
+  test("each load for themselves what is neither to be stored nor can be encoded", async () => {
+    const load = ({ setTtl }) => setTtl(0) ?? /pattern/;
+    const values = await world.settle(Promise.all([1, 2].map(() => world.client.getOrSet("opaque", load))));
+    expect([...new Set(values)]).toEqual([/pattern/, /pattern/]);
+  });
+
+  test("of a near cache cannot change an object inside a Map", async () => {
+    await loadLruCache();
+    const near = world.client.namespace("maps", { near: {} });
+    await world.settle(near.put("1", new Map([["eur", { cents: 1 }]])));
+    expect(Object.isFrozen((await world.settle(near.get("1"))).get("eur"))).toBe(true);
   });
 
   test("of getOrSetMany load once what is neither stored nor being loaded", async () => {

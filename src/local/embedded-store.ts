@@ -150,31 +150,31 @@ export abstract class EmbeddedStore {
     return into;
   }
 
-  /**
-   * Returns the value as text, or calls `load` and stores its result. Concurrent calls on this object share one load. A write or deletion
-   * of the key wins over a load in flight. Rejects with the error of `load`, `CREMA_TIMEOUT` or `CREMA_ABORTED`, and with `TypeError` inside
-   * the loader of the same key.
-   */
-  getOrSet(key: StoreKey, load: StoreLoad<string>, options?: StoreLoadOptions): Promise<string>;
   /** With `nullTtlMs`, `load` may return null or undefined for a missing row. */
   getOrSet(
     key: StoreKey,
     load: StoreLoad<string | null | undefined>,
     options: NullableLoadOptions,
   ): Promise<string | null>;
+  /**
+   * Returns the value as text, or calls `load` and stores its result. Concurrent calls on this object share one load. A write or deletion
+   * of the key wins over a load in flight. Rejects with the error of `load`, `CREMA_TIMEOUT` or `CREMA_ABORTED`, and with `TypeError` inside
+   * the loader of the same key.
+   */
+  getOrSet(key: StoreKey, load: StoreLoad<string>, options?: StoreLoadOptions): Promise<string>;
   async getOrSet(key: StoreKey, load: AnyLoad, options?: StoreLoadOptions): Promise<string | null> {
     const found = await this.#getOrLoad(key, load, options);
     return found && Buffer.from(found.buffer, found.byteOffset, found.length).toString();
   }
 
-  /** As `getOrSet`, but returns a copy of the bytes. */
-  getOrSetBytes(key: StoreKey, load: StoreLoad<StoreValue>, options?: StoreLoadOptions): Promise<Uint8Array>;
   /** With `nullTtlMs`, `load` may return null or undefined for a missing row. */
   getOrSetBytes(
     key: StoreKey,
     load: StoreLoad<StoreValue | null | undefined>,
     options: NullableLoadOptions,
   ): Promise<Uint8Array | null>;
+  /** As `getOrSet`, but returns a copy of the bytes. */
+  getOrSetBytes(key: StoreKey, load: StoreLoad<StoreValue>, options?: StoreLoadOptions): Promise<Uint8Array>;
   async getOrSetBytes(key: StoreKey, load: AnyLoad, options?: StoreLoadOptions): Promise<Uint8Array | null> {
     return this.#getOrLoad(key, load, options);
   }

@@ -28,7 +28,7 @@ import { EntryGuard, type Halt } from "./quarantine/entry-guard.ts";
 import { isSkipRecord, NO_COMMANDS } from "./quarantine/skip-record.ts";
 import { RepeatedAcks } from "./repeated-acks.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
-import type { OutcomeSink, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
+import type { OutcomeSink, ProposalFailure, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
 
 export type GroupObserver = Observer<RaftGroup<unknown>>;
@@ -373,8 +373,11 @@ export class RaftGroup<Result> {
     this.#batchSinks = [];
     this.#batches.clear();
     // Whoever is told that this is no leader asks once more, and then it is known what takes space and what frees some.
-    const why = this.#observer.standing() === "read-only" ? "disk-full" : "not-leader";
-    // The reads that waited behind these commands would overtake their retries.
+    this.#refuse(sinks, this.#observer.standing() === "read-only" ? "disk-full" : "not-leader");
+  }
+
+  /** Also refuses the reads that have waited behind these commands, because they would overtake their retries. */
+  #refuse(sinks: readonly OutcomeSink<Result>[], why: ProposalFailure): void {
     const reads = this.#reads.takeNew();
     for (const sink of sinks) sink.dropped(why);
     for (const sink of reads) sink.dropped("not-leader");
@@ -393,7 +396,7 @@ export class RaftGroup<Result> {
     const { counts, data } = this.#batches.take(this.machineClock.nowMs(), trailer, sinks.length);
     const result = this.raft.propose(data, this.machine.limitScale);
     if (result.type !== "proposed") {
-      for (const sink of sinks) sink.dropped(result.type === "not-leader" ? "not-leader" : "busy");
+      this.#refuse(sinks, result.type === "not-leader" ? "not-leader" : "busy");
       return;
     }
     const { firstIndex, term } = result;

@@ -266,6 +266,28 @@ class KeepingMachine extends TextMachine {
   }
 }
 
+test("a read does not overtake the retry of a command that was refused as busy", async () => {
+  const clock = new VirtualClock();
+  const groups = host(clock, new VolatileLogStore(), new Heard(), { uncommittedBytesMax: 2_000 });
+  const group = groups.open(GROUP, new KeepingMachine(), { voters: [SELF] });
+  groups.start();
+  group.raft.campaign();
+  groups.markDirty(GROUP);
+  await clock.runFor(100);
+
+  const outcomes = [];
+  group.submit(Buffer.from("uncommitted"), { answered: () => {}, dropped: () => {} });
+  group.beginTurn();
+  group.submit(Buffer.alloc(2_000), {
+    answered: () => outcomes.push("applied"),
+    dropped: (why) => outcomes.push(why),
+  });
+  group.read({ granted: () => outcomes.push("granted"), dropped: (why) => outcomes.push(why) });
+  group.beginTurn();
+  await clock.runFor(100);
+  expect(outcomes).toEqual(["busy", "not-leader"]);
+});
+
 test("a command is taken as it was given, whatever those do who are refused to make room for it", async () => {
   const clock = new VirtualClock();
   const machine = new KeepingMachine();

@@ -18,6 +18,7 @@ import {
 import type { CommandContext } from "./command-context.ts";
 import type { CommandSpec, NodeExecution } from "./command-spec.ts";
 import { forwardedToShard } from "./forwarding.ts";
+import { withOneShape } from "./spec-shape.ts";
 
 /** Where the keys are among the arguments, and what the command does with them. */
 export type Keys = {
@@ -81,11 +82,11 @@ export function defineCommand<Context extends CommandContext = CommandContext>(
 ): CommandSpec<Context> {
   if (declaration.executes === "node") {
     const { executes: _, keys, ...fields } = declaration;
-    return { ...fields, ...layoutOf(keys), inShard: null };
+    return withOneShape({ ...fields, ...layoutOf(keys), inShard: null });
   }
   const { executes: _, keys, ...fields } = declaration;
   const { notifies, replicates } = declaration.notifies === undefined ? READ_ONLY_EFFECTS : declaration;
-  return forwardedToShard({ ...fields, ...layoutOf(keys), notifies, replicates });
+  return withOneShape(forwardedToShard(withOneShape({ ...fields, ...layoutOf(keys), notifies, replicates })));
 }
 
 function layoutOf(keys: Keys | null): KeyLayout {

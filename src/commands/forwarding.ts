@@ -57,17 +57,20 @@ const FORMS: Readonly<Record<ReplyShape, ReplyForm>> = Object.freeze({
 /** Adds the node's part to a command that executes in the shard. */
 export function forwardedToShard(spec: ShardCommand): CommandSpec {
   const { subcommands: members, waits, ...metadata } = spec;
-  const run = (context: CommandContext): void => forward(context, spec);
+  const bytes = byteCommandOf(spec);
+  const writes = spec.flags.includes("write");
+  const run = (context: CommandContext): void =>
+    bytes === undefined ? forward(context, spec) : forwardUnchanged(context, spec, writes);
   const subcommands = members === undefined ? null : subcommandsOf(members, run);
   return {
     ...metadata,
     ...(subcommands === null ? {} : { subcommands: () => subcommands }),
-    family: spec.flags.includes("write") ? "write" : "read",
+    family: writes ? "write" : "read",
     // The keys that a pattern matches are not known in advance, so later writes of the same client must wait.
     order: spec.findPatterns !== undefined ? "alone" : hasOneKey(spec) ? "keys" : "cross-shard",
     ...(waits === undefined ? {} : { mayWait: (args) => waits.forMs(args) !== null }),
     run: subcommands === null ? run : (context) => runSubcommand(context, subcommands),
-    bytes: byteCommandOf(spec),
+    bytes,
     inShard: spec,
   };
 }
@@ -99,6 +102,14 @@ function subcommandsOf(members: ShardSubcommands, run: (context: CommandContext)
     { arity, usage, summary, run },
   ]);
   return Object.fromEntries(all);
+}
+
+/** {@link forward} for a command that is on the byte path. */
+function forwardUnchanged(context: CommandContext, spec: ShardCommand, writes: boolean): void {
+  const call: CallOp = { type: "call", args: context.args };
+  const form = formOf(context, spec);
+  if (writes) context.writeKey(context.arg(1), withCompression(call, context, spec), form);
+  else context.readKey(context.arg(1), call, form);
 }
 
 function forward(context: CommandContext, spec: ShardCommand): void {

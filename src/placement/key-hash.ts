@@ -41,6 +41,7 @@ export class KeyHash {
 
   /** The hash of `key` modulo `divisor` (1 .. 4,096), the same in every database. Must never change. */
   readonly modulo: HashModulo = (key, divisor, from = keyStart(key), to = key.length) => {
+    if (divisor === 1) return 0;
     if (divisor !== this.#divisor) this.#setDivisor(divisor);
     let start = from;
     let end = to;

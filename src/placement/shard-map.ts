@@ -116,6 +116,7 @@ export class ShardMap extends ShardSet {
 
   /** The shard of `key`, a binary string. Honours `{hash tags}` and placement rules. A key has the same shard in every database. */
   shardOf(key: string): ShardId {
+    if (this.count === 1) return this.ids[0] as ShardId;
     if (this.#rules !== null) return this.#shardByRules(this.#rules, key, keyStart(key), key.length);
     if (this.hashName === "crc16") return this.shardOfSlot(slotOf(keyOf(key)));
     return this.ids[this.#hashModulo(key, this.count)] as ShardId;

@@ -32,7 +32,7 @@ export interface ClientRequest extends CommandContext {
   readonly entry: CommandEntry;
   /** The arguments as the client has sent them. */
   readonly sent: readonly string[];
-  threw(error: unknown): void;
+  attempt(step: () => void): void;
 }
 
 /** What commands may ask of the connection that a client came on. */

@@ -13,7 +13,7 @@ export interface CommandEntry {
   /** 0 .. number of commands - 1; where its counters are. */
   readonly index: number;
   readonly writes: boolean;
-  /** Copies from `spec` for the byte path. Declarations have many shapes, which makes their properties slow to read. */
+  /** Copies from `spec`, for the byte path. */
   readonly name: string;
   readonly arity: number;
   readonly since: number;

@@ -225,8 +225,13 @@ export class Request implements CommandContext {
     this.settled = false;
     this.#arrayBytes = -1;
     this.value = null;
+    this.attempt(() => this.run());
+  }
+
+  /** Calls `step`. What it throws becomes the reply. */
+  attempt(step: (request: this) => void): void {
     try {
-      this.run();
+      step(this);
     } catch (error) {
       this.threw(error);
     }

@@ -175,11 +175,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       request.silent = true;
       if (client.replyMode === "skip-next") client.replyMode = "on";
     }
-    try {
-      admit(request);
-    } catch (error) {
-      request.threw(error);
-    }
+    request.attempt(admit);
   }
 
   later(request: ClientRequest, step: () => void): void {
@@ -187,11 +183,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       // A write is finished for whoever reads its keys.
       if (this.#dead && !request.entry.writes) return;
       this.#owner.services.turns.begins("command", request.entry.spec.name);
-      try {
-        step();
-      } catch (error) {
-        request.threw(error);
-      }
+      request.attempt(step);
     });
   }
 

@@ -42,12 +42,15 @@ export interface KeyWork {
 /** Groups the keys from `first` up to `end` by shard, in order of first mention. */
 function splitByShard(shardApi: ShardApi, keys: NamedKeys, first: number, end: number): readonly ShardPart[] {
   const parts = new Map<ShardId, { shard: ShardId; keys: string[]; positions: number[] }>();
+  let part: ReturnType<typeof parts.get>;
   for (let position = first; position < end; position++) {
     const key = keys.keyAt(position);
     const shard = shardApi.shardOf(key);
-    const part = parts.get(shard);
-    if (part === undefined) parts.set(shard, { shard, keys: [key], positions: [position] });
-    else {
+    if (part?.shard !== shard) part = parts.get(shard);
+    if (part === undefined) {
+      part = { shard, keys: [key], positions: [position] };
+      parts.set(shard, part);
+    } else {
       part.keys.push(key);
       part.positions.push(position);
     }

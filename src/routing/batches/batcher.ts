@@ -38,7 +38,8 @@ export class Batcher implements BatchContext {
 
   /** Each of these returns whether the request has joined a batch. Otherwise nothing has happened. */
   write(batches: LaneBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
-    const batch = isSmall(command) && sink.overdue === undefined ? batches.begin("write") : null;
+    const isPlain = sink.overdue === undefined && sink.onAttempt === undefined;
+    const batch = isPlain && isSmall(command) ? batches.begin("write") : null;
     if (batch === null) return false;
     try {
       logOpSpec(command).write(batch.writer, command);
@@ -97,6 +98,7 @@ function isSmall(command: LogOp): boolean {
       return command.key.length <= REQUEST_BYTES_MAX;
     case "delete":
     case "call":
+    case "run-script":
     case "transaction":
       return commandBytes(command) <= REQUEST_BYTES_MAX;
     default:

@@ -37,7 +37,7 @@ export interface BytePathOwner {
 
 export class BytePath implements RingOwner {
   readonly #client: Client;
-  readonly #queue: RequestQueue;
+  readonly queue: RequestQueue;
   readonly #writer: RespWriter;
   readonly #owner: BytePathOwner;
   readonly #ring = new RequestRing(this);
@@ -55,15 +55,10 @@ export class BytePath implements RingOwner {
 
   constructor(client: Client, queue: RequestQueue, writer: RespWriter, owner: BytePathOwner) {
     this.#client = client;
-    this.#queue = queue;
+    this.queue = queue;
     this.#writer = writer;
     this.#owner = owner;
     this.#localReplies = new LocalReplies(writer);
-  }
-
-  /** Requests whose replies are not written yet. */
-  get size(): number {
-    return this.#ring.size;
   }
 
   /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
@@ -86,7 +81,7 @@ export class BytePath implements RingOwner {
   take(args: ArgumentBytes): ByteVerdict {
     const client = this.#client;
     const ring = this.#ring;
-    if (this.#queue.size !== 0 || args.count < 2 || !isPlain(client)) return "declined";
+    if (this.queue.size !== 0 || args.count < 2 || !isPlain(client)) return "declined";
     const { commands, shardApi, turns } = client.services;
     const entry = commands.find(args.name);
     const requests = shardApi.byBytes;
@@ -106,7 +101,7 @@ export class BytePath implements RingOwner {
       return this.#wait(args);
     this.#hasWaited ||= this.#isWaiting;
     this.#isWaiting = false;
-    if (!this.#queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
+    if (!this.queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
     turns.begins("command", entry.name);
     args.readText();
     args.database = client.database;
@@ -148,16 +143,8 @@ export class BytePath implements RingOwner {
     this.#owner.advanceLater();
   }
 
-  noteReply(bytes: number): void {
-    this.#queue.noteAnswerSize(bytes);
-  }
-
-  turnTimeMs(): number {
-    return this.#queue.turnTimeMs();
-  }
-
   adopt({ entry, source, offset, startedMs, form }: RingSlot): Request {
-    const request = new Request(this.#client, entry, argumentsAt(source, offset), startedMs, this.#queue);
+    const request = new Request(this.#client, entry, argumentsAt(source, offset), startedMs, this.queue);
     request.enter(this.#client.database);
     request.form = form;
     this.#owner.adopt(request);

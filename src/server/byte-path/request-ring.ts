@@ -11,16 +11,16 @@ import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../shar
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { Footprint, KeySet } from "../pipeline/footprint.ts";
+import type { RequestQueue } from "../pipeline/request-queue.ts";
 import type { Request } from "../request.ts";
 import { UNKNOWN_COMMAND } from "../stand-in-commands.ts";
 
 const REPLY_BYTES_MAX = 32 * 1024;
 
 export interface RingOwner {
+  readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
   /** The oldest request has its reply. */
   onHeadSettled(): void;
-  noteReply(bytes: number): void;
-  turnTimeMs(): number;
   /** Creates the request of `slot` and adds it to the queue as a running one. */
   adopt(slot: RingSlot): Request;
 }
@@ -111,9 +111,9 @@ export class RequestRing {
   settle(slot: RingSlot, value: Reply): void {
     slot.value = value;
     slot.isSettled = true;
-    this.#owner.noteReply(typeof value === "number" ? 0 : replyBytes(value));
+    this.#owner.queue.noteAnswerSize(typeof value === "number" ? 0 : replyBytes(value));
     const isHead = slot === this.#at(0);
-    slot.answeredMs = isHead ? 0 : this.#owner.turnTimeMs();
+    slot.answeredMs = isHead ? 0 : this.#owner.queue.turnTimeMs();
     if (isHead) this.#owner.onHeadSettled();
   }
 

@@ -24,14 +24,14 @@ export function markReadsBeforeWrites(first: Request | null): void {
 }
 
 /** Whether a later read of a common key has its reply before `read`, which a key lock may have delayed. A read across shards reports that itself. */
-export function wasOvertaken(read: Request, later: Iterable<Request>): boolean {
-  return (
-    isOnOneShard(read.client, read.footprint.keys) && outdatedBy(read, later).some(({ settled }) => settled)
-  );
+export function wasOvertaken(read: Request, later: readonly Request[]): boolean {
+  const isAnsweredRead = ({ settled, footprint }: Request): boolean => settled && footprint.path === "read";
+  if (!later.some(isAnsweredRead) || !isOnOneShard(read.client, read.footprint.keys)) return false;
+  return outdatedBy(read, later).some(isAnsweredRead);
 }
 
 /** The reads among `later` that share a key with `late`, or with an earlier one of these. */
-export function outdatedBy(late: Request, later: Iterable<Request>): readonly Request[] {
+export function outdatedBy(late: Request, later: readonly Request[]): readonly Request[] {
   const keys = new Set(late.footprint.keys);
   const outdated: Request[] = [];
   for (const request of later) {

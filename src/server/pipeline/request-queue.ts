@@ -58,11 +58,9 @@ export class RequestQueue implements RequestOwner {
   #size = 0;
   /** Started and not yet written. */
   #running = 0;
-  /** Those among them that have their reply. */
-  #settled = 0;
-  readonly #footprints = new RunningFootprints(() =>
-    Array.from(this.#started(), ({ footprint }) => footprint),
-  );
+  /** The reads among them that have their reply. */
+  #settledReads = 0;
+  readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
   #isExclusiveRunning = false;
   /** The request at the cursor has had to wait for a conflict. */
   #hasWaited = false;
@@ -139,10 +137,10 @@ export class RequestQueue implements RequestOwner {
     if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
     if (request.footprint.path === "read") {
       this.#readBytes = bytes;
-      if (this.#hasSettledBehind(request))
+      if (this.#settledReads > 0 && request.footprint.keys?.length !== 1)
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
-    this.#settled++;
+    if (!request.writes) this.#settledReads++;
     if (request === this.#head) this.advance();
     else request.answeredMs = this.turnTimeMs();
   }
@@ -198,8 +196,10 @@ export class RequestQueue implements RequestOwner {
     this.#tail = request;
   }
 
-  *#started(from = this.#head): Iterable<Request> {
-    for (let at = from; at !== null && at !== this.#cursor; at = at.next) yield at;
+  #started(from = this.#head): readonly Request[] {
+    const started: Request[] = [];
+    for (let at = from; at !== null && at !== this.#cursor; at = at.next) started.push(at);
+    return started;
   }
 
   #deliverSettled(): void {
@@ -213,7 +213,7 @@ export class RequestQueue implements RequestOwner {
       if (!this.#turnHasTime()) return;
       this.#spendOn(request);
       this.#answerBytes -= request.answerBytes;
-      this.#settled--;
+      if (!request.writes) this.#settledReads--;
       if (request.isOutdated && request.outcome === "ok") {
         request.repeat();
         continue;
@@ -232,12 +232,6 @@ export class RequestQueue implements RequestOwner {
     }
   }
 
-  #hasSettledBehind({ next, footprint }: Request): boolean {
-    if (this.#settled === 0 || footprint.keys?.length === 1) return false;
-    for (let at = next; at !== null && at !== this.#cursor; at = at.next) if (at.settled) return true;
-    return false;
-  }
-
   /** Each runs again when it is the oldest request, and until then nothing else may start on its keys. */
   #repeatReadsBehind(late: Request): void {
     for (const read of outdatedBy(late, this.#started(late.next))) {
@@ -251,7 +245,7 @@ export class RequestQueue implements RequestOwner {
     const resend = oldest === null || this.#resends.size === 0 ? undefined : this.#resends.get(oldest);
     if (oldest === null || resend === undefined) return false;
     this.#resends.delete(oldest);
-    resend();
+    oldest.attempt(resend);
     return true;
   }
 

@@ -1,17 +1,21 @@
 /** The footprints of a connection's running requests, merged so that the cost of a conflict check does not grow with their number. */
 import { conflicts, type Footprint, type KeySet } from "./footprint.ts";
 
+/** An index costs as much as several searches. */
+const SEARCHES_MAX = 8;
+
 /** The union of the running footprints with one path and sequence. */
 class Union implements Footprint<KeySet<string>>, KeySet<string> {
   readonly path: Footprint["path"];
   readonly sequence: Footprint["sequence"];
   size = 0;
   #unknown = 0;
-  /** By key, how many footprints have it. Built on first use, because a pipeline of only reads or only writes never needs it. */
+  #searches = 0;
+  /** By key, how many footprints have it. Most pipelines never need it. */
   #counts: Map<string, number> | null = null;
-  readonly #running: () => Iterable<Footprint>;
+  readonly #running: () => readonly Footprint[];
 
-  constructor({ path, sequence }: Footprint, running: () => Iterable<Footprint>) {
+  constructor({ path, sequence }: Footprint, running: () => readonly Footprint[]) {
     this.path = path;
     this.sequence = sequence;
     this.#running = running;
@@ -27,8 +31,10 @@ class Union implements Footprint<KeySet<string>>, KeySet<string> {
 
   includes(key: string): boolean {
     if (this.#counts === null) {
+      const members = this.#running().filter((each) => this.covers(each));
+      if (++this.#searches <= SEARCHES_MAX) return members.some(({ keys }) => keys?.includes(key));
       this.#counts = new Map();
-      for (const each of this.#running()) if (this.covers(each)) count(this.#counts, each.keys ?? [], 1);
+      for (const { keys } of members) count(this.#counts, keys ?? [], 1);
     }
     return this.#counts.has(key);
   }
@@ -42,10 +48,10 @@ class Union implements Footprint<KeySet<string>>, KeySet<string> {
 
 export class RunningFootprints {
   readonly #unions: Union[] = [];
-  readonly #running: () => Iterable<Footprint>;
+  readonly #running: () => readonly Footprint[];
 
   /** `running` lists all footprints that were added and not deleted. */
-  constructor(running: () => Iterable<Footprint>) {
+  constructor(running: () => readonly Footprint[]) {
     this.#running = running;
   }
 

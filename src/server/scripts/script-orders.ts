@@ -113,7 +113,7 @@ function leaveChain(request: Request): void {
   if (request.footprint.path === "script" && !request.settled) request.owner.reroute?.(request, "unordered");
 }
 
-/** Returns the number of the command if it is on its way to the shard now. */
+/** Returns the number of the command if it is on its way to the shard now. `mayMove`: it may follow its first key to another shard. */
 function send(
   request: Request,
   sending: ScriptSending,
@@ -121,59 +121,52 @@ function send(
   mayMove: boolean,
   after?: CommandNumber,
 ): CommandNumber | null {
-  const { order, commandOf, heard } = sending;
-  const { shardApi } = request;
+  const { order, commandOf } = sending;
   let inFlight: CommandNumber | null = null;
-  shardApi.write(
-    shard,
-    commandOf(after === undefined ? order : { ...order, after }, shard),
-    request.timeoutMs,
-    {
-      onAttempt(number) {
-        inFlight = number;
-      },
-      reply(value) {
-        inFlight = null;
-        leaveChain(request);
-        if (after !== undefined && isOutOfTurn(value)) {
-          retry(request, () => sendAgain(request, sending));
-          return;
-        }
-        const news = newsOf(value);
-        const hasLeft = needsOtherShards(value);
-        // A transaction is over when its steps are answered, and may have run elsewhere.
-        const isOver = shardApi.transact === null || shard === ANY_SHARD;
-        if (shard !== ANY_SHARD) heard?.(shard, value);
-        if (!isOver && !(value instanceof ErrorReply && !hasLeft))
-          request.client.services.scripts.routes.note(request.args, hasLeft);
-        try {
-          if (!isOver && hasLeft) retry(request, () => send(request, sending, ANY_SHARD, false));
-          else if (isOver || news.movesTo === null) answerScript(request, value, news);
-          // A split has moved its first key on.
-          else if (!mayMove && shardApi.allows(SINCE.crossShardExecution))
-            send(request, sending, ANY_SHARD, false);
-          else if (!mayMove) answerScript(request, value, news);
-          else {
-            const moved = shardId(news.movesTo);
-            send(
-              request,
-              { ...sending, order: { ...order, ...shardApi.shardMap.layout, shard: moved } },
-              moved,
-              false,
-            );
-          }
-        } catch (error) {
-          request.threw(error);
-        }
-      },
-      fail(error) {
-        inFlight = null;
-        leaveChain(request);
-        request.fail(error);
-      },
+  const onAttempt = (number: CommandNumber): void => {
+    inFlight = number;
+  };
+  const command = commandOf(after === undefined ? order : { ...order, after }, shard);
+  request.shardApi.write(shard, command, request.timeoutMs, {
+    onAttempt: request.footprint.path === "log" ? undefined : onAttempt,
+    reply(value) {
+      inFlight = null;
+      leaveChain(request);
+      if (after !== undefined && isOutOfTurn(value)) retry(request, () => sendAgain(request, sending));
+      else request.attempt(() => onReply(request, sending, shard, mayMove, value));
     },
-  );
+    fail(error) {
+      inFlight = null;
+      leaveChain(request);
+      request.fail(error);
+    },
+  });
   return inFlight;
+}
+
+function onReply(
+  request: Request,
+  sending: ScriptSending,
+  shard: ShardId,
+  mayMove: boolean,
+  value: Reply,
+): void {
+  const { shardApi, client } = request;
+  const news = newsOf(value);
+  const hasLeft = needsOtherShards(value);
+  // A transaction is over when its steps are answered, and may have run elsewhere.
+  const isOver = shardApi.transact === null || shard === ANY_SHARD;
+  if (shard !== ANY_SHARD) sending.heard?.(shard, value);
+  if (!isOver && (hasLeft || !(value instanceof ErrorReply)))
+    client.services.scripts.routes.note(request.args, hasLeft);
+  if (!isOver && hasLeft) retry(request, () => send(request, sending, ANY_SHARD, false));
+  else if (isOver || news.movesTo === null) answerScript(request, value, news);
+  else if (mayMove) {
+    const order = { ...sending.order, ...shardApi.shardMap.layout, shard: shardId(news.movesTo) };
+    send(request, { ...sending, order }, order.shard, false);
+    // Otherwise a split has moved its first key on.
+  } else if (shardApi.allows(SINCE.crossShardExecution)) send(request, sending, ANY_SHARD, false);
+  else answerScript(request, value, news);
 }
 
 /** Sends a script with declared keys to where these are now. */
@@ -186,15 +179,8 @@ function sendAgain(request: Request, sending: ScriptSending): void {
 
 /** Calls `resend` when it can overtake no earlier request of the connection. */
 function retry(request: Request, resend: () => void): void {
-  const attempt = (): void => {
-    try {
-      resend();
-    } catch (error) {
-      request.threw(error);
-    }
-  };
-  if (request.owner.resendInTurn === undefined) attempt();
-  else request.owner.resendInTurn(request, attempt);
+  if (request.owner.resendInTurn === undefined) request.attempt(resend);
+  else request.owner.resendInTurn(request, resend);
 }
 
 /** Answers what the shard has said, when the script has slept as long as it wanted. */

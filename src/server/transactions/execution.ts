@@ -80,7 +80,7 @@ export class Execution implements RequestOwner, ReplySink {
     // What the client publishes to itself comes behind the answer.
     this.#exec.client.subscriber?.line.hold();
     this.#steps.answer(replyArray(value));
-    for (const request of this.#requests) if (!asksShards(request)) attempt(request);
+    for (const request of this.#requests) if (!asksShards(request)) request.attempt(run);
     this.#isDecided = true;
     if (this.#unsettled === 0) this.#answer();
   }
@@ -125,12 +125,4 @@ function run(request: Request): void {
   if (refusal !== null) request.refuse(refusal);
   else if (request.spec.listsKeys === true) recordListing(request);
   else request.run();
-}
-
-function attempt(request: Request): void {
-  try {
-    run(request);
-  } catch (error) {
-    request.threw(error);
-  }
 }

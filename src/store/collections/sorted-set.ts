@@ -13,6 +13,7 @@ import { PIECE_MEMBERS, type Work } from "../work.ts";
 import { MemberOrder } from "./member-order.ts";
 import {
   leafBytes,
+  leafOf,
   MEMBER_BYTES,
   type MemberVisitor,
   memberBytes,
@@ -361,12 +362,39 @@ export class SortedSet {
     }
     if (told !== SMALL) reader.fail("unknown sorted set format");
     const set = new SortedSet(reader.varint());
+    const texts: string[] = [];
     for (let left = reader.count(2); left > 0; left--) {
       const name = readValue(reader);
       const score = readValue(reader);
-      if (!isScoreText(score) || !set.#set(name, score)) reader.fail("damaged sorted set");
+      if (!isScoreText(score)) reader.fail("damaged sorted set");
+      texts.push(score, name);
     }
+    if (set.#fillSmall(texts)) return set;
+    for (let at = 0; at < texts.length; at += 2)
+      if (!set.#set(texts[at + 1] as string, texts[at] as string)) reader.fail("damaged sorted set");
     return set;
+  }
+
+  /**
+   * Gives an empty set its members in linear time. `texts`: score and name of each. Returns false, with no effect, unless they are distinct,
+   * in order, and make a small set.
+   */
+  #fillSmall(texts: readonly string[]): boolean {
+    if (texts.length > 2 * SMALL_MEMBERS_MAX) return false;
+    const names = new Set<string>();
+    let [lastScore, lastName] = ["", ""];
+    for (let at = 0; at < texts.length; at += 2) {
+      const score = texts[at] as string;
+      const name = texts[at + 1] as string;
+      const isInOrder = score === lastScore ? name > lastName : score > lastScore;
+      if (!isInOrder || name.length > SMALL_NAME_BYTES_MAX || names.has(name)) return false;
+      names.add(name);
+      lastScore = score;
+      lastName = name;
+    }
+    for (const name of names) this.#count(name, 1);
+    this.#order = leafOf(texts) as string;
+    return true;
   }
 
   get #table(): TextTable | null {

@@ -227,3 +227,15 @@ function copyOf(set: SortedSet, isPlain: boolean): SortedSet {
   }
   return copy ?? set;
 }
+
+it("reads a small set whose members are out of order, and refuses one with a member twice", () => {
+  const read = (...members) => {
+    const writer = new ByteWriter();
+    for (const number of [1, 7, members.length]) writer.varint(number);
+    for (const [name, score] of members) for (const text of [name, scoreText(score)]) writer.latin1(text);
+    return SortedSet.read(new ByteReader(writer.take()));
+  };
+  const [inOrder, reversed] = [read(["a", 1], ["b", 2]), read(["b", 2], ["a", 1])];
+  expect([contentsOf(reversed), reversed.bytes]).toEqual([contentsOf(inOrder), inOrder.bytes]);
+  expect(() => read(["a", 1], ["a", 2])).toThrow("damaged sorted set");
+});

@@ -2,25 +2,19 @@
 import type { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { CommandCall } from "../commands/command-call.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
-import {
-  failureText,
-  faultText,
-  STRING_TOO_LONG,
-  valueTooLarge,
-  wrongArguments,
-} from "../commands/replies/error-text.ts";
-import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import { failureText, faultText, STRING_TOO_LONG } from "../commands/replies/error-text.ts";
+import { plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
-import type { LogOp } from "../shard/log-op.ts";
 import { isFurtherLimit, isLimitReply } from "../shard/metering/limit-replies.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { Consistency } from "../shard/shard-api.ts";
 import type { ScriptShardApi } from "./script-shard-api.ts";
 
-export class ScriptCall implements CommandContext {
+export class ScriptCall extends CommandCall implements CommandContext {
   readonly args: readonly string[];
   readonly spec: CommandSpec;
   readonly shardApi: ScriptShardApi;
@@ -42,6 +36,7 @@ export class ScriptCall implements CommandContext {
 
   /** `args`: with the names that keys have in `database`. */
   constructor(spec: CommandSpec, args: readonly string[], shardApi: ScriptShardApi, database: number) {
+    super();
     this.spec = spec;
     this.args = args;
     this.shardApi = shardApi;
@@ -63,26 +58,9 @@ export class ScriptCall implements CommandContext {
     this.shardApi.chargeExpansion(steps);
   }
 
-  arg(index: number): string {
-    return this.args[index] as string;
-  }
-
-  readKey(key: string, query: Query, form: ReplyForm): void {
-    this.readOn(this.shardApi.shardOf(key), query, form);
-  }
-
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
     this.shardApi.read(shard, query, this.consistency, this.timeoutMs, this);
-  }
-
-  writeKey(key: string, command: LogOp, form: ReplyForm): void {
-    this.writeOn(this.shardApi.shardOf(key), command, form);
-  }
-
-  writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void {
-    this.form = form;
-    this.shardApi.write(shard, command, this.timeoutMs, this);
   }
 
   /** Asked once: whoever could write something waits for the end of the script. */
@@ -103,15 +81,6 @@ export class ScriptCall implements CommandContext {
     return Math.floor(this.shardApi.wallMs()) + remainingMs;
   }
 
-  answer(form: ReplyForm, value: Reply): void {
-    this.form = form;
-    this.reply(value);
-  }
-
-  ok(): void {
-    this.answer(okForm, null);
-  }
-
   refuse(text: string): void {
     if (this.settled) return;
     this.errorText = text;
@@ -119,15 +88,9 @@ export class ScriptCall implements CommandContext {
     this.settled = true;
   }
 
-  refuseArity(name: string = this.spec.name): void {
-    this.refuse(wrongArguments(name));
-  }
-
-  valueFits(value: string): boolean {
-    if (value.length <= VALUE_BYTES_MAX) return true;
-    this.exceedsLimit = true;
-    this.refuse(valueTooLarge(value.length));
-    return false;
+  override valueFits(value: string): boolean {
+    this.exceedsLimit ||= value.length > VALUE_BYTES_MAX;
+    return super.valueFits(value);
   }
 
   reply(value: Reply): void {

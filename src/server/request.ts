@@ -4,14 +4,13 @@
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
-import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { CommandCall } from "../commands/command-call.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn } from "../commands/database-arguments.ts";
-import { failureText, faultText, valueTooLarge, wrongArguments } from "../commands/replies/error-text.ts";
-import { okForm, plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
+import { failureText, faultText } from "../commands/replies/error-text.ts";
+import { plainForm, type ReplyForm } from "../commands/replies/reply-forms.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
-import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { CommandInvocation, CommandNumber, Consistency, ShardApi } from "../shard/shard-api.ts";
@@ -30,7 +29,7 @@ export interface RequestOwner {
 }
 
 /** A request and, later, its answer. Settled once, unless it is repeated; what comes after that is ignored. */
-export class Request implements CommandContext {
+export class Request extends CommandCall implements CommandContext {
   readonly client: Client;
   readonly entry: CommandEntry;
   /** As the client has sent them: the command's name, then its arguments; binary strings. */
@@ -84,6 +83,7 @@ export class Request implements CommandContext {
     startedMs: number,
     owner: RequestOwner,
   ) {
+    super();
     this.client = client;
     this.entry = entry;
     this.writes = entry.name === "exec" || (entry.writes && !isQuery(entry, args));
@@ -148,30 +148,10 @@ export class Request implements CommandContext {
     (this.spec as CommandSpec<Request>).run(this);
   }
 
-  /** The argument at `index`, which the arity promises to exist. */
-  arg(index: number): string {
-    return this.args[index] as string;
-  }
-
-  /** Sends a query for `key` and answers in `form`. */
-  readKey(key: string, query: Query, form: ReplyForm): void {
-    this.readOn(this.shardApi.shardOf(key), query, form);
-  }
-
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
     this.holdKeys();
     this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
-  }
-
-  /** Sends a command for `key` and answers in `form`. */
-  writeKey(key: string, command: LogOp, form: ReplyForm): void {
-    this.writeOn(this.shardApi.shardOf(key), command, form);
-  }
-
-  writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void {
-    this.form = form;
-    this.shardApi.write(shard, command, this.timeoutMs, this);
   }
 
   waitOn(shard: ShardId, call: CommandInvocation, forMs: number, form: ReplyForm): void {
@@ -255,34 +235,12 @@ export class Request implements CommandContext {
     this.fail(error instanceof CremaError ? error : this.client.connection.brokenBy(this, error));
   }
 
-  /** Answers `value` in `form`. */
-  answer(form: ReplyForm, value: Reply): void {
-    this.form = form;
-    this.reply(value);
-  }
-
-  ok(): void {
-    this.answer(okForm, null);
-  }
-
   /** Answers an error that the request itself is to blame for. */
   refuse(text: string): void {
     if (this.settled) return;
     this.errorText = text;
     this.outcome = "refused";
     this.#settle();
-  }
-
-  /** Answers the wrong-arity error, naming the command, or `name` for a subcommand. */
-  refuseArity(name: string = this.entry.spec.name): void {
-    this.refuse(wrongArguments(name));
-  }
-
-  /** Whether `value` may be stored; refuses the request otherwise. */
-  valueFits(value: string): boolean {
-    if (value.length <= VALUE_BYTES_MAX) return true;
-    this.refuse(valueTooLarge(value.length));
-    return false;
   }
 
   reply(value: Reply): void {

@@ -31,6 +31,7 @@ import {
   storeLoadTermsOf,
 } from "./loads.ts";
 import {
+  checkedTtl,
   expiryAfter,
   expiryOption,
   SET_OPTIONS,
@@ -199,11 +200,12 @@ export abstract class EmbeddedStore {
 
   /** Stores a value in place of whatever the key holds. Returns false if a condition was not met. */
   set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean {
-    if (options === undefined) return this.#put(key, value, this.#defaultExpiry, ANY_VERSION);
+    if (options === undefined) return this.#replace(key, value, undefined);
     checkOptions(options, SET_OPTIONS);
     const { ttlMs, keepTtl, ifAbsent, ifPresent } = options;
     if (ifAbsent && ifPresent) throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
     if (keepTtl && ttlMs !== undefined) throw new TypeError("keepTtl and ttlMs are mutually exclusive");
+    if (!(keepTtl || ifAbsent || ifPresent)) return this.#replace(key, value, ttlMs);
     const expiresAtMs = keepTtl
       ? KEEP_EXPIRY
       : ttlMs === undefined
@@ -440,6 +442,19 @@ export abstract class EmbeddedStore {
     this.core.persistence?.endRemovals();
   }
 
+  /** An unconditional write, which the kernel may do in place. The kernel takes a time to live, so that the clock is read only once. */
+  #replace(key: StoreKey, value: StoreValue, ttlMs: number | undefined): boolean {
+    const { kernel, context } = this.core.engine;
+    const lifetimeMs = ttlMs === undefined ? context.defaultTtlMs : checkedTtl(ttlMs);
+    const source = this.#checkedSource(value);
+    if (kernel?.overwrite(key, source, lifetimeMs)) {
+      this.core.views.end();
+      return true;
+    }
+    const expiresAtMs = lifetimeMs === 0 ? NEVER : Date.now() + lifetimeMs;
+    return this.#putSource(key, source, expiresAtMs, ANY_VERSION, this.#write);
+  }
+
   #put(
     key: StoreKey,
     value: StoreValue,
@@ -447,18 +462,17 @@ export abstract class EmbeddedStore {
     ifVersion: number,
     write = this.#write,
   ): boolean {
+    return this.#putSource(key, this.#checkedSource(value), expiresAtMs, ifVersion, write);
+  }
+
+  #putSource(
+    key: StoreKey,
+    source: StoreValue,
+    expiresAtMs: number,
+    ifVersion: number,
+    write: Write,
+  ): boolean {
     const { core } = this;
-    const source = this.#checkedSource(value);
-    const { kernel } = core.engine;
-    if (
-      kernel !== null &&
-      ifVersion === ANY_VERSION &&
-      expiresAtMs !== KEEP_EXPIRY &&
-      kernel.overwrite(key, source, expiresAtMs)
-    ) {
-      core.views.end();
-      return true;
-    }
     this.#writeOf(source, expiresAtMs, ifVersion, write);
     const staged = core.key(key);
     core.admit(staged);

@@ -17,7 +17,7 @@ import {
 import { checkOptions, NO_OPTIONS } from "../contracts/call-options.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Key } from "./engine/key.ts";
-import { expiryAfter, type TtlOptions } from "./options.ts";
+import { checkedTtl, type TtlOptions } from "./options.ts";
 import type { StoreValue } from "./store-types.ts";
 import { sourceOf, textOf } from "./text.ts";
 
@@ -68,8 +68,7 @@ const MISS_OVERHEAD_BYTES = 80;
 export function storeLoadTermsOf(options: StoreLoadOptions = NO_OPTIONS): StoreLoadTerms {
   checkOptions(options, OPTIONS);
   const { ttlMs } = options;
-  // Only checks the option: the time to live begins when the value is stored.
-  if (ttlMs !== undefined) expiryAfter(ttlMs);
+  if (ttlMs !== undefined) checkedTtl(ttlMs);
   const { nullTtlMs, loadTimeoutMs, signal, timeoutMs } = loadTermsOf(options);
   if (signal?.aborted) throw gaveUp("a value");
   const acceptsMiss = options.nullTtlMs !== undefined;

@@ -227,9 +227,15 @@ function resolve(options: StoreOptions, part: Part | null, stripes: number, lock
 
 /** The time at which a key expires; infinity for a `ttlMs` of 0. */
 export function expiryAfter(ttlMs: number): number {
+  const wholeMs = checkedTtl(ttlMs);
+  return wholeMs === 0 ? Number.POSITIVE_INFINITY : Date.now() + wholeMs;
+}
+
+/** A time to live in whole milliseconds, or 0 for none. Throws `RangeError`. */
+export function checkedTtl(ttlMs: number): number {
   if (typeof ttlMs !== "number" || !(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
     throw new RangeError(`ttlMs must be 0 .. ${TTL_MS_MAX}, got ${ttlMs}`);
-  return ttlMs === 0 ? Number.POSITIVE_INFINITY : Date.now() + Math.max(1, Math.floor(ttlMs));
+  return ttlMs === 0 ? 0 : Math.max(1, Math.floor(ttlMs));
 }
 
 /** The expiry that {@link TtlOptions} ask for, or `fallback` if they name none. */

@@ -74,7 +74,7 @@ test("the kernel does the common calls itself, also beyond 2 GiB of its memory",
   // As if another stripe had the lower blocks.
   context.control.owners.fill(2, 2, 50_000);
   store.set("key", "old");
-  expect(kernel.overwrite("key", "new", Infinity)).toBe(true);
+  expect(kernel.overwrite("key", "new", 0)).toBe(true);
   expect(kernel.text(kernel.read("key"))).toBe("new");
   const packed = new PackedValues();
   packed.begin(2);

@@ -181,17 +181,20 @@ export function readPacked(count: u32, start: u32, alignment: u32): u32 {
  * Prepares the overwrite of the first key's value in place, in a private store. Returns the engine's address of the value,
  * which the caller then copies there, or 0. An expiry may only move later, so the earliest one of the segment stays valid.
  */
-export function overwrite(keyLength: u32, length: u32, isAscii: bool, expiresAtMs: f64): u32 {
+export function overwrite(keyLength: u32, length: u32, isAscii: bool, ttlMs: f64): u32 {
   const hash = hashOf(scratch + KEYS_AT, keyLength);
   const record = find(hash, scratch + KEYS_AT, keyLength);
   if (IS_SHARED || record == 0) return 0;
   const flags = <u32>load<u8>(record, FLAGS_AT);
   if (flags & NOT_PLAIN || padded(length) != padded(load<u32>(record, LENGTH_AT))) return 0;
   const keyEnd = record + HEADER_BYTES + padded(keyLength);
-  if (expiresAtMs < (flags & EXPIRES ? load<f64>(keyEnd) : Infinity)) return 0;
-  // The engine removes an expired entry first, and reports it.
-  if (flags & EXPIRES && load<f64>(keyEnd) <= nowMs()) return 0;
-  if (flags & EXPIRES) store<f64>(keyEnd, expiresAtMs);
+  if (flags & EXPIRES) {
+    const now = nowMs();
+    const expiresAtMs = ttlMs == 0 ? Infinity : now + ttlMs;
+    // The engine removes an expired entry first, and reports it.
+    if (load<f64>(keyEnd) <= now || expiresAtMs < load<f64>(keyEnd)) return 0;
+    store<f64>(keyEnd, expiresAtMs);
+  } else if (ttlMs != 0) return 0;
   const version = load<f64>(stateOf(hash), VERSION_COUNTER_AT) + 1;
   store<f64>(stateOf(hash), version, VERSION_COUNTER_AT);
   store<f64>(record, version, VERSION_AT);

@@ -31,7 +31,7 @@ interface Exports {
   configure(...settings: number[]): void;
   read(keyLength: number): number;
   readPacked(count: number, start: number, alignment: number): number;
-  overwrite(keyLength: number, length: number, isAscii: number, expiresAtMs: number): number;
+  overwrite(keyLength: number, length: number, isAscii: number, ttlMs: number): number;
 }
 
 declare const WebAssembly: {
@@ -152,12 +152,12 @@ export class Kernel {
     return count;
   }
 
-  /** Replaces a value of the same padded length, unconditionally. Returns whether it did. */
-  overwrite(key: unknown, value: Source, expiresAtMs: number): boolean {
+  /** Replaces a value of the same padded length, unconditionally. `ttlMs` 0: no expiry. Returns whether it did. */
+  overwrite(key: unknown, value: Source, ttlMs: number): boolean {
     const memory = this.#memory;
     const keyLength = memory.isShared ? 0 : copyShortKey(key, this.#bytes, this.#view, KEYS_AT);
     if (keyLength === 0) return false;
-    const address = this.#overwrite(keyLength, value.length, typeof value === "string" ? 1 : 0, expiresAtMs);
+    const address = this.#overwrite(keyLength, value.length, typeof value === "string" ? 1 : 0, ttlMs);
     if (address !== NONE) copyIn(memory.bytes(address), offsetOf(address), value);
     return address !== NONE;
   }

@@ -116,10 +116,16 @@ export class Attempt {
       if (isStaged) parts[at] = await this.#staging.stage(part, this.#deadlineMs);
     }
     this.#throwIfSplit();
+    const confirmed = this.#confirmAssumptions();
     const unwritten = parts.filter(({ conditions }) => conditions.some(({ version }) => version === 0));
     const onlyReads = parts.every(({ steps }) => steps.length === 0);
-    if (onlyReads && unwritten.length <= 1) return this.#validate(parts, unwritten[0]);
+    if (onlyReads && unwritten.length <= 1)
+      return (await this.#validate(parts, unwritten[0])) && (confirmed ?? true);
     const [first, second] = parts as [ShardPart, ShardPart?];
+    if (second === undefined && confirmed !== null) {
+      if (!(await confirmed)) return false;
+      this.#throwIfSplit();
+    }
     this.#holds = null;
     const reply = await promisedReply((sink) => {
       if (holds === null && second === undefined && first.staged === undefined) {
@@ -127,7 +133,7 @@ export class Attempt {
         return;
       }
       this.applied = new Promise((applied) => {
-        const tried = { id: holds?.id ?? null, held: holds?.shards ?? [], applied };
+        const tried = { id: holds?.id ?? null, held: holds?.shards ?? [], confirmed, applied };
         new TwoPhaseCoordinator(router.writes, [], parts, this.#deadlineMs, sink, tried, {
           extraMs: this.extraMs,
         }).begin();
@@ -141,6 +147,17 @@ export class Attempt {
     this.#holds?.release();
     this.#holds = null;
     this.#staging?.discard();
+  }
+
+  /** Resolves whether the leaders agree with all assumptions of the trial; null if it has made none. A failure counts as a conflict. */
+  #confirmAssumptions(): Promise<boolean> | null {
+    const checks = this.trial.assumptions.map(({ shard, query, reply }) =>
+      this.#read(shard, query, "linearizable").then(
+        (current) => current === reply,
+        () => false,
+      ),
+    );
+    return checks.length === 0 ? null : Promise.all(checks).then((all) => all.every(Boolean));
   }
 
   get #outgrowsHolds(): boolean {

@@ -25,7 +25,7 @@ const QUEUED_JOBS_MAX = 100_000;
 const BATCH_JOBS_MAX = 128;
 /** Failed attempts whose extra time the next one keeps. */
 const EXTENDED_ATTEMPTS_MAX = 3;
-/** After a conflict, a family takes locks first for this long. */
+/** After a conflict, a family takes locks first for this long. Competition for these locks renews that time. */
 const CONTENDED_MS = 1_000;
 /** How long the next batch waits for the shards to apply the last one, which spares it a conflict. */
 const APPLY_WAIT_MS = 100;
@@ -45,8 +45,11 @@ export class CrossShardExecutor implements CrossShardApi {
   readonly #deps: AttemptDeps;
   readonly #waits: CrossShardWaits;
   readonly #queues = new Map<string, QueuedJob[]>();
-  /** Until when, by family, in ascending order. */
-  readonly #contended = new Map<string, number>();
+  readonly #conflicting = new RecentFamilies();
+  /** Families whose last attempt has competed for its locks. */
+  readonly #competing = new RecentFamilies();
+  /** By family: resolves when the shards have applied its last commit, or after {@link APPLY_WAIT_MS}. */
+  readonly #applying = new Map<string, Promise<void>>();
   #queued = 0;
 
   constructor(deps: AttemptDeps) {
@@ -88,11 +91,12 @@ export class CrossShardExecutor implements CrossShardApi {
     // After a batch has failed, its jobs run one by one, so that only those fail that have a reason to.
     let singles = 0;
     while (queue.length > 0) {
-      const batch = nextBatch(queue, singles > 0 ? 1 : BATCH_JOBS_MAX);
+      const jobsMax = singles > 0 ? 1 : BATCH_JOBS_MAX;
+      const batch = nextBatch(queue, jobsMax);
       singles = Math.max(0, singles - 1);
       let outcome: Outcome;
       try {
-        outcome = await this.#runBatch(family, batch);
+        outcome = await this.#runBatch(family, batch, () => nextBatch(queue, jobsMax));
       } catch (cause) {
         const error =
           cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
@@ -103,17 +107,19 @@ export class CrossShardExecutor implements CrossShardApi {
       const { replies, applied } = outcome;
       for (const [at, { sink }] of this.#take(queue, replies.length).entries())
         sink.reply(replies[at] ?? null);
-      if (applied !== null) await this.#atMost(APPLY_WAIT_MS, applied);
+      if (applied !== null) this.#noteApplying(family, applied);
     }
     this.#queues.delete(family);
   }
 
-  /** Commits the first jobs of `batch`, at least one, and shortens it to those that it tries. */
-  async #runBatch(family: string, batch: QueuedJob[]): Promise<Outcome> {
+  /** Commits the first jobs of the queue, at least one, and leaves those that it tries in `batch`. `refill` returns the batch with later arrivals. */
+  async #runBatch(family: string, batch: QueuedJob[], refill: () => QueuedJob[]): Promise<Outcome> {
     const { router, clock } = this.#deps;
     let deadlineMs = Math.min(...batch.map((job) => job.deadlineMs));
     const keys = new Set(batch.flatMap((job) => job.keys));
-    let locks: "none" | "keys" | "all-shards" = this.#isContended(family) ? "keys" : "none";
+    let locks: "none" | "keys" | "all-shards" = this.#conflicting.has(family, clock.nowMs())
+      ? "keys"
+      : "none";
     let extraMs = 0;
     for (let attempts = 1; ; attempts++) {
       if (clock.nowMs() >= deadlineMs) throw timedOut();
@@ -124,10 +130,22 @@ export class CrossShardExecutor implements CrossShardApi {
       const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
       let holds: Holds | null = null;
       try {
-        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs, extraMs);
+        const queues = this.#competing.has(family, clock.nowMs());
+        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs, extraMs, queues);
       } catch (error) {
         if (isLayoutError(error)) continue;
         throw error;
+      }
+      if (holds?.hasCompeted === true) {
+        this.#competing.add(family, clock.nowMs());
+        if (locks === "keys") this.#conflicting.add(family, clock.nowMs());
+      } else if (holds !== null) this.#competing.delete(family);
+      // The locks follow the last commit in each lane, so both waits overlap.
+      await this.#applying.get(family);
+      for (const job of attempts === 1 ? refill().slice(batch.length) : []) {
+        batch.push(job);
+        for (const key of job.keys) keys.add(key);
+        deadlineMs = Math.min(deadlineMs, job.deadlineMs);
       }
       const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
       try {
@@ -165,8 +183,7 @@ export class CrossShardExecutor implements CrossShardApi {
         if (attempts <= EXTENDED_ATTEMPTS_MAX) deadlineMs += attempt.extraMs;
       }
       this.counters.conflicts++;
-      this.#contended.delete(family);
-      this.#contended.set(family, clock.nowMs() + CONTENDED_MS);
+      this.#conflicting.add(family, clock.nowMs());
       for (const { conditions } of attempt.trial.parts()) for (const { key } of conditions) keys.add(key);
       if (locks === "none") locks = "keys";
     }
@@ -202,14 +219,6 @@ export class CrossShardExecutor implements CrossShardApi {
     return wanted;
   }
 
-  #isContended(family: string): boolean {
-    for (const [oldest, untilMs] of this.#contended) {
-      if (untilMs > this.#deps.clock.nowMs()) break;
-      this.#contended.delete(oldest);
-    }
-    return this.#contended.has(family);
-  }
-
   #count(jobs: number, parts: readonly ShardPart[]): void {
     this.counters.jobs += jobs;
     this.counters.commits++;
@@ -222,14 +231,40 @@ export class CrossShardExecutor implements CrossShardApi {
     return queue.splice(0, count);
   }
 
-  #atMost(ms: number, awaited: Promise<void>): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#deps.clock.setTimer(ms, resolve);
-      void awaited.then(() => {
+  #noteApplying(family: string, applied: Promise<void>): void {
+    const applying = new Promise<void>((resolve) => {
+      const end = (): void => {
         timer.cancel();
+        if (this.#applying.get(family) === applying) this.#applying.delete(family);
         resolve();
-      });
+      };
+      const timer = this.#deps.clock.setTimer(APPLY_WAIT_MS, end);
+      void applied.then(end);
     });
+    this.#applying.set(family, applying);
+  }
+}
+
+/** Families that are forgotten {@link CONTENDED_MS} after they were added. */
+class RecentFamilies {
+  /** In ascending order. */
+  readonly #untilMs = new Map<string, number>();
+
+  add(family: string, nowMs: number): void {
+    this.#untilMs.delete(family);
+    this.#untilMs.set(family, nowMs + CONTENDED_MS);
+  }
+
+  delete(family: string): void {
+    this.#untilMs.delete(family);
+  }
+
+  has(family: string, nowMs: number): boolean {
+    for (const [oldest, untilMs] of this.#untilMs) {
+      if (untilMs > nowMs) break;
+      this.#untilMs.delete(oldest);
+    }
+    return this.#untilMs.has(family);
   }
 }
 

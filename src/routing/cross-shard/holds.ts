@@ -13,12 +13,19 @@ import type { ShardPart } from "../transactions/shard-parts.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { inUse, OPEN_SESSION, releaseLocks, unchanged } from "../transactions/two-phase-coordinator.ts";
 
-/** Keys by shard. An empty list stands for the whole shard. */
+/** After this many refusals the shards are asked one by one, which wastes no log entries. */
+const PARALLEL_ROUNDS_MAX = 3;
+/** A vote does not say whether it has waited. It counts as such if it takes this many times as long as the votes that cannot. */
+const QUEUED_FACTOR = 2.5;
+
+/** Keys by shard, for at least one. An empty list stands for the whole shard. */
 export type WantedLocks = ReadonlyMap<ShardId, readonly string[]>;
 
 export class Holds {
   /** The lowest shard decides. */
   readonly id: TransactionId;
+  /** A lock was refused, or took so long that it was probably in use. */
+  hasCompeted = false;
   readonly #writes: ShardWrites;
   readonly #wanted: WantedLocks;
   #extraMs = 0;
@@ -30,21 +37,19 @@ export class Holds {
   }
 
   /**
-   * Waits for the highest shard, where competing attempts usually queue, and then asks all others at once. If one of these is in use, it takes
-   * them from the highest down instead. So it never waits while it holds a lower shard, as in two-phase commit. `wanted` is not empty.
+   * Asks all shards at once. If one is in use, it releases those below, waits for that one, and continues with the rest. So it never waits while
+   * it holds a lower shard, as in two-phase commit. `queues`: it begins by waiting for the highest shard, where competing attempts queue.
    * Rejects with CREMA_MISPLACED rather than ask for a lock after a split: the request could wait for a split that waits for these locks.
    */
   static async acquire(
     writes: ShardWrites,
     wanted: WantedLocks,
     deadlineMs: number,
-    extraMs = 0,
+    extraMs: number,
+    queues: boolean,
   ): Promise<Holds> {
-    const [highest, ...lower] = [...wanted.keys()].sort((one, other) => other - one) as [
-      ShardId,
-      ...ShardId[],
-    ];
-    const deciding = lower.at(-1) ?? highest;
+    let remaining = [...wanted.keys()].sort((one, other) => other - one);
+    const deciding = remaining.at(-1) as ShardId;
     const { version } = writes.shardMap;
     const send = (shard: ShardId, command: LogOp): Promise<Reply> =>
       promisedReply((sink) => writes.send(shard, command, deadlineMs, sink));
@@ -62,17 +67,24 @@ export class Holds {
         if (waits && vote !== VOTE.yes) throw inUse();
         return vote === VOTE.yes;
       };
-      await lock(highest, true);
-      const asked = lower.map((shard) => lock(shard, false));
-      // A release does not wait for a split, and would overtake a request that does.
-      await Promise.allSettled(asked);
-      const votes = await Promise.all(asked);
-      const refusedAt = votes.indexOf(false);
-      if (refusedAt < 0) return created;
-      const remaining = lower.slice(refusedAt);
-      const tooEarly = remaining.filter((_, at) => votes[refusedAt + at]);
-      await Promise.all(tooEarly.map((shard) => send(shard, { type: "end", id, commits: false })));
-      for (const shard of remaining) await lock(shard, true);
+      for (let round = 0; remaining.length > 0; round++) {
+        const startMs = writes.nowMs;
+        if (round > 0 || queues || remaining.length === 1) await lock(remaining.shift() as ShardId, true);
+        if (round >= PARALLEL_ROUNDS_MAX || remaining.length === 0) continue;
+        const askedMs = writes.nowMs;
+        // A refusal often comes from a committed transaction whose release is in flight.
+        const asked = remaining.map(async (shard) => (await lock(shard, false)) || lock(shard, false));
+        // A release does not wait for a split, and would overtake a request that does.
+        await Promise.allSettled(asked);
+        const votes = await Promise.all(asked);
+        const refusedAt = votes.indexOf(false);
+        created.hasCompeted ||=
+          refusedAt >= 0 || askedMs - startMs > QUEUED_FACTOR * (writes.nowMs - askedMs);
+        if (refusedAt < 0) break;
+        remaining = remaining.slice(refusedAt);
+        const tooEarly = remaining.filter((_, at) => votes[refusedAt + at]);
+        await Promise.all(tooEarly.map((shard) => send(shard, { type: "end", id, commits: false })));
+      }
       return created;
     } catch (error) {
       holds?.release();

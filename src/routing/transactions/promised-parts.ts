@@ -7,6 +7,7 @@ import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
+import { querySpec } from "../../shard/query-table.ts";
 import { ErrorReply } from "../../shard/reply.ts";
 import { keysOfSteps } from "../../shard/transactions/step.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
@@ -39,6 +40,7 @@ export class PromisedParts {
     if (this.#keys.size === 0) return false;
     if (this.#keys.has(shard)) return true;
     if (query.type === "get") return this.#keys.has(query.key);
+    if (querySpec(query).readsNoKey === true) return false;
     const keys = keysOfSteps([{ command: null, query }], this.#commands);
     return keys === null || keys.some((key) => this.#keys.has(key));
   }

@@ -42,6 +42,8 @@ export interface TriedTransaction {
   /** Set if it holds keys already, on the shards `held`. */
   readonly id: TransactionId | null;
   readonly held: readonly ShardId[];
+  /** A further condition, which is checked while the shards prepare. It never rejects. */
+  readonly confirmed: Promise<boolean> | null;
   /** All shards have applied their parts. */
   applied(): void;
 }
@@ -122,9 +124,15 @@ export class TwoPhaseCoordinator {
     const failure = votes.find((vote) => typeof vote !== "number");
     if (failure !== undefined) this.#giveUp(failure);
     else if (votes.includes(VOTE.no)) this.#refuse();
-    else if (!votes.includes(VOTE.claimed)) this.#commit();
+    else if (!votes.includes(VOTE.claimed)) this.#commitIfConfirmed();
     else if (this.#tried !== null) this.#refuse();
     else this.#beginAgain();
+  }
+
+  #commitIfConfirmed(): void {
+    const confirmed = this.#tried?.confirmed ?? null;
+    if (confirmed === null) this.#commit();
+    else void confirmed.then((holds) => (holds ? this.#commit() : this.#refuse()));
   }
 
   /** Some shard would have had to wait. First all others let go, and say so: what comes late must not free keys that are held anew. */

@@ -111,12 +111,15 @@ export class ScriptTrials {
     return library;
   }
 
-  /** Asks the shard on which the script would have started. */
+  /** Asks the shard on which the script would have started. A source is confirmed during the commit, which saves its round trips. */
   *#sourceOf({ type, order: { name, shard } }: ScriptOp): Task<string | null> {
     const id = `${type} ${shard} ${name}`;
     if (!this.#sources.has(id)) {
       const query = { type: "script-source", name, isFunction: type === "call-function" } as const;
-      const [source] = yield [{ shard: shard as ShardId, query, isFinal: true }];
+      const request = { shard: shard as ShardId, query };
+      let [source] = yield [request];
+      if (typeof source === "string") this.#workspace.assumptions.push({ ...request, reply: source });
+      else [source] = yield [{ ...request, isFinal: true }];
       this.#sources.set(id, typeof source === "string" ? source : null);
     }
     return this.#sources.get(id) ?? null;

@@ -12,6 +12,11 @@ export interface ShardRequest {
   readonly isFinal?: true;
 }
 
+/** A reply of any replica on which a trial has relied. It must equal the linearizable one before the trial is committed. */
+export interface Assumption extends ShardRequest {
+  readonly reply: string;
+}
+
 /** An empty list of requests only lets other work run. */
 export type Task<Result> = Generator<readonly ShardRequest[], Result, readonly Reply[]>;
 

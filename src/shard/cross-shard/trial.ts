@@ -5,7 +5,7 @@ import type { ErrorReply, Reply } from "../reply.ts";
 import type { TransactionCondition, TransactionStep } from "../shard-api.ts";
 import { extraTimeMs } from "../transactions/extra-time.ts";
 import { ScriptTrials } from "./script-trial.ts";
-import type { Task } from "./task.ts";
+import type { Assumption, Task } from "./task.ts";
 import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
 
 /** A trial takes no further job after about 40 ms of work, or this much to write. */
@@ -28,6 +28,10 @@ export class Trial {
   get isFull(): boolean {
     const { steps, writtenBytes } = this.#workspace;
     return steps + (this.#scripts?.steps ?? 0) > STEPS_MAX || writtenBytes > WRITTEN_BYTES_MAX;
+  }
+
+  get assumptions(): readonly Assumption[] {
+    return this.#workspace.assumptions;
   }
 
   /** The time that the size of this trial earns, with `otherMs` for its queries. */

@@ -36,7 +36,7 @@ import type { Condition } from "../transactions/transaction.ts";
 import { asListing, enlarged, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { ignoresValue, partialCallOf } from "./string-steps.ts";
-import { type KeySource, Restart, type Task } from "./task.ts";
+import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
 
 /** What a step or a condition takes in a log entry besides its keys and values, at most. */
@@ -66,6 +66,7 @@ export interface PlannedPart {
 export class Workspace {
   readonly copies: WorkingSet;
   readonly deps: WorkspaceDeps;
+  readonly assumptions: Assumption[] = [];
   /** Bytes of all planned steps. */
   writtenBytes = 0;
   /** Calls of {@link run}. */

@@ -40,6 +40,7 @@ export const scriptSourceQuery: QuerySpec<ScriptSourceQuery> = {
   uses: false,
   // The asking transaction may hold keys of this shard.
   ignoresKeyLocks: true,
+  readsNoKey: true,
   write(writer, { name, isFunction }) {
     writer.latin1(name);
     writer.bool(isFunction);

@@ -30,8 +30,8 @@ export const CROSS_SHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     "cross-shard-read-is-not-checked",
     "A command that only reads is answered from copies that may be old.",
     "routing/cross-shard/attempt.ts",
-    "return this.#validate(parts, unwritten[0]);",
-    "return true || this.#validate(parts, unwritten[0]);",
+    "(await this.#validate(parts, unwritten[0])) &&",
+    "",
   ),
   mutant(
     "remote-call-forgets-earlier-writes",

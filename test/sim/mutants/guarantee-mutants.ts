@@ -51,6 +51,19 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["transactions"],
   },
   {
+    name: "stale-function-is-committed",
+    what: "Cross-shard execution trusts the source of a function that it has read from a replica which is behind.",
+    edits: [
+      {
+        file: "src/routing/cross-shard/attempt.ts",
+        find: "checks.length === 0",
+        replace: "checks.length >= 0",
+      },
+    ],
+    world: "scripts",
+    caughtBy: ["scripts"],
+  },
+  {
     name: "part-skips-its-dry-run",
     what: "A cross-shard transaction commits although one of its shards refuses a step at a limit.",
     edits: [

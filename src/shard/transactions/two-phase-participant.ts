@@ -98,6 +98,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
 
   #mayChange(claim: KeyLock, key: string | null): boolean {
     const { command } = claim;
+    if (command.type === "transaction") return command.steps.some(({ query }) => query === null);
     if (command.type !== "prepare" || key === null) return command.type !== "ask";
     const { keyspace, commands } = this.#shard;
     const writes = (): Step[] => command.steps.filter((step) => step.command !== null);

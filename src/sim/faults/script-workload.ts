@@ -39,9 +39,6 @@ export class ScriptWorkload implements CheckedWorkload {
   readonly #lives: () => readonly FleetLife[];
   readonly #evicted = new Set<string>();
   readonly #sums = new Set<string>();
-  /** The last functions whose first and second versions were acknowledged. */
-  #loadedName: string | null = null;
-  #replacedName: string | null = null;
   #functions = 0;
   #violation: string | null = null;
 
@@ -56,15 +53,14 @@ export class ScriptWorkload implements CheckedWorkload {
 
   draw(random: Random): ProgramStep {
     const [tag = "", otherTag = ""] = random.shuffle([...TAGS]);
-    const choice = random.nextBelow(17);
+    const choice = random.nextBelow(15);
     const source = random.nextBelow(5) === 0 ? OVERSIZED_MOVE : MOVE;
     if (choice < 3) return (program) => runScript(program, tag, source);
     if (choice < 4) return (program) => runScriptsTogether(program, [tag, otherTag], source);
     if (choice < 6) return async ({ cache }) => void (await outcomeOf(cache.consistentGet(`${tag}to`)));
     if (choice < 7) return async (program) => void (await outcomeOf(this.#audit(program)));
     if (choice < 8) return (program) => exceedLimit(program, tag, otherTag);
-    if (choice === 15) return (program) => this.#changeFunction(program);
-    if (choice === 16) return (program) => this.#callFunction(program, tag);
+    if (choice === 14) return (program) => this.#replaceFunction(program);
     const counters = random.shuffle([...COUNTERS]).slice(0, 3);
     if (choice < 11) return (program) => this.#countByScript(program, counters[0] as string);
     return (program) => this.#count(program, counters);
@@ -106,31 +102,30 @@ export class ScriptWorkload implements CheckedWorkload {
     if (typeof sum === "number") this.#counted(key, sum);
   }
 
-  /** Replaces the newest function, or loads another one. A function returns its version. */
-  async #changeFunction({ source: { router } }: Program): Promise<void> {
-    const replaced = this.#loadedName === this.#replacedName ? null : this.#loadedName;
-    const name = replaced ?? `version${++this.#functions}`;
-    const source = `#!lua name=${name}\nredis.register_function('${name}', function() return ${replaced === null ? 1 : 2} end)`;
-    const command = { type: "change-libraries", removed: [], added: [source], replaces: true } as const;
-    const steps = router.shardMap.ids.map((shard) => ({ shard, command, query: null }));
-    const replies = await outcomeOf(promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink)));
-    if (!Array.isArray(replies) || !replies.every(Array.isArray)) return;
-    if (replaced === null) this.#loadedName = name;
-    else this.#replacedName = name;
-  }
-
-  /** Calls the function that was replaced last, by cross-shard execution. */
-  async #callFunction(program: Program, key: string): Promise<void> {
-    const name = this.#replacedName;
-    if (name === null) return;
-    const order = { ...scriptStep(program, "", key, "").command.order, name };
-    const reply = await outcomeOf(
-      promisedReply((sink) =>
-        program.source.router.write(ANY_SHARD, { type: "call-function", order }, TIMEOUT_MS, sink),
-      ),
-    );
-    if (Array.isArray(reply) && reply.at(-1) === 1)
-      this.#violation ??= `the function ${name} ran after it was replaced`;
+  /** Loads and replaces a function that returns its version. Then every member runs it across shards, also one whose replicas are behind. */
+  async #replaceFunction(program: Program): Promise<void> {
+    const { router } = program.source;
+    const name = `version${++this.#functions}`;
+    for (const version of [1, 2]) {
+      const source = `#!lua name=${name}\nredis.register_function('${name}', function() return ${version} end)`;
+      const command = { type: "change-libraries", removed: [], added: [source], replaces: true } as const;
+      const steps = router.shardMap.ids.map((shard) => ({ shard, command, query: null }));
+      const replies = await outcomeOf(promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink)));
+      if (!Array.isArray(replies) || !replies.every(Array.isArray)) return;
+    }
+    const order = { ...scriptStep(program, "", name, "").command.order, name };
+    for (const { node, process } of this.#lives()) {
+      if (!node.control.isListed) continue;
+      process.enter(ENTRY.client, this.#functions, async () => {
+        const reply = await outcomeOf(
+          promisedReply((sink) =>
+            node.router.write(ANY_SHARD, { type: "call-function", order }, TIMEOUT_MS, sink),
+          ),
+        );
+        if (Array.isArray(reply) && reply.at(-1) === 1)
+          this.#violation ??= `the function ${name} ran after it was replaced`;
+      });
+    }
   }
 
   #counted(key: string, sum: number): void {

@@ -285,6 +285,11 @@ it("a read waits for no other read, and for a transaction only if that writes it
   ];
   run({ ...prepare(1, increment("written")), conditions });
   run({ type: "ask", query: { type: "get-many", keys: ["written", "read"] } });
+  run({
+    type: "transaction",
+    steps: [{ command: null, query: { type: "get", key: "read" } }],
+    conditions: [],
+  });
   run({ type: "ask", query: { type: "count" } });
   expect(["written", "expiring", "watched", "read"].map(waits)).toEqual([true, true, false, false]);
 });

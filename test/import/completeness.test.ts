@@ -35,6 +35,8 @@ it("stops before the transaction of a refused write, and --skip-unsupported leav
   const { source, redis, crema, follow } = await start();
   await redis.setbit("full", LAST_BIT, 1);
   const importer = await follow();
+  // Only the cluster refuses the APPEND below.
+  await crema.setbit("full", 2 ** 32 - 1, 1);
   await redis.pipeline().incr("n").multi().incr("n").append("full", "x").incr("n").exec().incr("n").exec();
   expect(await importer.ended).toEqual(failure("Add --skip-unsupported"));
   expect(await crema.get("n")).toBe("1");

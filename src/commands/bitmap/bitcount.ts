@@ -9,7 +9,8 @@ import type { StringValue } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 
 const PIECE_BITS = 8 * 1_024;
-const SLICE_BYTES = 8 * 1_024;
+/** By bit: finds the first byte that has it. */
+const BYTE_WITH = [/[^\xff]/, /[^\0]/] as const;
 
 /** By byte. */
 const ONES = Uint8Array.from({ length: 256 }, (_, byte) => {
@@ -114,13 +115,27 @@ function countOnes(value: StringValue, first: number, last: number): number {
   if (first > last) return 0;
   const lastByte = last >>> 3;
   let ones = 0;
-  for (let start = first >>> 3; start <= lastByte; start += SLICE_BYTES) {
-    const slice = value.slice(start, Math.min(start + SLICE_BYTES, lastByte + 1));
-    for (let at = 0; at < slice.length; at++) ones += ONES[slice.charCodeAt(at)] as number;
-  }
+  if (typeof value === "string")
+    for (let at = first >>> 3; at <= lastByte; at++) ones += ONES[value.charCodeAt(at)] as number;
+  else for (const bytes of value.storedBytes(first >>> 3, lastByte + 1)) ones += onesIn(bytes);
   const before = value.charCodeAt(first >>> 3) >>> (8 - (first & 7));
   const behind = value.charCodeAt(lastByte) & ((1 << (7 - (last & 7))) - 1);
   return ones - (ONES[before] as number) - (ONES[behind] as number);
+}
+
+/** Counts four bytes at a time, by sums of neighbouring bits. */
+function onesIn(bytes: Uint8Array): number {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let ones = 0;
+  let at = 0;
+  for (; at + 4 <= bytes.length; at += 4) {
+    const word = view.getInt32(at, true);
+    const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
+    const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+    ones += Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
+  }
+  for (; at < bytes.length; at++) ones += ONES[bytes[at] as number] as number;
+  return ones;
 }
 
 /** Where the first bit that equals `bit` is, from `first` to `last`; -1: nowhere. */
@@ -128,6 +143,7 @@ function firstBit(value: StringValue, bit: 0 | 1, first: number, last: number): 
   const without = bit === 1 ? 0 : 0xff;
   const start = first >>> 3;
   const slice = value.slice(start, (last >>> 3) + 1);
+  if (!BYTE_WITH[bit].test(slice)) return -1;
   for (let at = first; at <= last; ) {
     const byte = slice.charCodeAt((at >>> 3) - start);
     if ((at & 7) === 0 && byte === without) {

@@ -25,6 +25,8 @@ interface Page {
 }
 
 const ZERO_PAGE: Page = { bytes: new Uint8Array(0), owner: null };
+/** Where short slices are assembled. One serves all strings. */
+const staging = new Uint8Array(PAGE_BYTES);
 
 /** `length`, `charCodeAt` and `slice` work as those of a binary string, for positions that are not negative. */
 export class PagedString {
@@ -56,7 +58,7 @@ export class PagedString {
     const pages = this.#pages.items;
     const first = (pages[start >>> PAGE_SHIFT] as Page).bytes;
     if ((start & OFFSET_MASK) + length <= first.length) return readLatin1(first, start & OFFSET_MASK, length);
-    const joined = new Uint8Array(length);
+    const joined = length <= PAGE_BYTES ? staging.fill(0, 0, length) : new Uint8Array(length);
     for (let done = 0; done < length; ) {
       const offset = (start + done) & OFFSET_MASK;
       const count = Math.min(PAGE_BYTES - offset, length - done);
@@ -64,6 +66,15 @@ export class PagedString {
       done += count;
     }
     return readLatin1(joined, 0, length);
+  }
+
+  /** Views on the bytes from `start` to before `end`, which leave out some that are zero. They are valid until the next change. */
+  *storedBytes(start: number, end: number): Generator<Uint8Array, void> {
+    const pages = this.#pages.items;
+    for (let first = start - (start & OFFSET_MASK); first < end; first += PAGE_BYTES) {
+      const { bytes } = pages[first >>> PAGE_SHIFT] as Page;
+      if (bytes.length > 0) yield bytes.subarray(Math.max(0, start - first), end - first);
+    }
   }
 
   /** The whole string in consecutive slices of `bytesMax`. */

@@ -31,6 +31,13 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["replicas-equal", "collections"],
   },
   {
+    name: "copy-shares-writable-pages",
+    what: "A paged string goes on writing to the pages that it shares with a copy: a replica that has loaded both from a snapshot differs.",
+    edits: [{ file: "src/store/collections/paged-string.ts", find: "    this.#token = {};\n", replace: "" }],
+    world: "amplifying",
+    caughtBy: ["replicas-equal"],
+  },
+  {
     name: "chance-remembers",
     what: "What an entry draws depends on how much was drawn before it, which a new replica does not know: SPOP removes others there.",
     edits: [{ file: "src/store/deterministic-random.ts", find: "      this.#drawn = 0;\n", replace: "" }],

@@ -113,6 +113,21 @@ it.for(["0.3.0", "0.4.0"])(
   },
 );
 
+it("strings that change in place have the results and prices of 0.4.0 in entries of its version", async (context) => {
+  const commands = [
+    "SETBIT bits 2000000 1",
+    "APPEND bits end",
+    "COPY bits copy",
+    "SETRANGE bits 8190 across",
+    "BITFIELD copy INCRBY u16 65528 7",
+    "BITOP XOR both bits copy",
+    `SETRANGE bits ${2 ** 24} beyond`,
+  ].map((command) => command.split(" "));
+  // Only at the former price does it run out of steps.
+  const loop = "for i = 1, 30000 do redis.call('setbit', 'bits', i, 1) end";
+  await compare(context, "0.4.0", [...commands, ["EVAL", loop, "0"]]);
+});
+
 it("scripts learn as little of their server as on 0.3.0 in entries of its version", async (context) => {
   const commands = ["publish c m", "info", "pubsub numpat", "memory usage k", "incr "];
   const source = "return {redis.REDIS_VERSION, redis.acl_check_cmd(unpack(ARGV)), redis.pcall(unpack(ARGV))}";

@@ -12,7 +12,7 @@ export async function redisOf(node) {
   const server = await openRespServer({
     listen: async () => ({ host: "virtual", port: 0 }),
     shardApi: node.router,
-    admin: new FakeAdmin(),
+    admin: Object.assign(new FakeAdmin(), { members: () => node.view.members() }),
     tuning: new FakeTuning(),
     ...loneMessages(new FakeDoor({})),
     cremaVersion: "1.2.3",

@@ -11,6 +11,8 @@ import { isOnOneShard } from "./request-footprint.ts";
 /** Sets `precedesWrite` from `first` to the end of its queue, unless that was done for `first`. The result affects only speed. */
 export function markReadsBeforeWrites(first: Request | null): void {
   if (first?.precedesWrite !== null) return;
+  // A single node has no round trips to save, and its ordinary reads may be larger than a reply in the log.
+  if (first.client.services.admin.members().length <= 1) return;
   const waiting: Request[] = [];
   for (let at: Request | null = first; at !== null; at = at.next) waiting.push(at);
   const written = new Set<string>();

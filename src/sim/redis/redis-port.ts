@@ -43,7 +43,13 @@ export class RedisPort {
     this.life = life;
     this.settings = new ClusterSettings({ ...shared, current: () => node, orders: new OrderLog(log), log });
     // Only administrative commands use the rest, and simulated clients send none.
-    const admin: Partial<AdminApi> = { nodeId, clusterId, notReadyReason, settings: this.settings };
+    const admin: Partial<AdminApi> = {
+      nodeId,
+      clusterId,
+      notReadyReason,
+      settings: this.settings,
+      members: () => node.view.members(),
+    };
     this.server = createUnboundRespServer(
       {
         ...shared,

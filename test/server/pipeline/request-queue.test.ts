@@ -70,6 +70,7 @@ const CLIENT = {
   tracking: null,
   shardApi: { shardOf: (key: string) => key.charCodeAt(0), allows: () => true, shardMap: { count: 256 } },
   services: {
+    admin: { members: () => ["a", "b"] },
     scripts: { routes: { hasLeft: () => false }, usesOnlyDeclaredKeys: () => false },
   },
 } as unknown as Client;

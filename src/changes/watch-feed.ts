@@ -11,8 +11,8 @@ export interface WatchChange {
   /** Counts from 1 per shard. To resume, pass the last revision of each shard as `from`. */
   readonly revision: number;
   /**
-   * `put` stored a string. `update` does not include the value: it is of another type, such as a hash, or a string of more than 16 MiB, or one
-   * of more than 16 KiB whose next change follows at once.
+   * `put` stored a string. `update` does not include the value: it is of another type, such as a hash, or a string of more than 16 MiB, or a
+   * long one whose next change follows at once in a burst of more than 32 MiB.
    */
   readonly type: "put" | "update" | "delete" | "expire" | "evict" | "clear";
   readonly key: string;

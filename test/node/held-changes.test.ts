@@ -31,7 +31,7 @@ it("drops changes that are too large to hold, and makes watchers reconnect", () 
   expect(released(held)).toEqual(["replaced"]);
 });
 
-it("keeps a paged string only with the last change of its key that is not rolled back", () => {
+it("keeps 32 MiB of paged strings, and then only that of the last change of a key that is not rolled back", () => {
   const held = new HeldChanges();
   const value = PagedString.from("x".repeat(1024 * 1024));
   held.begin(0);
@@ -41,5 +41,5 @@ it("keeps a paged string only with the last change of its key that is not rolled
   rollBack();
   const types = [];
   held.release({ onChange: ({ type }) => types.push(type) });
-  expect(types).toEqual([...Array(39).fill("update"), "put"]);
+  expect(types).toEqual([...Array(31).fill("put"), ...Array(8).fill("update"), "put"]);
 });

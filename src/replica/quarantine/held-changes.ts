@@ -21,17 +21,20 @@ export class HeldChanges implements ShardObserver {
   #overflow: Set<string> | null = null;
   /**
    * By key, its last change and where that is held, if it has a paged string. Such a value takes no memory of its own, and is copied only
-   * for a watcher. A later change of the key drops it, so that one entry has each string copied at most once.
+   * for a watcher. Beyond {@link HELD_BYTES_MAX} of them, a later change of the key drops it, which bounds the copying for one entry.
    */
   #paged = new Map<string, readonly [at: number, change: Change]>();
+  #pagedBytes = 0;
 
   begin(entryBytes: number): void {
     this.#bytesLeft = HELD_BYTES_MAX + entryBytes;
+    this.#pagedBytes = 0;
   }
 
   changed(change: Change): void {
     const { key, value } = change;
-    if (this.#paged.size !== 0)
+    if (value !== null && typeof value !== "string") this.#pagedBytes += value.length;
+    if (this.#pagedBytes > HELD_BYTES_MAX)
       for (const each of change.type === "clear" ? this.#paged.keys() : [key]) this.#dropValue(each);
     this.#bytesLeft -= CHANGE_BYTES + (typeof value === "string" ? value.length : 0);
     if (this.#bytesLeft >= 0) {

@@ -23,6 +23,8 @@ import { Request } from "../request.ts";
 import { LocalReplies } from "./local-replies.ts";
 import { RequestRing, type RingOwner, type RingSlot } from "./request-ring.ts";
 
+/** How often one piece of input may wait for a conflict. */
+const CONFLICTS_MAX = 3;
 /** Local reads are not timed one by one, so a lower threshold for slow commands needs the general path. */
 const SLOW_MS_MIN = 5;
 
@@ -45,9 +47,9 @@ export class BytePath implements RingOwner {
   /** Of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
-  /** The next request of these bytes is deferred by a conflict, and an earlier one was. */
-  #isWaiting = false;
-  #hasWaited = false;
+  /** Conflicts that have deferred these bytes, and the requests that have started since the last one. */
+  #conflicts = 0;
+  #startedSince = 0;
   /** Replies that are written and not yet counted. They are all to one command, and their requests arrived together. */
   #uncounted = 0;
   #uncountedEntry: CommandEntry | null = null;
@@ -63,8 +65,7 @@ export class BytePath implements RingOwner {
 
   /** Received bytes are about to be parsed. `isResumed`: they begin with a deferred request. */
   beginInput(arrivedMs: number, isResumed: boolean): void {
-    this.#isWaiting &&= isResumed;
-    this.#hasWaited &&= isResumed;
+    if (!isResumed) this.#conflicts = 0;
     this.#arrivedMs = arrivedMs;
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
@@ -99,8 +100,6 @@ export class BytePath implements RingOwner {
     if (isLocal && ring.size !== 0) return this.#wait(args);
     if (followsReads && conflicts(ring.readFootprint, { path: "log", sequence: null, keys: [keyHash] }))
       return this.#wait(args);
-    this.#hasWaited ||= this.#isWaiting;
-    this.#isWaiting = false;
     if (!this.queue.admitsBeside(ring.size, args.count)) return ring.size === 0 ? "declined" : "deferred";
     turns.begins("command", entry.name);
     args.readText();
@@ -112,6 +111,7 @@ export class BytePath implements RingOwner {
       : this.#send(requests, shard, entry, entry.bytes, args, keyHash);
     if (!isTaken) return "declined";
     client.lastCommand = entry.name;
+    this.#startedSince++;
     return "taken";
   }
 
@@ -151,10 +151,13 @@ export class BytePath implements RingOwner {
     return request;
   }
 
-  /** One wait is cheaper than the general path. Further ones are left to the queue, which avoids them by looking ahead, unless values are large. */
+  /** An occasional wait is cheaper than the general path. Frequent ones are left to the queue, which avoids them unless values are large. */
   #wait(args: ArgumentBytes): ByteVerdict {
-    this.#isWaiting = true;
-    return this.#hasWaited && args.end - args.offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
+    if (this.#conflicts > 0 && this.#startedSince === 0) return "deferred";
+    const isFrequent = this.#conflicts >= CONFLICTS_MAX || (this.#conflicts > 0 && this.#startedSince <= 2);
+    this.#conflicts++;
+    this.#startedSince = 0;
+    return isFrequent && args.end - args.offset <= LOGGED_REPLY_BYTES_MAX ? "declined" : "deferred";
   }
 
   /** The shortest time of a request that some log records. */

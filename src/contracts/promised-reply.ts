@@ -8,10 +8,10 @@ import {
   ENTRY_EXHAUSTED,
   OUT_OF_MEMORY,
   REPLIES_PENDING,
+  TOO_LONG_TO_READ,
   TOO_MUCH_MEMORY,
   TOO_MUCH_WORK,
 } from "../shard/metering/entry-meter.ts";
-import { TOO_LONG_TO_READ } from "../shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
 

@@ -5,7 +5,7 @@ import { PagedString } from "../store/collections/paged-string.ts";
 import { flatConcat } from "../store/flat-string.ts";
 import type { Entry } from "../store/keyspace.ts";
 import type { StoredValue, StringValue } from "../store/value-table.ts";
-import { TOO_LONG_TO_READ } from "./metering/limit-replies.ts";
+import { TOO_LONG_TO_READ } from "./metering/entry-meter.ts";
 import { type ErrorReply, FAULTS } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 import { store } from "./store-value.ts";

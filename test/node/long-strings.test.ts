@@ -65,7 +65,7 @@ test("a script across shards changes a long string on another node without a cop
   ).toEqual(["ab", 2 ** 26 + 1, "end", 0]);
 });
 
-test("a watch gets the value after the last change of a script, and none beyond 16 MiB", async () => {
+test("a watch gets the value after each change of a script, and none beyond 16 MiB", async () => {
   const { cluster, node } = await splitFleet(2, { machines: 1, options: { shards: 1 } });
   const cache = new Cache(() => node);
   const watch = cache.watch("log");
@@ -75,7 +75,7 @@ test("a watch gets the value after the last change of a script, and none beyond 
   const seen = [];
   for await (const { type, value } of watch) if (seen.push([type, value?.slice(100_000)]) === 3) break;
   expect(seen).toEqual([
-    ["update", undefined],
+    ["put", "a"],
     ["put", "ab"],
     ["update", undefined],
   ]);

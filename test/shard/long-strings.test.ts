@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { SINCE } from "../../src/base/cluster-version.ts";
 import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/base/limits.ts";
 import { unlimitedRules } from "../../src/shard/current-entry.ts";
-import { TOO_LONG_TO_READ } from "../../src/shard/metering/limit-replies.ts";
+import { TOO_LONG_TO_READ } from "../../src/shard/metering/entry-meter.ts";
 import { PagedString } from "../../src/store/collections/paged-string.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { call, MeteredShard, MIB, outcome, script, setBit, transaction } from "./metering/metered-shard.ts";

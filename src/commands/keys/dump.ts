@@ -3,7 +3,8 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { dumping } from "../../rdb/dump-payload.ts";
 import { inSteps } from "../../shard/execution/incremental.ts";
-import { TOO_LARGE_TO_DUMP, TOO_LONG_TO_READ } from "../../shard/metering/limit-replies.ts";
+import { TOO_LONG_TO_READ } from "../../shard/metering/entry-meter.ts";
+import { TOO_LARGE_TO_DUMP } from "../../shard/metering/limit-replies.ts";
 import { isString, plainBytesOf } from "../../store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 

@@ -8,7 +8,7 @@
  */
 
 import { SINCE } from "../../base/cluster-version.ts";
-import { COMMAND_MEMORY_BYTES_MAX } from "../../base/limits.ts";
+import { COMMAND_MEMORY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { CurrentEntry } from "../current-entry.ts";
 import { legacyBudgetOf } from "../legacy/budgets.ts";
 import type { CacheOptions } from "../options.ts";
@@ -46,6 +46,9 @@ export const TOO_MUCH_MEMORY = refusal(
 );
 export const ENTRY_EXHAUSTED = refusal(
   "BUSY earlier commands have used all steps of this log entry: nothing was changed, retry",
+);
+export const TOO_LONG_TO_READ = refusal(
+  `ERR the string is too long to be read at once: a reply may have ${VALUE_BYTES_MAX} bytes of it. Read it in parts with GETRANGE`,
 );
 export const REPLIES_PENDING = refusal(
   "BUSY too many large replies are under way: nothing was changed, retry",

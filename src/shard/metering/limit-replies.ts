@@ -6,14 +6,10 @@ import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { TOO_MANY_MEMBERS } from "../execution/arguments.ts";
 import { ErrorReply, FAULTS, type Reply, refusal, replyBytes } from "../reply.ts";
-import { OUT_OF_MEMORY, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
+import { OUT_OF_MEMORY, TOO_LONG_TO_READ, TOO_MUCH_MEMORY, TOO_MUCH_WORK } from "./entry-meter.ts";
 
 export const TOO_LARGE_TO_DUMP = refusal(
   `ERR the value is too large to be dumped: a collection may take ${VALUE_BYTES_MAX} bytes. Use 'crema backup', or read it in parts`,
-);
-
-export const TOO_LONG_TO_READ = refusal(
-  `ERR the string is too long to be read at once: a reply may have ${VALUE_BYTES_MAX} bytes of it. Read it in parts with GETRANGE`,
 );
 
 /** For an offset that Redis accepts. It begins like the error for an invalid one. */

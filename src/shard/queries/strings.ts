@@ -6,7 +6,7 @@ import type { Entry } from "../../store/keyspace.ts";
 import { isString, type StringValue } from "../../store/value-table.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
-import { TOO_LONG_TO_READ } from "../metering/limit-replies.ts";
+import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import type { QuerySpec } from "../query-spec.ts";
 import { ErrorReply, FAULTS } from "../reply.ts";
 import { wholeString } from "../string-values.ts";

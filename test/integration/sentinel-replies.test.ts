@@ -44,7 +44,8 @@ async function repliesOf(sentinel) {
     slaves: await list("SLAVES", NAME),
     sentinels: await list("SENTINELS", NAME),
     myid: (await sentinel.call("SENTINEL", "MYID")).length,
-    quorum: await sentinel.call("SENTINEL", "CKQUORUM", NAME).catch(String),
+    // After OK, Redis adds a sentence that release 0.4.0 did not have.
+    quorum: await sentinel.call("SENTINEL", "CKQUORUM", NAME).then((text) => text.split(".")[0], String),
     info: (await sentinel.info("sentinel")).replace(/:\d+,/, ":<port>,"),
     unknown: await sentinel.call("SENTINEL", "REPLICAS", "other").catch(String),
   };

@@ -104,11 +104,7 @@ function sentinelSubcommands(state: SentinelState): Subcommands<Request> {
       const usable = state.view.known.filter(({ isDown }) => !isDown).length;
       const reason = usable < quorumOf(state) ? NO_QUORUM : request.client.services.admin.notReadyReason();
       if (reason !== null) request.refuse(`NOQUORUM ${usable} usable Sentinels. ${reason}`);
-      else
-        request.answer(
-          statusForm,
-          `OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`,
-        );
+      else request.answer(statusForm, `OK ${usable} usable Sentinels`);
     }),
     "get-master-addr-by-name": {
       arity: 3,

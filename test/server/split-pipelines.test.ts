@@ -87,7 +87,10 @@ async function check(cluster, nodes, { seed, mix, isPaused = false }, transition
         const context = `${mode}: ${commands.slice(Math.max(0, at - 4), at + 1).join("; ")}`;
         // The shards abort a transaction whose coordinator is paused, with or without a split.
         const isAborted = isPaused && replies[at]?.text?.startsWith("BUSY the transaction timed out");
-        if (!isAborted) expect([replies[at]], context).toEqual(await send(command));
+        // If it was committed, they finish it instead, and its replies are lost.
+        const isFinished = isPaused && replies[at]?.text?.startsWith("TIMEOUT the transaction was committed");
+        if (isFinished) await send(command);
+        else if (!isAborted) expect([replies[at]], context).toEqual(await send(command));
         else if (command === "EXEC") await send("DISCARD");
       }
   };

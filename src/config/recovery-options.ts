@@ -8,7 +8,7 @@ export const RECOVERY_OPTIONS = Object.freeze({
   /**
    * How long a shard may lack a majority before it is rebuilt from its best surviving replica, or empty, in milliseconds; 0 = never.
    * This can lose acknowledged writes, so it is meant for caches. The value of the system group's leader applies.
-   * @see docs/guides/backup-and-recovery.md
+   * @see docs/guides/recovery.md
    */
   autoRecoverMs: duration(0, [1_000, 7 * DAY_MS], {
     flag: "auto-recover",
@@ -19,7 +19,7 @@ export const RECOVERY_OPTIONS = Object.freeze({
   /**
    * Also recovers the system group, once the seed providers of a majority of the listed nodes have omitted the lost machines for
    * `autoRecoverMs`. A provider that omits running machines can then split the cluster.
-   * @see docs/guides/backup-and-recovery.md
+   * @see docs/guides/recovery.md
    */
   trustSeedProvider: toggle({
     flag: "trust-seed-provider",

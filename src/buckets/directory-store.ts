@@ -75,7 +75,8 @@ async function publishIfAbsent(temporary: string, path: string): Promise<boolean
     await link(temporary, path);
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
-    if (code === "EEXIST") return false;
+    // NFS repeats a request whose response was lost, which then meets its own link.
+    if (code === "EEXIST") return (await stat(temporary)).nlink > 1;
     if (!["EPERM", "ENOSYS", "ENOTSUP", "EISDIR", "EINVAL"].includes(code)) throw error;
     await rename(temporary, path);
   }

@@ -2,7 +2,7 @@
 export interface ObjectStore {
   /** Atomic and durable: a reader sees all of `bytes` or nothing. */
   put(name: string, bytes: Uint8Array): Promise<void>;
-  /** As {@link put}, but returns false if the object exists. A store without conditional writes may overwrite it instead. */
+  /** As {@link put}, but returns false if another write has created the object. A store without conditional writes may overwrite it instead. */
   create(name: string, bytes: Uint8Array): Promise<boolean>;
   /**
    * null: there is no such object. A store that cannot be reached rejects. With `current-key`, an encrypting store accepts only the key
@@ -21,6 +21,8 @@ export interface ObjectInfo {
   readonly bytes: number;
   /** Changes when the object is written again. */
   readonly version: string;
+  /** Its storage class is an archive, so it can be read only while a retrieved copy exists. */
+  readonly mayBeArchived?: boolean;
 }
 
 /** The locations of `--backup-to` and `--restore-from`; null where the option is not set. */

@@ -125,7 +125,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   services: deterministic("contracts transport ports wire base"),
   buckets: system(
-    "backup/archive/key-mismatch.ts backup/archive/layout.ts backup/history/history-item.ts backup/history/restore-point.ts discovery/load-package.ts config ports wire base",
+    "backup/archive/key-mismatch.ts backup/archive/layout.ts backup/archive/object-archived.ts backup/history/history-item.ts backup/history/restore-point.ts discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts config ports wire base",
     "node:* @aws-sdk/client-s3",
   ),
   backup: deterministic(

@@ -59,7 +59,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     // Real processes, other programs, earlier releases and privileges.
     ...entries(`
       chaos/ ecosystem/ examples/ import/ integration/ packaging/ platforms/ soak/ upgrade/
-      backup/location backup/rdb-cut backup/s3-store discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
+      backup/location backup/rdb-cut backup/s3-store discovery/aws-settings discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
     `),
     // These create certificates with openssl.
     ...entries(`

@@ -14,6 +14,7 @@ import { ChainWriter } from "./chain-writer.ts";
 import type { Claim } from "./claims.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, chainOf, HEADS, type Head, headOf, listHeads } from "./layout.ts";
+import { ObjectArchived } from "./object-archived.ts";
 import { Deposed, type Ownership } from "./ownership.ts";
 import { deleteChain } from "./retention.ts";
 import { LocationRefused } from "./succession.ts";
@@ -217,7 +218,8 @@ export class ArchiveSession {
     const { node, health, fulls } = this.#deps;
     this.#throwIfEnded();
     if (error instanceof KeyMismatch) node.log("info", "the backup key has changed, so a new chain begins");
-    else if (error instanceof HistoryDamage) health.failed("the backup", error);
+    else if (error instanceof HistoryDamage || error instanceof ObjectArchived)
+      health.failed("the backup", error);
     else throw error;
     health.asOfMs = error instanceof ChainDamage ? writer.asOfBefore(error.sequence) : null;
     fulls.isChainBroken = true;

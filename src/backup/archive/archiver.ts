@@ -154,6 +154,7 @@ export class Archiver {
       const latest = (await listHeads(store)).at(-1)?.chain.name ?? "";
       if (this.#isClosed || latest < kept.name) return;
       await deleteChain(store, chain, view.heads);
+      this.#retention.deleted(chain);
     }
   }
 

@@ -10,6 +10,7 @@ import { lastBatch, lostChain, missingIn, readPath, wasCompleted } from "./archi
 import { type LocationView, viewLocation } from "./claims.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, folderOf, listHeads, pathOf } from "./layout.ts";
+import { ObjectArchived } from "./object-archived.ts";
 
 /** A full backup and the changes after it. */
 export interface ChainSummary {
@@ -19,8 +20,8 @@ export interface ChainSummary {
   readonly toMs: number | null;
   readonly objects: number;
   readonly bytes: number;
-  /** `incomplete`: the full backup is in progress or was given up. `other-key`: the key file does not fit. */
-  readonly state: "ok" | "incomplete" | "damaged" | "other-key";
+  /** `incomplete`: the full backup is in progress or was given up. `other-key`: the key file does not fit. `archived`: by its storage class. */
+  readonly state: "ok" | "incomplete" | "damaged" | "other-key" | "archived";
   readonly problem: string | null;
 }
 
@@ -50,8 +51,10 @@ export async function takeInventory(store: ObjectStore, options: InventoryOption
     chains.push(await summarize(store, view, chain, options));
   }
   const heads = await listHeads(store);
-  const wasPruned = ({ chain, state }: ChainSummary): boolean =>
-    state === "damaged" && heads.length > 0 && heads.every((head) => head.chain.name > chain.name);
+  const wasPruned = ({ chain, state, objects }: ChainSummary): boolean =>
+    // A versioned bucket may go on listing the folder of deleted objects.
+    (state === "incomplete" && objects === 0) ||
+    (state === "damaged" && heads.length > 0 && heads.every((head) => head.chain.name > chain.name));
   return { chains: chains.filter((summary) => !wasPruned(summary)), lost: lostChain(view) };
 }
 
@@ -79,6 +82,8 @@ async function summarize(
   if (!isCompleted && chain.name < (view.heads.at(-1)?.name ?? "")) return incomplete;
   try {
     if (replay === null) {
+      const archived = listed.path.find(({ name }) => objects.get(name)?.mayBeArchived);
+      if (archived !== undefined) await store.get(`${folderOf(chain)}/${archived.name}`);
       const path = isCompleted ? listed.path : listed.path.slice(-1);
       const last = await lastBatch(store, chain, path, ({ position }) => position.isConsistent);
       return restorable(last.asOfMs, missing);
@@ -91,6 +96,7 @@ async function summarize(
     return restorable(point.asOfMs, damage?.message ?? null);
   } catch (error) {
     if (error instanceof KeyMismatch) return { ...base, state: "other-key", problem: error.message };
+    if (error instanceof ObjectArchived) return { ...base, state: "archived", problem: error.message };
     if (!(error instanceof HistoryDamage)) throw error;
     return isCompleted ? { ...base, state: "damaged", problem: missing ?? error.message } : incomplete;
   }

@@ -15,6 +15,8 @@ export class Retention {
   readonly #periodMs: number;
   /** By head, on the monotonic clock. */
   readonly #seenAtMs = new Map<string, number>();
+  /** A versioned bucket may go on listing the folders of these chains. */
+  #deleted = new Set<string>();
 
   constructor(clock: Pick<Clock, "nowMs" | "wallMs">, periodMs: number) {
     this.#clock = clock;
@@ -40,6 +42,11 @@ export class Retention {
       if (!this.#seenAtMs.has(head)) this.#seenAtMs.set(head, this.#clock.nowMs() - ageMs);
   }
 
+  /** Leaves `chain` out of {@link expired} unless it has a head again. */
+  deleted(chain: Chain): void {
+    this.#deleted.add(chain.name);
+  }
+
   /** Never includes the chain of the latest head, or a later one. Call it regularly, since it also begins to time new heads. */
   expired({ heads, chains }: Pick<LocationView, "heads" | "chains">): readonly Chain[] {
     const latest = heads.at(-1);
@@ -53,7 +60,9 @@ export class Retention {
     // Restoring the first moment of the period needs the last head before it.
     const first = heads.findLastIndex((head) => hasOutlived(head) && head.timeMs <= fromMs);
     const kept = new Set(heads.slice(Math.max(0, first)).map(({ chain }) => chain.name));
-    const all = new Map([...chains, ...heads.map(({ chain }) => chain)].map((chain) => [chain.name, chain]));
+    this.#deleted = new Set(chains.map(({ name }) => name).filter((name) => this.#deleted.has(name)));
+    const present = chains.filter(({ name }) => !this.#deleted.has(name));
+    const all = new Map([...present, ...heads.map(({ chain }) => chain)].map((chain) => [chain.name, chain]));
     return [...all.values()].filter(({ name }) => name < latest.chain.name && !kept.has(name));
   }
 }

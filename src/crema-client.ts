@@ -33,6 +33,11 @@ export class CremaClient extends CremaCache {
     return new CremaClient(await openClient(options));
   }
 
+  /** The zone in which this client prefers to read: the option `zone`, or else the nearest one once that is measured. Empty if there is none. */
+  get zone(): string {
+    return this.#client.current.zone;
+  }
+
   /**
    * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches and subscriptions have ended, and
    * versions that it returned earlier are meaningless. Returns a function that removes `listener`.

@@ -178,6 +178,8 @@ export const SINCE = Object.freeze({
   narrowKeyLocks: 5,
   /** Strings of more than 16 MiB, their encoding in pages, and the prices of changes in place. */
   longStrings: 5,
+  /** Per connection: local reads that name the index and the layout which the replica must have reached. */
+  zoneReads: 5,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

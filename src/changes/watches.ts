@@ -61,6 +61,8 @@ export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 
 /** How often a shard without a source is tried again. */
 const RETRY_MS = 200;
+/** Attempts at replicas in the own zone, before all are tried. The first may only begin to dial. */
+const ZONE_TRIES = 3;
 /** A child that no replica has served for so long after its merge is gone. */
 const MERGED_CHILD_WAIT_MS = 5_000;
 const DENIAL_BYTES_MAX = 4_096;
@@ -74,6 +76,8 @@ export interface WatchDeps {
   shardMap(): ShardMap;
   /** Nodes that hold a replica, the likeliest first. */
   replicas(shard: ShardId): readonly NodeId[];
+  /** Those of {@link replicas} that are in the zone of this node or client. Default: none. */
+  zoneReplicas?(shard: ShardId): readonly NodeId[];
   channel(node: NodeId): Channel | null;
 }
 
@@ -369,7 +373,12 @@ export class Watches {
       topic.sink?.sourceChanged?.(follower.shard, "here");
       return;
     }
-    const replicas = this.#node.replicas(follower.shard).filter((node) => node !== this.#node.self);
+    const isOther = (node: NodeId): boolean => node !== this.#node.self;
+    const near = (this.#node.zoneReplicas?.(follower.shard) ?? []).filter(isOther);
+    const replicas =
+      near.length > 0 && follower.tries < ZONE_TRIES
+        ? near
+        : this.#node.replicas(follower.shard).filter(isOther);
     const node = replicas[follower.tries++ % Math.max(1, replicas.length)];
     const channel = node === undefined ? null : this.#node.channel(node);
     const writer = channel?.beginFrame(FRAME_WATCH) ?? null;

@@ -36,6 +36,11 @@ export interface GivenClientOptions extends Partial<SharedOptions> {
   readonly serverCa?: string;
   /** The name that the certificate of every node must have. Default: the node's address, or a DNS name in `nodes`. */
   readonly serverName?: string;
+  /**
+   * The `zone` of the nodes next to this client. Local reads, watches, messages and eventual keyspaces then use nodes in it. Default: the zone
+   * whose nodes respond fastest. The empty string prefers no zone.
+   */
+  readonly zone?: string | undefined;
   /** How long `connect` tries to reach a node, in milliseconds. Default 10,000. */
   readonly connectTimeoutMs?: number;
   /** Aborts `connect`. */
@@ -55,6 +60,8 @@ export interface ClientOptions extends SharedOptions {
   readonly login: LoginOptions | null;
   readonly nodes: readonly Address[];
   readonly connectTimeoutMs: number;
+  /** undefined: the client finds its zone. */
+  readonly zone: string | undefined;
 }
 
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -62,7 +69,7 @@ const CONNECT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 
 /** Fills in defaults and validates. Throws `TypeError` or `RangeError` naming the option. */
 export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
-  const { nodes, connectTimeoutMs = CONNECT_TIMEOUT_MS, signal: _signal, ...rest } = given;
+  const { nodes, connectTimeoutMs = CONNECT_TIMEOUT_MS, signal: _signal, zone, ...rest } = given;
   const { user: _user, password: _password, serverCa: _ca, serverName: _name, ...shared } = rest;
   if (!Array.isArray(nodes) || nodes.length === 0)
     throw new TypeError("option nodes must be a list of cluster addresses, such as ['10.0.0.5:7946']");
@@ -70,8 +77,14 @@ export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
     if (!SHARED.some((known) => known === name)) throw new TypeError(`unknown client option '${name}'`);
   if (!(connectTimeoutMs >= 1 && connectTimeoutMs <= CONNECT_TIMEOUT_MS_MAX))
     throw new RangeError(`option connectTimeoutMs must be 1 .. ${CONNECT_TIMEOUT_MS_MAX}`);
-  const options = resolveNodeOptions({ ...shared, seeds: nodes });
-  return { ...options, nodes: fixedSeeds(options), connectTimeoutMs, login: resolveLogin(given, options) };
+  const options = resolveNodeOptions({ ...shared, seeds: nodes, zone: zone ?? "" });
+  return {
+    ...options,
+    zone,
+    nodes: fixedSeeds(options),
+    connectTimeoutMs,
+    login: resolveLogin(given, options),
+  };
 }
 
 function resolveLogin(given: GivenClientOptions, shared: SharedOptions): LoginOptions | null {

@@ -23,8 +23,10 @@ import { Changes, callChanges } from "../changes/stream/changes.ts";
 import { Watches } from "../changes/watches.ts";
 import { type ClusterMap, likelyReplicas } from "../cluster/cluster-map.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
+import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import { ancestorsOf } from "../cluster/settings/restore-state.ts";
+import { inZone, zoneFirst } from "../cluster/zone-members.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import type { BatchSink } from "../contracts/attempt.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
@@ -45,11 +47,13 @@ import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-type
 import type { Identity, Proof } from "../wire/handshake-codec.ts";
 import { MapFollower } from "./map-follower.ts";
 import { RemoteMessages } from "./remote-messages.ts";
+import { ZoneFinder } from "./zone-finder.ts";
 
 /** Nobody dials a client. */
 const NOWHERE: Address = Object.freeze({ host: "0.0.0.0", port: 0 });
 /** How long `close` waits until the shards have forgotten its sessions. Else they do so when they need the place. */
 const FAREWELL_MS = 1_000;
+const ROUND_TRIP_TIMEOUT_MS = 1_000;
 
 export interface ClientPorts {
   readonly clock: Clock;
@@ -67,6 +71,8 @@ export interface ClientSettings {
   readonly nodes: readonly Address[];
   readonly requestTimeoutMs: number;
   readonly defaultTtlMs: number;
+  /** Empty: no zone is preferred. Default: the nearest zone, by measurement. */
+  readonly zone?: string | undefined;
 }
 
 export class ClusterClient {
@@ -87,6 +93,8 @@ export class ClusterClient {
   readonly #forwarding: Forwarding;
   readonly #messages: RemoteMessages;
   readonly #follower: MapFollower;
+  readonly #namedZone: string | undefined;
+  readonly #zoneFinder: ZoneFinder;
   /** What belongs to this cluster. The streams do not: they pass to the next client after {@link abandon}. */
   readonly #connections = new CloseStack();
   readonly #resources = new CloseStack();
@@ -130,11 +138,23 @@ export class ClusterClient {
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
     });
     this.#connections.add(this.#follower);
+    this.#namedZone = settings.zone;
+    this.#zoneFinder = this.#connections.add(
+      new ZoneFinder({
+        clock,
+        random,
+        call: (member) =>
+          this.#calls.call(member, METHOD_FETCH, this.map?.version ?? 0, {
+            timeoutMs: ROUND_TRIP_TIMEOUT_MS,
+          }),
+      }),
+    );
     const surroundings = {
       self: self.node,
       clock,
       shards: NO_REPLICAS,
       replicas: (shard: ShardId) => this.#replicasOf(shard),
+      zoneReplicas: (shard: ShardId) => inZone(this.map, this.zone, likelyReplicas(this.map, shard)),
       channel: (node: Identity["node"]) => this.#channel(node),
     };
     this.watches = this.#connections.add(
@@ -191,6 +211,7 @@ export class ClusterClient {
         random,
         links: this.links,
         members: () => this.#livingMembers(),
+        zoneFirst: (members) => zoneFirst(this.map, this.zone, members),
         requestTimeoutMs: settings.requestTimeoutMs,
       }),
     );
@@ -202,6 +223,11 @@ export class ClusterClient {
   /** The newest that is known; null before {@link connect} has resolved. */
   get map(): ClusterMap | null {
     return this.#follower.map;
+  }
+
+  /** The zone in which this client prefers to read; empty: none. */
+  get zone(): string {
+    return this.#namedZone ?? this.#zoneFinder.zone;
   }
 
   /** @see MapFollower.begin */
@@ -261,10 +287,14 @@ export class ClusterClient {
     }
   }
 
-  /** Those that are connected first. */
+  /** Those that are connected first, and among equals those in this client's zone. */
   #livingMembers(): readonly NodeId[] {
     const members = (this.#follower.map?.members ?? []).filter(({ state }) => state === "alive");
-    const ids = members.map(({ nodeId }) => nodeId);
+    const ids = zoneFirst(
+      this.map,
+      this.zone,
+      members.map(({ nodeId }) => nodeId),
+    );
     return [...ids.filter((id) => this.links.isUp(id)), ...ids.filter((id) => !this.links.isUp(id))];
   }
 
@@ -275,6 +305,10 @@ export class ClusterClient {
     for (const { nodeId, address } of map.members)
       if (members.has(nodeId)) this.links.setPeer(nodeId, address);
     this.router.followLayout();
+    if (this.#namedZone === undefined) this.#zoneFinder.follow(map);
+    // Messages and eventual keyspaces use a member that is connected.
+    const [near] = inZone(map, this.zone, this.#livingMembers());
+    if (near !== undefined) this.links.channel(near);
     // Who should lead mostly does, and who does not says who does.
     for (const [shard, { wanted, generation = 0 }] of map.shards.entries())
       if (shard >= (previous?.shardCount ?? 0) || generation > (previous?.shards[shard]?.generation ?? 0))

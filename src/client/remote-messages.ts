@@ -41,6 +41,8 @@ export interface RemoteMessagesDeps {
   readonly links: PeerLinks;
   readonly requestTimeoutMs: number;
   members(): readonly NodeId[];
+  /** Moves the members in the zone of the client to the front. */
+  readonly zoneFirst?: (members: readonly NodeId[]) => readonly NodeId[];
 }
 
 interface Publication {
@@ -166,10 +168,11 @@ export class RemoteMessages implements MessageRoute {
     this.flush();
   }
 
-  /** A random member, connected if possible. null while it is being dialled. */
+  /** A random member, connected and in the client's zone if possible. null while it is being dialled. */
   #choose(): Channel | null {
     const { links, random } = this.#deps;
-    const members = random.shuffle([...this.#deps.members()]);
+    const shuffled = random.shuffle([...this.#deps.members()]);
+    const members = this.#deps.zoneFirst?.(shuffled) ?? shuffled;
     const member = members.find((node) => links.isUp(node)) ?? members[0];
     return member === undefined ? null : links.channel(member);
   }

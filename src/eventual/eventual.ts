@@ -171,7 +171,15 @@ export class Eventual {
     this.#reading.add(quota);
     const { clock } = this.#node;
     const ask = (peer: NodeId): Promise<boolean> => this.#readFrom(peer, id, group, found, place);
-    const isEnough = await gather({ clock, peers: place.others, quota, timeoutMs: demand.timeoutMs, ask });
+    const preferred = quota.isMetBy(place.near) ? place.near : place.others;
+    const isEnough = await gather({
+      clock,
+      peers: place.others,
+      preferred,
+      quota,
+      timeoutMs: demand.timeoutMs,
+      ask,
+    });
     this.#reading.delete(quota);
     if (!isEnough) throw new TooFewAnswersError("the value may be stale", quota.answered, quota.needed, true);
     return this.#living(collection, found);

@@ -30,6 +30,8 @@ export interface Place {
   /** All others that should, living or not. */
   readonly others: readonly NodeId[];
   readonly living: readonly EventualMember[];
+  /** Those of `living` that are in this node's zone, if it has one. */
+  readonly near: readonly NodeId[];
   /** Of all of them, this member included. */
   readonly zones: readonly string[];
 }
@@ -101,6 +103,9 @@ function placeOf(owners: readonly EventualMember[], self: EventualMember): Place
     ownZone: self.zone,
     others: others.map(({ id }) => id),
     living: others.filter(({ isLiving }) => isLiving),
+    near: others
+      .filter(({ isLiving, zone }) => isLiving && zone !== "" && zone === self.zone)
+      .map(({ id }) => id),
     zones: [...new Set(owners.filter(({ isLiving }) => isLiving).map(({ zone }) => zone))],
   };
 }

@@ -54,8 +54,10 @@ export class Pages {
   }
 
   async #askOwners(collection: Collection, leaf: number): Promise<Leaves> {
-    const { living } = this.#parts.neighbourhood.ownersOf(collection.settings).at(Math.floor(leaf / FANOUT));
-    for (const { id } of living) {
+    const { living, near } = this.#parts.neighbourhood
+      .ownersOf(collection.settings)
+      .at(Math.floor(leaf / FANOUT));
+    for (const id of new Set([...near, ...living.map((member) => member.id)])) {
       const found = await this.#askFor(id, collection, leaf);
       if (found !== null) return found;
     }

@@ -23,7 +23,7 @@ export class Quota {
       this.#resolve = resolve;
     });
     const living = place.living.map(({ id }) => id);
-    if (!this.#isMetBy(living)) this.end();
+    if (!this.isMetBy(living)) this.end();
   }
 
   get isOver(): boolean {
@@ -34,7 +34,7 @@ export class Quota {
   answer(peer: NodeId): void {
     if (this.#isOver || this.answered.includes(peer)) return;
     this.answered.push(peer);
-    if (!this.#isMetBy(this.answered)) return;
+    if (!this.isMetBy(this.answered)) return;
     this.#isOver = true;
     this.#resolve(true);
   }
@@ -46,7 +46,8 @@ export class Quota {
     this.#resolve(false);
   }
 
-  #isMetBy(peers: readonly NodeId[]): boolean {
+  /** Whether the answers of `peers` would be enough. */
+  isMetBy(peers: readonly NodeId[]): boolean {
     for (const { count, zone } of this.#needs) {
       const counting = zone === null ? peers.length : peers.filter((peer) => this.#isIn(zone, peer)).length;
       if (counting < count) return false;

@@ -61,7 +61,12 @@ export class SourceLink {
   }
 
   async #connect(ports: ClientPorts, nodes: readonly Address[], timeoutMs: number): Promise<ClusterClient> {
-    const client = new ClusterClient(ports, { nodes, requestTimeoutMs: timeoutMs, defaultTtlMs: 0 });
+    const client = new ClusterClient(ports, {
+      nodes,
+      requestTimeoutMs: timeoutMs,
+      defaultTtlMs: 0,
+      zone: "",
+    });
     this.#clients.add(client);
     try {
       await client.connect(timeoutMs);

@@ -36,8 +36,9 @@ import type { ListedRequest } from "./request-list.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
+import { admitZoneRead } from "./zone-reads.ts";
 
-const KINDS: readonly RequestKind[] = ["write", "read", "local-read"];
+const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
 const TRACED = 0x80;
 /** Flag in the kind byte: the round number follows. Needs `SINCE.batchedRequests`. */
@@ -184,12 +185,15 @@ export class Forwarding {
       isRead: kind !== "write",
       isResent: (tag & RESENT) !== 0,
     };
-    const isFenced = kind !== "local-read" && this.fences.refuses(channel, shard, round);
+    const isLocal = kind === "local-read" || kind === "zone-read";
+    const isFenced = !isLocal && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
-      if (kind === "local-read") throw new WireError("a batch of local reads", reader.offset);
+      if (isLocal) throw new WireError("a batch of local reads", reader.offset);
       this.#serveBatch(target, origin, number, reader, isFenced);
       return;
     }
+    const needs =
+      kind === "zone-read" ? { shard, floor: reader.varint(), layoutVersion: reader.varint() } : null;
     const payload = reader.raw(reader.remaining);
     const answer = new RemoteAnswer(origin, number);
     if (context !== null) answer.span = this.tracer?.served(kind, shard, context) ?? null;
@@ -202,7 +206,11 @@ export class Forwarding {
       const query = decodeQuery(payload);
       answer.isDivisible = query.type === "call";
       if (kind === "read") target.read(shard, query, answer);
-      else target.answerHere(shard, query, 0, answer);
+      else if (needs === null) target.answerHere(shard, query, 0, answer);
+      else
+        admitZoneRead(this.#shards, needs, answer, () =>
+          target.answerHere(shard, query, needs.floor, answer),
+        );
     }
     this.counters.served++;
   }

@@ -21,6 +21,8 @@ export interface LaneDeps {
   readonly forwarding: Forwarding;
   /** The replicas the map wants for `shard`: whom to ask when no leader is known. */
   replicas(shard: ShardId): readonly NodeId[];
+  /** Those of {@link replicas} that are in the zone of this node or client. */
+  zoneReplicas(shard: ShardId): readonly NodeId[];
   /** The link to `node` when it is up; asking for it makes the node dial. */
   channel(node: NodeId): Channel | null;
   /** `node` took requests of `shard` and answers none: somebody should find out whether it still leads. */

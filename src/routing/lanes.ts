@@ -68,6 +68,7 @@ export class Lanes {
       leaders: node.leaders,
       forwarding: node.forwarding,
       replicas: (shard) => node.replicas(shard),
+      zoneReplicas: (shard) => node.zoneReplicas(shard),
       channel: (peer) => node.channel(peer),
       leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
       quorumLoss: (shard) => node.quorumLoss(shard),

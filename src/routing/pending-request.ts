@@ -20,7 +20,8 @@ import type { QuorumLoss } from "./group-quorum.ts";
 
 export type { CommandNumber };
 
-export type RequestKind = "write" | "read" | "local-read";
+/** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. */
+export type RequestKind = "write" | "read" | "local-read" | "zone-read";
 
 /** A request before it enters a lane. Exactly one of `command` and `query` is set. */
 export interface RoutedRequest {

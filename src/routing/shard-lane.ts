@@ -5,7 +5,7 @@
  * Three promises are kept here:
  *  - Order: what was asked first is decided first, also across a change of leaders, so a pipeline of SET and GET on one
  *    connection behaves as on a single server.
- *  - Own writes: a local read sees what callers of this node were told before. It waits a moment for the replica here, or goes to the leader.
+ *  - Own writes: a local read sees what callers of this node were told before. It waits a moment for the replica here or in this zone, or goes to the leader.
  *  - Once: a write keeps its session and sequence over all attempts, and the shard applies a sequence once. It goes on
  *    under another session only when no earlier attempt can have been applied.
  */
@@ -42,11 +42,13 @@ import { RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { sessionRequest } from "./session-request.ts";
+import { ZoneReads } from "./zone-reads.ts";
 
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
   readonly localReads: LocalReads;
   readonly replicaReads: ReplicaReads;
+  readonly zoneReads: ZoneReads;
   /** The layout version that the shard has confirmed to this lane; 0: that of the founding. @see splits/handover.ts */
   routedBy = 0;
   readonly #search: LeaderSearch;
@@ -77,6 +79,13 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.replicaReads = new ReplicaReads(shard, node, this.#pending, (batch) =>
       this.dispatchBatch(batch, false),
     );
+    this.zoneReads = new ZoneReads(shard, node, {
+      answered: (request, reply, index) => {
+        this.localReads.floor.admits(index);
+        this.#finish(request, reply, null);
+      },
+      sendToLeader: (request) => this.#dispatch(request),
+    });
     this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
   }
 
@@ -109,6 +118,11 @@ export class ShardLane implements BatchLane, RequestEncoder {
       return;
     }
     if (request.kind === "local-read" && this.localReads.awaitReplica(request)) return;
+    if (
+      request.kind === "local-read" &&
+      this.zoneReads.send(request, this.localReads.floor.index, this.routedBy)
+    )
+      return;
     this.#dispatch(request);
   }
 
@@ -210,6 +224,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     }
     this.#search.onSweep();
     this.replicaReads.sweep(nowMs);
+    this.zoneReads.sweep(nowMs);
     for (const request of this.localReads.takeLate()) this.#dispatch(request);
     const leader = this.#target;
     if (this.#stalled) this.#tryAgain();

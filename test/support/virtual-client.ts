@@ -12,11 +12,12 @@ export function newClient(
   cluster: VirtualCluster,
   machine: number,
   nodes: readonly Address[],
+  zone?: string,
 ): ClusterClient {
   const streams = cluster.network.streams(cluster.address(machine));
   return new ClusterClient(
     { clock: cluster.clock.process(), random: cluster.random.fork(), streams, keyHash },
-    { nodes, requestTimeoutMs: 10_000, defaultTtlMs: 0 },
+    { nodes, requestTimeoutMs: 10_000, defaultTtlMs: 0, zone },
   );
 }
 

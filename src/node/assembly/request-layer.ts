@@ -17,6 +17,7 @@ import { answerUser } from "../../client-access/change-rights.ts";
 import { likelyReplicas } from "../../cluster/cluster-map.ts";
 import { ancestorsOf } from "../../cluster/settings/restore-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
+import { inZone } from "../../cluster/zone-members.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
 import { otherMembers } from "../../contracts/member.ts";
@@ -80,6 +81,8 @@ export function createRequestLayer({
   const { nodeId: self, clock, shards, leaders, links, calls, bulk, control, version, background } = node;
   const shardMap = (): ShardMap => router.shardMap;
   const replicas = (shard: ShardId): readonly NodeId[] => likelyReplicas(control.map, shard);
+  const zoneReplicas = (shard: ShardId): readonly NodeId[] =>
+    inZone(control.map, node.options.zone, replicas(shard));
   const channel = (peer: NodeId): Channel | null => links.channel(peer);
 
   const messages = resources.add(
@@ -116,7 +119,9 @@ export function createRequestLayer({
     ),
   );
   const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
-  const watches = resources.add(new Watches({ self, clock, shards, shardMap, replicas, channel }));
+  const watches = resources.add(
+    new Watches({ self, clock, shards, shardMap, replicas, zoneReplicas, channel }),
+  );
   const forwarding = new Forwarding(shards, leaders, clock);
   const router: Router = resources.add(
     new Router(
@@ -131,6 +136,7 @@ export function createRequestLayer({
         layout: () => control.map,
         hashModulo: ports.keyHash.modulo,
         replicas,
+        zoneReplicas,
         channel,
         leaderSilent: (shard, leader) => node.knownLeaders.silent(shard, leader),
         quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),

@@ -2,7 +2,7 @@
  * From a cluster into a file: one shard after the other, each as its leader streams it.
  *
  * One at a time, because a stream that broke in the middle is cut off the file and read again, and because it loads one
- * leader at a time. @see docs/decisions/0013-backup-files.md
+ * leader at a time. @see docs/decisions/0013-backups.md
  */
 import { CremaError } from "../../src/index.ts";
 import { encodeBackupEnd, encodeBackupHeader } from "../../src/wire/backup/backup-codec.ts";

@@ -1,6 +1,6 @@
 /**
  * One consistent cut into a file. The node's response is spooled, because snapshots and the changes after them can only be merged in
- * two passes. @see docs/decisions/0056-backups.md
+ * two passes. @see docs/decisions/0013-backups.md
  */
 import { decodeItem, isBatchFrame } from "../../src/backup/history/history-item.ts";
 import { findRestorePoint, type History } from "../../src/backup/history/restore-point.ts";

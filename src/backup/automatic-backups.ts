@@ -1,6 +1,6 @@
 /**
  * `--restore-from` and `--backup-to` on one node. The leader of the system group does the work, and starts again after a failure. The
- * other nodes only ask it for the state of the backup, and for a flush before they stop. @see docs/decisions/0056-backups.md
+ * other nodes only ask it for the state of the backup, and for a flush before they stop. @see docs/decisions/0013-backups.md
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";

@@ -1,4 +1,4 @@
-/** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0056-backups.md */
+/** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0013-backups.md */
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { repairChange, repairStateOf } from "../cluster/settings/repair-state.ts";
 import { PENDING } from "../cluster/settings/restore-state.ts";

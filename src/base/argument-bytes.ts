@@ -1,7 +1,7 @@
 /**
  * The arguments of one Redis request as offsets into the bytes that were received, so that a command can be encoded for the log without
  * creating a string for any of them. One instance is reused for all requests, and is valid only while the request is being handled.
- * @see docs/decisions/0048-byte-path.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import { nameIn } from "./databases.ts";
 import type { FieldWriter } from "./field-codec.ts";

@@ -1,7 +1,7 @@
 /**
  * A merge ends the group of a shard, and a later split founds another under the same id. The high part of a term tells such generations
  * apart. So every term of the new group is above all terms of the old one, and hints that are ordered by term need no other field.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { type Term, term } from "./ids.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Binary strings from the bytes of a buffer, and back. Every key and value passes here on each node, so short
- * ones avoid the call into Node.js, which costs more than their bytes (docs/decisions/0020).
+ * ones avoid the call into Node.js, which costs more than their bytes (docs/decisions/0004).
  * Callers have checked the bounds.
  */
 

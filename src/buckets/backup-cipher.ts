@@ -7,7 +7,7 @@
  *
  * Each file has a key of its own, from the salt and a key of the key file. The check tells whether that is the right one. Each chunk is
  * AES-256-GCM, bound to its head and its number. So a chunk that is changed, missing, swapped or of another file does not open, and a
- * file without its last one was cut. @see docs/decisions/0013-backup-files.md
+ * file without its last one was cut. @see docs/decisions/0013-backups.md
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes, timingSafeEqual } from "node:crypto";
 import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../wire/backup/backup-codec.ts";

@@ -2,7 +2,7 @@
  * The steps of splits and merges in the cluster map. The number of shards doubles or halves until it reaches the target. Each doubling
  * begins in the map, and ends there when every shard has split and every child has a leader. Each halving begins there when every parent
  * has a copy of its child, and ends there when the children are no longer needed.
- * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { SINCE } from "../base/cluster-version.ts";
 import { SHARDS_MAX } from "../base/ids.ts";

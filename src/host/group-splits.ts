@@ -7,7 +7,7 @@
  *   snapshot and is not destroyed. After a restart the child waits until the parent has applied the split again.
  * - Until the child has committed an entry, and so is on a majority, the parent sends no snapshot and keeps its members. Either would
  *   remove the child's data from a replica that has not split yet.
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 
 import { termInGeneration } from "../base/generations.ts";

@@ -2,7 +2,7 @@
  * Keeps a node's leaderships while it runs work that cannot pause, such as a script. The work reports its progress, and once the Raft tick is
  * overdue, the node sends keep-alive datagrams, which need no event loop. Its peers then do not count its silence. A node that hangs, is
  * paused or has died sends none. This changes only when elections start, never what a vote or an acknowledgement means.
- * @see docs/decisions/0040-long-commands.md
+ * @see docs/decisions/0040-work-of-a-request.md
  */
 import type { NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";

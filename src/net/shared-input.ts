@@ -2,7 +2,7 @@
  * One buffer for what many sockets receive.
  *
  * A socket of Node.js makes room for 64 KiB each time it reads, keeps as much of it as came, and hands that through a stream. To a request that comes alone this is a
- * tenth of all it costs (docs/decisions/0020). A socket that is made with `onread` reads into a buffer of its owner instead; but a server makes its sockets itself and
+ * tenth of all it costs (docs/decisions/0004). A socket that is made with `onread` reads into a buffer of its owner instead; but a server makes its sockets itself and
  * has no such option. So what it accepts gives its handle to a socket made here. `_handle` and `handle` are no documented interfaces: where Node.js does
  * not have them as expected, the socket stays what it is and is read as a stream. So is one that is encrypted, for it has to decrypt first.
  */

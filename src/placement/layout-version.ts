@@ -1,7 +1,7 @@
 /**
  * One number that orders the layouts of a cluster. Their number of shards does not: 8 can become 4, and 8 again. Until the first merge
  * the version is that number, which is what releases without merges send in its place.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { SHARDS_MAX } from "../base/ids.ts";
 

@@ -1,7 +1,7 @@
 /**
  * How shards descend from the shards of the founding. Doubling `n` shards turns shard `i` into `i` and its child `i + n`, and halving
  * reverses that. These results must never change: they decide where stored data is found.
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { type ShardId, shardId } from "../base/ids.ts";
 

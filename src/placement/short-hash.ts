@@ -4,7 +4,7 @@
  * divides a BigInt. Here a 64-bit number is two 32-bit halves, `low` and `high`, and nothing is allocated. A
  * test compares the results with the library's, because they decide where data lies.
  *
- * @see docs/decisions/0018-keys-hashed-in-javascript.md
+ * @see docs/decisions/0004-request-costs.md
  * @see https://github.com/Cyan4973/xxHash/blob/dev/doc/xxhash_spec.md (XXH64)
  */
 

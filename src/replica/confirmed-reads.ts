@@ -1,7 +1,7 @@
 /**
  * Linearizable reads at any voter of a shard. The leader supplies a commit index and its machine time, and the voter answers once it has
  * applied that index. Whatever needs a log entry or several turns is left to the leader.
- * @see docs/decisions/0068-replica-reads.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import type { NodeId } from "../base/ids.ts";
 import type { RaftGroup } from "../host/raft-group.ts";

@@ -1,7 +1,7 @@
 /**
  * The leader of a merging child fills its parent's copy, keeps it up to date, and has the parent absorb it once the child has retired.
  * The parent remembers how far the copy has come, so the next leader of either shard continues there.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";

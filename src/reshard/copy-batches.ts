@@ -1,7 +1,7 @@
 /**
  * What the parent of a merging shard is sent next. Each step brings the copy to the present state of the child, for the keys that the walk
  * has passed, and walks on. So no snapshot is held open, and a key that changes often is sent once per step.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { shardId } from "../base/ids.ts";
 import type { ChangeLog } from "../changes/stream/change-log.ts";

@@ -1,7 +1,7 @@
 /**
  * Takes a split through its doublings, and a merge through its halvings. The leader of the system group does this from the cluster map and the members' reports alone, so
  * any successor continues where it has stopped.
- * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { SINCE } from "../base/cluster-version.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";

@@ -1,7 +1,7 @@
 /**
  * Removes expired fields of hashes. A field is absent as soon as machine time has reached its deadline, so a removal changes no reply, and each
  * can be bounded however many fields expire at once.
- * @see docs/decisions/0061-field-expiry.md
+ * @see docs/decisions/0007-machine-time.md
  */
 import type { Hash } from "../store/collections/hash.ts";
 import { dueHashOf, type Entry, type ExpiryItem, type Keyspace } from "../store/keyspace.ts";

@@ -239,7 +239,7 @@ export class ByteWriter {
   copy(): Uint8Array {
     assert(this.#lentBytes === 0, "what is borrowed is taken in pieces");
     // Memory of its own would cost more than the copy, and these are two of three buffers that a node makes
-    // (docs/decisions/0020).
+    // (docs/decisions/0004).
     const copy = Buffer.allocUnsafe(this.#length);
     copy.set(this.view());
     return copy;

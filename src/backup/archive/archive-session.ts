@@ -1,6 +1,6 @@
 /**
  * One attempt to keep the backup location up to date: it claims the location, continues the latest chain, checks it, and starts new ones
- * on schedule or at damage. It ends when it is closed or deposed, or the current chain fails. @see docs/decisions/0056-backups.md
+ * on schedule or at damage. It ends when it is closed or deposed, or the current chain fails. @see docs/decisions/0013-backups.md
  */
 import { CremaError } from "../../base/errors.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";

@@ -1,6 +1,6 @@
 /**
  * The backup work of the system leader during one term. It starts a new session whenever one fails, and deletes expired chains
- * independently of them, so that a full store gets room again. @see docs/decisions/0056-backups.md
+ * independently of them, so that a full store gets room again. @see docs/decisions/0013-backups.md
  */
 import { CremaError } from "../../base/errors.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";

@@ -1,6 +1,6 @@
 /**
  * Claims record who may write to a location. Each writer creates the claim with the next number, and so deposes all earlier writers.
- * It rewrites its claim as a heartbeat. Locations of release 0.3.0 have none. @see docs/decisions/0056-backups.md
+ * It rewrites its claim as a heartbeat. Locations of release 0.3.0 have none. @see docs/decisions/0013-backups.md
  */
 import { Buffer } from "node:buffer";
 import { ANCESTORS, LOCATION_MARK, PREDECESSOR } from "../../cluster/settings/restore-state.ts";

@@ -7,7 +7,7 @@
  *
  * A chain is `<generation>-<cluster>-<first writer>`. Each claim gives out a writer above all that the location records, and a higher
  * generation if the cluster changes. Numbers have a fixed width, so the order of names is the order of succession.
- * @see docs/decisions/0056-backups.md
+ * @see docs/decisions/0013-backups.md
  */
 import type { ObjectStore } from "../../ports/object-store.ts";
 

@@ -2,7 +2,7 @@
  * Stands between a client of release 0.2.0 and the replicas of this node. Such a client learns of a split only with its next cluster map,
  * and cannot address a refused request again. So this node relays what a shard refuses to the shard that has the keys now.
  *
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { CremaError } from "../../base/errors.ts";

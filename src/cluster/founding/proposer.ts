@@ -4,7 +4,7 @@
  * holding back while another proposes, and by jittered pauses after a lost ballot.
  *
  * Lists from providers differ, so their majorities need not intersect. There a ballot needs every listed node that may be running, and
- * at least `bootstrapExpect` nodes, in both phases (docs/decisions/0051-seed-providers.md).
+ * at least `bootstrapExpect` nodes, in both phases (docs/decisions/0006-cluster-founding.md).
  *
  * @see Paxos Made Simple §2.2-2.4
  */

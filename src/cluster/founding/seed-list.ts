@@ -25,7 +25,7 @@ export type ProcessAt = (address: string) => BootNonce | null;
 export class SeedList {
   /** Lower case, sorted, without duplicates: equal for equal lists, however they were written down. */
   readonly texts: readonly string[];
-  /** The list comes from providers: it changes, and differs between nodes. @see docs/decisions/0051-seed-providers.md */
+  /** The list comes from providers: it changes, and differs between nodes. @see docs/decisions/0006-cluster-founding.md */
   readonly isProvided: boolean;
   #seeds: readonly ConfiguredSeed[] = [];
 

@@ -1,6 +1,6 @@
 /**
  * A node's vote on a recovery of the system group: whether its own seed providers confirm that the lost machines are gone. A node
- * that waits to join votes too. @see docs/decisions/0066-trusted-seed-provider.md
+ * that waits to join votes too. @see docs/decisions/0015-forced-recovery.md
  */
 import { type Address, formatAddress, parseAddress, sameAddress } from "../../base/address.ts";
 import { SINCE } from "../../base/cluster-version.ts";

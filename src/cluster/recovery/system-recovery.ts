@@ -1,7 +1,7 @@
 /**
  * `--trust-seed-provider`: recovers a system group that has lost its majority, once a majority of the listed nodes confirm that the
  * lost machines are gone. The coordinator is the survivor with the best replica of that group. This file decides when;
- * `Recovery.runAsSurvivor` does it. @see docs/decisions/0066-trusted-seed-provider.md
+ * `Recovery.runAsSurvivor` does it. @see docs/decisions/0015-forced-recovery.md
  */
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";

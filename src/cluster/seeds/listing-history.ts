@@ -1,6 +1,6 @@
 /**
  * What one seed provider has listed during an unbroken series of answers. Time counts only between answers: a failed call or a gap
- * ends the series, and the time since the last answer proves nothing. @see docs/decisions/0066-trusted-seed-provider.md
+ * ends the series, and the time since the last answer proves nothing. @see docs/decisions/0015-forced-recovery.md
  */
 import type { Address } from "../../base/address.ts";
 

@@ -1,4 +1,4 @@
-/** Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and their variants. @see docs/decisions/0061-field-expiry.md */
+/** Expiry of hash fields: HEXPIRE, HTTL, HPERSIST and their variants. @see docs/decisions/0007-machine-time.md */
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { events } from "../../shard/effects/key-events.ts";

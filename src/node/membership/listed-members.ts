@@ -1,6 +1,6 @@
 /**
  * Which members a trusted seed provider is known to list. Its silence about a machine is evidence only if it has listed that machine
- * before, and has not since omitted it for a whole period while it ran. @see docs/decisions/0066-trusted-seed-provider.md
+ * before, and has not since omitted it for a whole period while it ran. @see docs/decisions/0015-forced-recovery.md
  */
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { ClusterMap, MapMember } from "../../cluster/cluster-map.ts";

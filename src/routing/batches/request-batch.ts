@@ -4,7 +4,7 @@
  *
  * A batch gets one attempt and handles only plain replies. For anything else (a refusal, a new leader, a deadline) its lane dissolves it
  * into ordinary pending requests, which inherit the sequence numbers and the attempt in flight.
- * @see docs/decisions/0048-byte-path.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";

@@ -1,7 +1,7 @@
 /**
  * Runs the commands, scripts and transactions of this node whose keys are on several shards. Jobs of one key family run in order of arrival, and
  * those that queue up are committed together. A batch is first tried without locks, and with locks after a conflict.
- * @see docs/decisions/0060-cross-shard-execution.md
+ * @see docs/decisions/0033-transactions.md
  */
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";

@@ -2,7 +2,7 @@
  * The exchange that confirms a linearizable read at a local replica. One replica sends its term to another, which responds with its own
  * term, and with its commit index if it leads and the two are a quorum. Neither side keeps state for a request, and either frame may be lost.
  * Needs `SINCE.replicaReads`.
- * @see docs/decisions/0068-replica-reads.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import type { ShardId } from "../../base/ids.ts";
 import { confirmRead, noteUses, type ReadConfirmation } from "../../replica/confirmed-reads.ts";

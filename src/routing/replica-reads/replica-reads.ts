@@ -5,7 +5,7 @@
  * Invariants, which keep the order of the lane:
  * - A batch is answered only after all earlier requests of the lane, from a state that is at least as new as their replies.
  * - No read is sent to the leader while an earlier one waits here.
- * @see docs/decisions/0068-replica-reads.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../base/ids.ts";

@@ -7,7 +7,7 @@
  * - A transaction that a split has interrupted begins again only behind the requests that are held here.
  * - A routed request is sent to a shard only when that shard has confirmed the layout by which it was addressed. Otherwise a
  *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
- * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { CremaError } from "../../base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../base/ids.ts";

@@ -4,7 +4,7 @@
  *
  * A request that is invalid, may lack a permission, or comes from a connection in any special state takes the general path, which alone
  * produces errors. One that conflicts with a request in the ring is left unparsed until some of these are answered.
- * @see docs/decisions/0048-byte-path.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import type { ArgumentBytes } from "../../base/argument-bytes.ts";
 import { DATABASE_MARK_START } from "../../base/databases.ts";

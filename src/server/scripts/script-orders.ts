@@ -107,7 +107,7 @@ export function sendScript(request: Request, sending: ScriptSending): void {
 
 /**
  * No further script may run on condition that this one has: it is not on its way to the shard, or the shard has responded and may forget the
- * outcome. @see docs/decisions/0060-cross-shard-execution.md
+ * outcome. @see docs/decisions/0033-transactions.md
  */
 function leaveChain(request: Request): void {
   if (request.footprint.path === "script" && !request.settled) request.owner.reroute?.(request, "unordered");

@@ -2,7 +2,7 @@
  * Runs operations on copies of keys from any shards, and collects what each shard must do to make that real: the versions that were read as
  * conditions, and the writes as steps. An operation on one shard is replayed there. One that combines keys of several shards is split into
  * calls on single keys if it declares how, and otherwise computed here and stored by value.
- * @see docs/decisions/0060-cross-shard-execution.md
+ * @see docs/decisions/0033-transactions.md
  */
 
 import { SINCE } from "../../base/cluster-version.ts";

@@ -1,7 +1,7 @@
 /**
  * The copy of a child that its parent builds from its own log. It is a second shard state, which applies change records as a read
  * replica does, and already counts in the machine time of the parent.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { CremaError } from "../../base/errors.ts";
 import { NOBODY_WAITS, type WaitLine, type WaitRecord } from "../blocking/wait-line.ts";

@@ -1,7 +1,7 @@
 /**
  * Merges the state of one shard. A child retires: it keeps its state and its sessions, so that it still answers every repeated command.
  * A parent absorbs its copy of the child by one entry, and then moves those keys into its own keyspace in the background, unseen by the log.
- * @see docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { versionFloor } from "../../base/version-floor.ts";
 import { copyKey, DividedKeyspace } from "../../store/engine/divided-keyspace.ts";

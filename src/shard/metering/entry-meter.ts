@@ -4,7 +4,7 @@
  * Work that is proportional to the size of a request is free, because the size of an entry is limited. Work that depends on stored data or on
  * a number in the request is charged here before it is done, and a command that is refused has changed nothing. The meter reads only the entry
  * and replicated state, so every replica refuses the same commands.
- * @see docs/decisions/0041-metered-entries.md
+ * @see docs/decisions/0040-work-of-a-request.md
  */
 
 import { SINCE } from "../../base/cluster-version.ts";

@@ -1,7 +1,7 @@
 /**
  * An unconditional SET of a value below 16 KiB, applied from the bytes of its log entry. It has the same effect as the `set` operation, and
  * becomes that operation if the key is a collection, has expired or is refused, or if an observer of the shard needs the value as a string.
- * @see docs/decisions/0048-byte-path.md
+ * @see docs/decisions/0001-request-lanes.md
  */
 import { readLatin1 } from "../../base/latin1.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";

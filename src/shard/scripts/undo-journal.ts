@@ -1,7 +1,7 @@
 /**
  * Undoes the writes of a script or transaction that exceeds a limit, or that meets a key of another shard and must run again across shards.
  * Until the journal is closed, removed keys keep their place in the order of creation.
- * @see docs/decisions/0060-cross-shard-execution.md
+ * @see docs/decisions/0033-transactions.md
  */
 
 import { SINCE } from "../../base/cluster-version.ts";

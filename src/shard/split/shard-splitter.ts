@@ -3,7 +3,7 @@
  * the child its keys, locks and blocked clients, and copies of the counters, scripts and libraries.
  *
  * Sessions and the decisions of transactions stay with the parent, which therefore still answers every repeated command.
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { shardId } from "../../base/ids.ts";
 import { ShardMap } from "../../placement/shard-map.ts";

@@ -1,7 +1,7 @@
 /**
  * The pieces of large transactions that a shard has received and not applied. They are replicated state, but no key shows them. A collection is
  * assembled as its pieces arrive, so that the commit only swaps it in.
- * @see docs/decisions/0060-cross-shard-execution.md
+ * @see docs/decisions/0033-transactions.md
  */
 import { unpackCollection } from "../../store/engine/packed-collection.ts";
 import { collectionKindOf } from "../../store/value-table.ts";

@@ -1,6 +1,6 @@
 /**
  * An entry of commands that compute their values does not grow its shard beyond the limit that it carries.
- * @see docs/decisions/0041-metered-entries.md
+ * @see docs/decisions/0040-work-of-a-request.md
  */
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";

@@ -4,7 +4,7 @@
  *   - a split gives each key of the parent to the parent or to the child, and adds none;
  *   - a merge gives the parent each key that the child had when it retired, with its value, version and time of expiry.
  * That each replica stores only keys which hash to it is left to `keys-on-their-shard`.
- * @see docs/decisions/0062-shard-splits.md, docs/decisions/0070-shard-merges.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { type ShardId, shardOfGroup } from "../../base/ids.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";

@@ -2,7 +2,7 @@
  * A command is applied once, however often it is sent: told by a second set of books. From the committed entries alone it
  * is worked out, once per group, how many commands of each entry are to be applied, answered from memory or refused, and
  * every machine must have done just that, also after a snapshot or a restart.
- * @see docs/decisions/0005; Raft dissertation §6.3
+ * @see docs/decisions/0001; Raft dissertation §6.3
  */
 
 import { groupOfShard, shardOfGroup } from "../../base/ids.ts";

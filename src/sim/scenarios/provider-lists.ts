@@ -1,6 +1,6 @@
 /**
  * Fleets that know only a seed provider, whose lists lag, are partial, differ between machines, and fail. Each scenario goes to the edge
- * of one of the two conditions in docs/decisions/0051-seed-providers.md, and the checker `one-cluster` demands a single cluster.
+ * of one of the two conditions in docs/decisions/0006-cluster-founding.md, and the checker `one-cluster` demands a single cluster.
  */
 import type { Address } from "../../base/address.ts";
 import type { SeedProvider } from "../../cluster/seeds/seed-provider.ts";

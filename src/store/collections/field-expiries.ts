@@ -1,7 +1,7 @@
 /**
  * When the fields of one hash expire. As with keys, a field has a deadline in machine time, which decides, and a time since 1970, which is
  * reported. Deadlines are stored with the shard's epoch added, so that both are usually one number.
- * @see docs/decisions/0061-field-expiry.md
+ * @see docs/decisions/0007-machine-time.md
  */
 import type { TextHash } from "../text-hash.ts";
 import { SortedSet } from "./sorted-set.ts";

@@ -4,7 +4,7 @@
  * After a merge it moves all keys of the former child into the keyspace of the parent in the same way.
  *
  * Replicas divide at their own pace, so the result of every method must equal that of an undivided keyspace.
- * @see docs/decisions/0062-shard-splits.md
+ * @see docs/decisions/0062-splits-and-merges.md
  */
 import { InvariantError } from "../../base/assert.ts";
 import type { ComputedKeys } from "../computed-index.ts";

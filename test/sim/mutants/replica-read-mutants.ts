@@ -1,4 +1,4 @@
-/** Bugs in linearizable reads at a local replica. @see docs/decisions/0068-replica-reads.md */
+/** Bugs in linearizable reads at a local replica. @see docs/decisions/0001-request-lanes.md */
 import type { Mutant } from "./mutant.ts";
 
 export const REPLICA_READ_MUTANTS: readonly Mutant[] = [

@@ -1,6 +1,6 @@
 /**
  * `--trust-seed-provider`. A fleet that loses most of its machines must recover without a command, and a partition must never look like
- * that loss, whichever of the tolerated faults the provider has. @see docs/decisions/0066-trusted-seed-provider.md
+ * that loss, whichever of the tolerated faults the provider has. @see docs/decisions/0015-forced-recovery.md
  */
 import { randomNodeId } from "../../../base/ids.ts";
 import { findMember } from "../../../cluster/cluster-map.ts";

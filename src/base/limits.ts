@@ -1,5 +1,6 @@
 /**
- * Every hard limit of the product in one place, each with its unit. `docs/reference/limits.md` explains them.
+ * The limits on data, scripts and clusters that users meet most often, each with its unit. Other limits are constants in the files that
+ * enforce them. `docs/reference/limits.md` lists both kinds.
  */
 
 /** A key has 1 .. 65,535 bytes. */

@@ -68,7 +68,7 @@ export interface LogOpSpec<Op extends { readonly type: string }> extends LogOpDe
   readonly apply: (shard: ShardState, op: Op, index: number) => Reply;
 }
 
-/** A command about transactions, which `transactions/shard-transactions.ts` carries out. It is sent in a session, like `once`. */
+/** A command about transactions, which `transactions/two-phase-participant.ts` carries out. It is sent in a session, like `once`. */
 export interface StagedLogOpSpec<Op extends { readonly type: string }> extends LogOpDeclaration<Op> {
   readonly applied: "staged";
 }

@@ -1,6 +1,6 @@
 /**
- * Every repository path that a Markdown file names exists: in links, in inline code and in code blocks. The files are found by walking
- * the folders, so the test also runs in a source archive.
+ * Every repository path that a Markdown file names exists: in links, in inline code and in code blocks. So does every file that a source
+ * comment names. The files are found by walking the folders, so the test also runs in a source archive.
  */
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -22,6 +22,8 @@ const OTHER_FILES: readonly string[] = [
   "members.json",
   "README.txt",
   "missing.txt",
+  // In the repository of LevelDB.
+  "doc/log_format.md",
 ];
 
 /** The files and folders of the repository, relative to its root. */
@@ -45,6 +47,25 @@ describe.each(MARKDOWN_FILES)("%s", (file) => {
   it("names only paths that exist", () => {
     const code = [...inlineCodeIn(file), ...snippetsIn(file).map(({ text }) => text)];
     expect(code.flatMap((text) => brokenPathsIn(text))).toEqual([]);
+  });
+});
+
+describe("a source comment", () => {
+  it("names only files and decision records that exist", () => {
+    const sources = PATHS.filter((path) => /\.(ts|mjs)$/.test(path));
+    expect(sources).toContain("src/base/limits.ts");
+    const broken = sources.flatMap((file) => brokenNamesIn(file, readSource(file)).map((name) => [file, name]));
+    expect(broken).toEqual([]);
+  });
+
+  it.each([
+    ["/** @see calls/nothing.ts */", ["calls/nothing.ts"]],
+    ["run(); // as in `nothing.test.ts`", ["nothing.test.ts"]],
+    [" * (docs/decisions/0099), and decision 0098", ["0099", "0098"]],
+    [" * @see raft/standby.ts, ../base/ids.ts, decisions/0030, https://example.com/spec.md", []],
+    ['import { nothing } from "./nothing.ts";', []],
+  ])("is checked in %s", (line, broken) => {
+    expect(brokenNamesIn("src/raft/raft.ts", line)).toEqual(broken);
   });
 });
 
@@ -104,6 +125,18 @@ function brokenPathsIn(code: string): readonly string[] {
       ["src", "test"].some((folder) => PATHS.includes(`${folder}/${first}`))
     );
   });
+}
+
+/** The files and decision records that the comments in `source` name, and that do not exist. A comment may omit the leading folders of a path. */
+function brokenNamesIn(file: string, source: string): readonly string[] {
+  const comments = (source.match(/^\s*(\/\/|\/?\*).*| \/\/ .*/gm) ?? []).join("\n").replaceAll(/https?:\S+/g, "");
+  const files = comments.match(/(?<![\w*>./-])[\w./-]*\w\.(ts|mjs|md)\b/g) ?? [];
+  const records = comments.match(/(?<=decisions?[ /])\d{4}/g) ?? [];
+  const exists = (name: string): boolean =>
+    OTHER_FILES.includes(name) ||
+    existsSync(join(ROOT, dirname(file), name)) ||
+    PATHS.some((path) => `/${path}`.endsWith(`/${name}`));
+  return [...files.filter((name) => !exists(name)), ...records.filter((number) => !matchesPath(`docs/decisions/${number}-*`))];
 }
 
 /** In `pattern`, `*` and a `<placeholder>` stand for any text. */

@@ -1,6 +1,6 @@
 /**
  * Where processes are started without seeds. Such a process founds a cluster when it hears of none, so the members of its cluster watch
- * its address (`lookout.ts`), also those that were given other seeds. It tells them by gossip, and the rumour outlives it: whoever
+ * its address (`cluster-probe.ts`), also those that were given other seeds. It tells them by gossip, and the rumour outlives it: whoever
  * joins later learns it too.
  */
 import { type Address, formatAddress } from "../../base/address.ts";

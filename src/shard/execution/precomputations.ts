@@ -1,7 +1,10 @@
 /**
- * Goes through the long calls of an entry before it is applied, a piece at a time: heartbeats, other shards and local
- * reads have their turn in between, and the entry is applied in one go all the same. @see calls/rehearsal.ts for why
- * replicas agree, whether they rehearse or not
+ * Computes the long commands of a log entry in small steps before the entry is applied, so that heartbeats, other shards and local reads
+ * run in between. The entry itself is still applied atomically.
+ *
+ * Replicas agree whether they precompute or not. A precomputation changes nothing, and its result is used only if every key that it read
+ * still has the same version, the same random numbers were drawn before it, and the meter accepts the same charges.
+ * @see docs/decisions/0040-work-of-a-request.md
  */
 
 import { DeterministicRandom } from "../../store/deterministic-random.ts";

@@ -39,7 +39,7 @@ export interface MadeValue {
   readonly isEdit?: true;
 }
 
-/** Of a call that may wait until somebody writes. Where it may not, as in a transaction, it answers at once. @see waits/waits.ts */
+/** Of a call that may wait until somebody writes. Where it may not, as in a transaction, it answers at once. @see blocking/blocked-clients.ts */
 export interface Waiting {
   /** For how many milliseconds it waits with such arguments; 0: as long as it takes; null: not at all. */
   readonly forMs: (args: readonly string[]) => number | null;
@@ -105,7 +105,7 @@ export interface ShardExecution {
   /** Of a call that writes: the one that reads the same, if it changes nothing with such arguments. */
   readonly asQuery?: (args: readonly string[]) => readonly string[] | null;
   readonly waits?: Waiting;
-  /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see in-steps.ts */
+  /** How long it will take, told by the members that it goes through. Changes nothing, and takes little itself. Left out: never long. @see incremental.ts */
   readonly effort?: (context: ShardContext) => number;
   /**
    * Steps that the meter is charged before the command starts. Left out: they follow from {@link ShardExecution.effort}. A command without either calls

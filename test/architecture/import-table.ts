@@ -67,7 +67,7 @@ function forbidden(file: string, module: string, specifier: string): string | nu
   return allowed.includes(name) ? null : `'${module}' must not import the package '${name}'`;
 }
 
-/** `src/raft/log.ts` is in module raft, `src/index.ts` in index, `cli/a/b.ts` in cli. */
+/** `src/raft/log.ts` is in module raft, `src/index.ts` in index, `cli/daemon/flags.ts` in cli. */
 function moduleOf(file: string): string {
   const parts = file.split("/");
   const name = parts[0] === "src" ? parts[1] : parts[0];

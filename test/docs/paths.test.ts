@@ -52,9 +52,12 @@ describe.each(MARKDOWN_FILES)("%s", (file) => {
 
 describe("a source comment", () => {
   it("names only files and decision records that exist", () => {
-    const sources = PATHS.filter((path) => /\.(ts|mjs)$/.test(path));
+    // This file has wrong names as test data.
+    const sources = PATHS.filter((path) => /\.(ts|mjs)$/.test(path) && path !== "test/docs/paths.test.ts");
     expect(sources).toContain("src/base/limits.ts");
-    const broken = sources.flatMap((file) => brokenNamesIn(file, readSource(file)).map((name) => [file, name]));
+    const broken = sources.flatMap((file) =>
+      brokenNamesIn(file, readSource(file)).map((name) => [file, name]),
+    );
     expect(broken).toEqual([]);
   });
 
@@ -129,14 +132,19 @@ function brokenPathsIn(code: string): readonly string[] {
 
 /** The files and decision records that the comments in `source` name, and that do not exist. A comment may omit the leading folders of a path. */
 function brokenNamesIn(file: string, source: string): readonly string[] {
-  const comments = (source.match(/^\s*(\/\/|\/?\*).*| \/\/ .*/gm) ?? []).join("\n").replaceAll(/https?:\S+/g, "");
-  const files = comments.match(/(?<![\w*>./-])[\w./-]*\w\.(ts|mjs|md)\b/g) ?? [];
+  const comments = (source.match(/^\s*(\/\/|\/?\*).*| \/\/ .*/gm) ?? [])
+    .join("\n")
+    .replaceAll(/https?:\S+/g, "");
+  const files = comments.match(/(?<![\w*>./-])(\.+\/)*[\w-][\w./-]*\.(ts|mjs|md)\b/g) ?? [];
   const records = comments.match(/(?<=decisions?[ /])\d{4}/g) ?? [];
   const exists = (name: string): boolean =>
     OTHER_FILES.includes(name) ||
     existsSync(join(ROOT, dirname(file), name)) ||
     PATHS.some((path) => `/${path}`.endsWith(`/${name}`));
-  return [...files.filter((name) => !exists(name)), ...records.filter((number) => !matchesPath(`docs/decisions/${number}-*`))];
+  return [
+    ...files.filter((name) => !exists(name)),
+    ...records.filter((number) => !matchesPath(`docs/decisions/${number}-*`)),
+  ];
 }
 
 /** In `pattern`, `*` and a `<placeholder>` stand for any text. */

@@ -28,6 +28,7 @@ import {
   keyspaceRepairCommand,
 } from "./keyspaces.ts";
 import { joinCommand, leaveCommand } from "./membership.ts";
+import { asksForOverview, OVERVIEW } from "./overview.ts";
 import { passwordCommand } from "./password.ts";
 import { placementAddCommand, placementListCommand, placementRemoveCommand } from "./placement.ts";
 import { promoteCommand } from "./promote.ts";
@@ -121,7 +122,8 @@ const HTTPS_FLAGS: readonly CommandFlag[] = [
   },
 ];
 
-const COMMON_FLAGS: readonly CommandFlag[] = Object.freeze([HTTP_FLAG, USER_FLAG, ...HTTPS_FLAGS]);
+/** The flags that every command takes. */
+export const COMMON_FLAGS: readonly CommandFlag[] = Object.freeze([HTTP_FLAG, USER_FLAG, ...HTTPS_FLAGS]);
 
 export interface ChosenCommand {
   readonly command: OperatorCommand;
@@ -133,6 +135,10 @@ export interface ChosenCommand {
  * Throws `UsageError` for anything it does not understand.
  */
 export async function readCommandLine(argv: readonly string[]): Promise<ChosenCommand> {
+  if (asksForOverview(argv)) {
+    console.log(OVERVIEW);
+    process.exit(0);
+  }
   const [only = "", ...more] = argv;
   if (more.length === 0 && only in COMMAND_GROUPS) {
     const words = membersOf(only).map(([word]) => word);
@@ -142,7 +148,6 @@ export async function readCommandLine(argv: readonly string[]): Promise<ChosenCo
   let parser = yargs(markTexts(argv))
     .scriptName("crema")
     .locale("en")
-    .usage("$0 <command>\n\nInspects and manages a Crema cluster through the HTTP address of any node.")
     .parserConfiguration({
       "boolean-negation": false,
       "camel-case-expansion": false,
@@ -167,7 +172,6 @@ export async function readCommandLine(argv: readonly string[]): Promise<ChosenCo
     chosen.push({ command, given: argumentsOf(command, withTexts(parsed, argv)) });
   for (const command of COMMANDS) {
     if (!command.name.includes(" ")) parser = addCommand(parser, command.name, command, choose);
-    for (const [line, meaning] of command.examples) parser = parser.example(line, meaning);
   }
   for (const [group, meaning] of Object.entries(COMMAND_GROUPS)) {
     parser = parser.command(`${group} <command>`, meaning, (builder) => {

@@ -15,6 +15,7 @@ import type { NodeEvent } from "../../src/index.ts";
 import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
 import { ROUTES } from "../docs/routes.ts";
+import { withCommandReference } from "./command-line-page.ts";
 import { withCommandTables } from "./commands-page.ts";
 import { ROOT, readSource } from "./imports.ts";
 import { MODULES } from "./modules.ts";
@@ -129,7 +130,12 @@ describe("docs/guides/scenarios.md", () => {
 });
 
 describe("docs/reference/command-line.md", () => {
-  it("names every command of crema", () => {
+  it("ends with what the definitions of the commands say", async () => {
+    const file = "docs/reference/command-line.md";
+    await expect(withCommandReference(readSource(file))).toMatchFileSnapshot(ROOT + file);
+  });
+
+  it("has an example of every command of crema", () => {
     const page = readSource("docs/reference/command-line.md");
     for (const { name } of COMMANDS) expect(page).toContain(`npx crema ${name}`);
   });

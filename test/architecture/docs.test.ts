@@ -120,10 +120,10 @@ describe("docs/architecture.md", () => {
   });
 });
 
-describe("docs/guides/scenarios.md", () => {
+describe("docs/internals/scenario-tests.md", () => {
   it("names only simulator scenarios that exist", () => {
-    const lastCells = readSource("docs/guides/scenarios.md").match(/[^|\n]+(?=\|$)/gm) ?? [];
-    const named = lastCells.flatMap((cell) => quoted(cell, "`"));
+    const firstCells = readSource("docs/internals/scenario-tests.md").match(/^\|[^|\n]+/gm) ?? [];
+    const named = firstCells.flatMap((cell) => quoted(cell, "`"));
     expect(named.length).toBeGreaterThan(30);
     expect(named.filter((name) => !SCENARIOS.some((scenario) => scenario.name === name))).toEqual([]);
   });
@@ -146,9 +146,9 @@ describe("the manual", () => {
     (file) => !/^(docs\/)?README|^docs\/(decisions|reference\/api)\/(?!README)/.test(file),
   );
 
-  it.each(["README.md", "docs/README.md"])("has every page linked from %s", (index) => {
-    const linked = [...readSource(index).matchAll(/\]\(([^)#]+)\)/g)].map(([, link = ""]) =>
-      join(dirname(index), link),
+  it("has every page linked from its index", () => {
+    const linked = [...readSource("docs/README.md").matchAll(/\]\(([^)#]+)\)/g)].map(([, link = ""]) =>
+      join("docs", link),
     );
     expect(pages.filter((page) => !linked.includes(page))).toEqual([]);
   });

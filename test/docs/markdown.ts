@@ -4,10 +4,11 @@
 import { readdirSync } from "node:fs";
 import { ROOT, readSource } from "../architecture/imports.ts";
 
-/** README.md, CONTRIBUTING.md and every page below docs/. */
+/** README.md, CONTRIBUTING.md, SECURITY.md and every page below docs/. */
 export const DOCUMENTS: readonly string[] = [
   "README.md",
   "CONTRIBUTING.md",
+  "SECURITY.md",
   ...readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" }).map((file) => `docs/${file}`),
 ]
   .filter((file) => file.endsWith(".md"))

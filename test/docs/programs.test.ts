@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ROOT } from "../architecture/imports.ts";
+import { NodeProcess } from "../integration/node-process.ts";
 import { DOCUMENTS, snippetsIn } from "./markdown.ts";
 
 const run = promisify(execFile);
@@ -23,16 +24,27 @@ function withNode(text: string): string {
   return `import { CremaNode } from "crema-node";\nconst node = await CremaNode.open({ port: 0 });\n${text}`;
 }
 
+/** The Redis port in the documents. Here it stands for that of `server`. */
+const DOCUMENTED_URL = "redis://127.0.0.1:6380";
+
 let folder: string;
-beforeAll(() => {
+let server: NodeProcess;
+beforeAll(async () => {
+  server = new NodeProcess("server", {});
+  await server.untilReady();
   // Inside the package and outside node_modules its name stands for itself.
   mkdirSync(join(ROOT, "dist"), { recursive: true });
   folder = mkdtempSync(join(ROOT, "dist/snippets-"));
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(async () => {
+  await server.kill();
+  rmSync(folder, { recursive: true, force: true });
+});
 
 it("the TypeScript of the documents compiles against the types of the package", async () => {
-  for (const { name, text } of programs) writeFileSync(join(folder, `${name}.ts`), text);
+  const url = `redis://127.0.0.1:${server.respPort}`;
+  for (const { name, text } of programs)
+    writeFileSync(join(folder, `${name}.ts`), text.replaceAll(DOCUMENTED_URL, url));
   const compilerOptions = {
     strict: true,
     noUncheckedIndexedAccess: true,

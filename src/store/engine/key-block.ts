@@ -9,7 +9,7 @@
  *
  * The value is a string of up to 16 KiB, or a small collection: the tag of its kind and its snapshot fields. A block depends only on replicated
  * state. It contains no addresses, heat, padding or deleted data, so the layout of segments may change without a new format.
- * @see docs/guides/durability.md#formats
+ * @see docs/internals/formats.md#checkpoints
  */
 import { copyBytes } from "../../base/argument-bytes.ts";
 import { NAME_BYTES_MAX } from "../../base/databases.ts";

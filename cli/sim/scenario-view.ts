@@ -8,7 +8,7 @@ import type { ScenarioTally } from "./scenario-tally.ts";
 import { wrapText } from "./wrap-text.ts";
 
 const WIDTH = 100;
-const NAME_WIDTH = 22;
+const NAME_WIDTH = 25;
 const FAILURES_SHOWN_MAX = 5;
 
 /** What `--list` prints. */

@@ -71,6 +71,7 @@ describe("the code in the sentences", () => {
     );
     const ofCommands = [
       "CREMA_HTTP",
+      "CREMA_USER",
       "CREMA_SERVER_CA",
       "CREMA_SERVER_NAME",
       "CREMA_BACKUP_KEY_FILE",

@@ -96,7 +96,6 @@ describe("the code in the sentences", () => {
 /** What begins like a command and is none. */
 const NO_COMMANDS: Readonly<Record<string, string>> = {
   "crema-node ready": "what a node prints",
-  "node --heap-growing-percent": "a flag that is left without its value",
 };
 
 /** Settings for `--config`, or any other document. */

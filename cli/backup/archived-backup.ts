@@ -1,11 +1,21 @@
 /** The state in a location of automatic backups, as the bytes of a backup file. */
-import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
+import { setTimeout as delay } from "node:timers/promises";
+import {
+  type ArchivedState,
+  findArchivedState,
+  TimeNotRecorded,
+} from "../../src/backup/archive/archive-reader.ts";
 import { stateFile } from "../../src/backup/history/state-file.ts";
 import { openLocation } from "../../src/buckets/open-location.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
+import type { ObjectStore } from "../../src/ports/object-store.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 import { reasonOf } from "./take-backup.ts";
+
+/** An idle cluster records a moment within this time. */
+const RECORDED_WITHIN_MS = 7_000;
+const RETRY_MS = 1_000;
 
 export interface ArchivedBackup {
   readonly clusterId: string;
@@ -25,7 +35,7 @@ export async function openArchivedBackup(
   const failed = (cause: unknown) =>
     new CommandFailed(`cannot restore from ${location}: ${reasonOf(cause)}`, { cause });
   try {
-    const state = await findArchivedState(openLocation(location, endpoint, keys?.keys ?? []), atMs);
+    const state = await findWhenRecorded(openLocation(location, endpoint, keys?.keys ?? []), atMs);
     if (state === null) throw new Error("it holds no backup");
     const { history, point, damages } = state;
     async function* bytes(): AsyncGenerator<Uint8Array> {
@@ -45,5 +55,18 @@ export async function openArchivedBackup(
     };
   } catch (cause) {
     throw failed(cause);
+  }
+}
+
+/** Waits if `atMs` is so recent that a running cluster may still record it. */
+async function findWhenRecorded(store: ObjectStore, atMs: number): Promise<ArchivedState | null> {
+  for (;;) {
+    const isRecent = Math.abs(Date.now() - atMs) < RECORDED_WITHIN_MS;
+    try {
+      return await findArchivedState(store, atMs);
+    } catch (error) {
+      if (!(error instanceof TimeNotRecorded && isRecent)) throw error;
+    }
+    await delay(RETRY_MS);
   }
 }

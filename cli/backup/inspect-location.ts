@@ -36,20 +36,30 @@ export async function inspectLocation(
 ): Promise<number> {
   const isJson = given.flags.json !== undefined;
   const screen = new ProgressScreen(stdout, isJson);
-  const { chains, lost } = await read(location, verifies, given, screen).catch((cause: unknown) => {
+  const {
+    chains,
+    holes: gaps,
+    lost,
+  } = await read(location, verifies, given, screen).catch((cause: unknown) => {
     throw new CommandFailed(`cannot read ${location}: ${reasonOf(cause)}`, { cause });
   });
-  const backups = chains.map(plainOf);
+  const backups = chains.flatMap(rowsOf);
+  const holes = gaps.map(([fromMs, toMs]) => ({ from: timeText(fromMs), to: timeText(toMs) }));
   const complete = chains.filter(({ state }) => state !== "incomplete").length;
   const empty = complete === 0 ? `${location} holds no backup` : null;
   const problems = [...chains.map(({ problem }) => problem), lost ?? empty].filter((text) => text !== null);
   const valid = problems.length === 0;
   if (isJson)
-    screen.document(JSON.stringify({ location, ...(verifies ? { valid } : {}), backups, problems }, null, 2));
+    screen.document(
+      JSON.stringify({ location, ...(verifies ? { valid } : {}), backups, holes, problems }, null, 2),
+    );
   const rows = backups.map(({ generation, clusterId, from, to, objects, bytes, state }) =>
     [generation, clusterId, from ?? "-", to ?? "-", objects, bytesText(bytes), state].map(String),
   );
   if (rows.length > 0) screen.print(textTable(COLUMNS, rows, colours.dim));
+  screen.print(
+    holes.map(({ from, to }) => colours.yellow(`hole: no time between ${from} and ${to} can be restored`)),
+  );
   if (verifies && !valid) throw new CommandFailed(problems.join("\n"));
   if (verifies) screen.print([`${location} is valid: ${counted(complete, "backup")} can be restored`]);
   else if (!valid) screen.print(problems.map((problem) => colours.yellow(`warning: ${problem}`)));
@@ -90,14 +100,20 @@ async function read(
   }
 }
 
-function plainOf({ chain, fromMs, toMs, ...rest }: ChainSummary) {
-  const time = (ms: number | null): string | null => (ms === null ? null : new Date(ms).toISOString());
-  return {
+/** One row for each restorable span, so that no row includes a hole. The first has the chain's size. */
+function rowsOf({ chain, spans, objects, bytes, ...rest }: ChainSummary) {
+  return (spans.length === 0 ? [null] : spans).map((span, at) => ({
     name: chain.name,
     generation: chain.generation,
     clusterId: chain.cluster,
-    from: time(fromMs),
-    to: time(toMs),
+    from: span && timeText(span[0]),
+    to: span && timeText(span[1]),
+    objects: at === 0 ? objects : 0,
+    bytes: at === 0 ? bytes : 0,
     ...rest,
-  };
+  }));
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString();
 }

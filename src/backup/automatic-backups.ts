@@ -183,9 +183,17 @@ export class AutomaticBackups {
       else if (store !== null) this.#retryLater(what, "it needs cluster version 3; run 'crema upgrade'");
       return;
     }
-    const work = restores
-      ? new FoundingRestore(node, store)
-      : new Archiver({ node, store, term, asOfMs: this.#known.asOfMs, onFailure: () => this.failures++ });
+    const { backupTo } = this.#stores;
+    const work =
+      restores || backupTo === null
+        ? new FoundingRestore(node, store)
+        : new Archiver({
+            node,
+            store: backupTo,
+            term,
+            asOfMs: this.#known.asOfMs,
+            onFailure: () => this.failures++,
+          });
     const task = { term, work };
     const startedAtMs = node.clock.nowMs();
     this.#task = task;

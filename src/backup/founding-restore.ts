@@ -1,12 +1,14 @@
 /** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0013-backups.md */
 import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { repairChange, repairStateOf } from "../cluster/settings/repair-state.ts";
-import { PENDING } from "../cluster/settings/restore-state.ts";
-import { entriesOf } from "../cluster/settings/shared-settings.ts";
+import { PENDING, RESTORED_AT, restoreSetting } from "../cluster/settings/restore-state.ts";
+import { entriesOf, type SettingChange } from "../cluster/settings/shared-settings.ts";
 import { isSplitting, mayDouble } from "../cluster/split-commands.ts";
+import type { KeyedRecord } from "../eventual/replica.ts";
 import type { ObjectStore } from "../ports/object-store.ts";
 import type { ArchivedState } from "./archive/archive-reader.ts";
 import { findChosenState } from "./archive/chosen-state.ts";
+import { hasEndedSince, isSameLocation } from "./archive/predecessor.ts";
 import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
 import { Attempt, COMPLETED } from "./restore/attempt.ts";
 import { FencedShards, nextLimit } from "./restore/fenced-shards.ts";
@@ -18,11 +20,20 @@ export interface FoundingNode extends RestoringNode {
   readonly splitFor: SplitFor;
 }
 
+interface Loaded {
+  /** For the log. */
+  readonly summary: string;
+  /** Not restored yet. */
+  readonly eventual: (readonly KeyedRecord[])[];
+}
+
 export class FoundingRestore {
   readonly #node: FoundingNode;
   readonly #store: ObjectStore;
   readonly #attempt: Attempt;
   #limit = 0;
+  /** The settings of the state that this attempt has loaded last. */
+  #settings: readonly SettingChange[] = [];
 
   constructor(node: FoundingNode, store: ObjectStore) {
     this.#node = node;
@@ -32,7 +43,20 @@ export class FoundingRestore {
 
   /** Resolves when the cluster serves. */
   async run(): Promise<void> {
-    const { log, control, events } = this.#node;
+    while (!(await this.#restore()))
+      this.#node.log(
+        "info",
+        "the previous cluster has stopped during the restore, so its last backup is restored",
+      );
+  }
+
+  close(): void {
+    this.#attempt.isClosed = true;
+  }
+
+  /** Returns false if the state that it has loaded is outdated. */
+  async #restore(): Promise<boolean> {
+    const { log, control, events, clock } = this.#node;
     const state = await findChosenState(this.#store, this.#node.options, () => this.#attempt.pause());
     if (state === null) {
       await this.#attempt.change(({ restore }) => {
@@ -41,15 +65,21 @@ export class FoundingRestore {
       });
       log("warn", "the restore location holds no backup; the cluster starts empty");
       if (control.clusterId !== null) events.emit({ type: "cold-start", clusterId: control.clusterId });
-      return;
+      return true;
     }
     const { point, damages, succession } = state;
     const what = `the state of cluster ${point.clusterId} as of ${new Date(point.asOfMs).toISOString()}`;
     for (const damage of damages) log("error", `${damage}; restoring the last complete state before it`);
     log("info", `restoring ${what}`);
     const repair = repairStateOf(control.map?.shared);
-    let summary: string | null = null;
-    while (summary === null) summary = await this.#load(state);
+    let loaded: Loaded | null = null;
+    while (loaded === null) loaded = await this.#load(state);
+    if (await this.#isOutdated(state)) return false;
+    // A second load would not remove these, so they come last.
+    for (const records of loaded.eventual) {
+      await this.#attempt.pause();
+      await restoreEventual(this.#node, records);
+    }
     await this.#attempt.change((settings) => {
       if (settings.restore.get(PENDING) !== String(this.#limit))
         throw new Error("another node has taken the restore over");
@@ -61,17 +91,22 @@ export class FoundingRestore {
           ? []
           : [repairChange(settings, { ...repair, closed: new Map(), recovered: new Set() })]),
         ...succession,
+        restoreSetting(RESTORED_AT, Math.floor(clock.wallMs())),
       ];
     });
-    log("info", `restored ${what}: ${summary}`);
+    log("info", `restored ${what}: ${loaded.summary}`);
+    return true;
   }
 
-  close(): void {
-    this.#attempt.isClosed = true;
+  /** Only a cluster that is to continue the location has a predecessor to wait for. */
+  async #isOutdated({ mark }: ArchivedState): Promise<boolean> {
+    const { restoreFrom, backupTo } = this.#node.options;
+    if (!isSameLocation(restoreFrom, backupTo)) return false;
+    return hasEndedSince(this.#store, mark, (ms) => this.#attempt.pause(ms));
   }
 
-  /** Resolves with a summary for the log; with null if the shards have split meanwhile, so that keys may be missing. */
-  async #load(state: ArchivedState): Promise<string | null> {
+  /** Resolves with null if the shards have split meanwhile, so that keys may be missing. */
+  async #load(state: ArchivedState): Promise<Loaded | null> {
     const { control, router, splitFor } = this.#node;
     const isUnsettled = (map: ClusterMap): boolean =>
       map.split?.isDoubling === true || (isSplitting(map) && mayDouble(map));
@@ -81,10 +116,11 @@ export class FoundingRestore {
     const load = new StateLoad(shards, state, splitFor);
     try {
       await shards.begin(state.point.asOfMs);
-      const summary = await load.run((records) => restoreEventual(this.#node, records));
+      const eventual: Loaded["eventual"] = [];
+      const summary = await load.run(async (records) => void eventual.push(records));
       await shards.replaceLibraries(load.libraries);
       await shards.end();
-      return control.map?.shardCount === shards.ids.size ? summary : null;
+      return control.map?.shardCount === shards.ids.size ? { summary, eventual } : null;
     } catch (error) {
       if (error instanceof ShardsChanged) return null;
       throw error;
@@ -98,11 +134,20 @@ export class FoundingRestore {
       const reserved = settings.restore.get(PENDING);
       if (reserved === undefined) throw new Error("another node has completed the restore");
       this.#limit = nextLimit(Number(reserved), floor);
-      const present = new Set(entriesOf(settings).map(({ kind, name }) => `${kind} ${name}`));
+      const present = new Map(entriesOf(settings).map((entry) => [idOf(entry), entry.value]));
+      const wanted = new Set(point.settings.map(idOf));
+      const outdated = this.#settings.filter((entry) => present.get(idOf(entry)) === entry.value);
+      for (const entry of outdated) present.delete(idOf(entry));
       return [
-        ...point.settings.filter(({ kind, name }) => !present.has(`${kind} ${name}`)),
+        ...outdated.filter((entry) => !wanted.has(idOf(entry))).map((entry) => ({ ...entry, value: null })),
+        ...point.settings.filter((entry) => !present.has(idOf(entry))),
         { kind: "restore", name: PENDING, value: String(this.#limit) },
       ];
     });
+    this.#settings = point.settings;
   }
+}
+
+function idOf({ kind, name }: SettingChange): string {
+  return `${kind} ${name}`;
 }

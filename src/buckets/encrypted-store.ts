@@ -39,7 +39,7 @@ export function encryptedStore(store: ObjectStore, keys: readonly Buffer[]): Obj
       return decryptObject(name, bytes, accepts === "current-key" ? keys.slice(0, 1) : keys);
     },
     describe: (folder) => store.describe(folder),
-    list: (folder) => store.list(folder),
+    list: (folder, after) => store.list(folder, after),
     delete: (folder, names) => store.delete(folder, names),
   };
 }

@@ -5,11 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
+import type { Spool } from "../ports/object-store.ts";
 import { decryptObject, encryptObject } from "./encrypted-store.ts";
 
 const MEMORY_BYTES_MAX = 32 * 1024 * 1024;
 
-export class HistorySpool {
+export class HistorySpool implements Spool {
   readonly #memoryBytesMax: number;
   readonly #key = randomBytes(32);
   /** A frame, or its length in the file. */
@@ -40,13 +41,17 @@ export class HistorySpool {
 
   /** One item per turn of the event loop. */
   async *read(): AsyncGenerator<HistoryItem> {
+    for await (const frame of this.pieces()) yield decodeItem(frame);
+  }
+
+  async *pieces(): AsyncGenerator<Uint8Array> {
     let offset = 0;
     for (const frame of this.#frames) {
       if (typeof frame === "number") {
         const { buffer } = await (this.#file as FileHandle).read(Buffer.alloc(frame), 0, frame, offset);
         offset += frame;
-        yield decodeItem(decryptObject("the temporary file", buffer, [this.#key]));
-      } else yield decodeItem(await nextTurn(frame));
+        yield decryptObject("the temporary file", buffer, [this.#key]);
+      } else yield await nextTurn(frame);
     }
   }
 

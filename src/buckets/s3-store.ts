@@ -101,13 +101,20 @@ export function s3Store(
     return true;
   }
 
-  async function listing(folder: string) {
+  async function listing(folder: string, after?: string) {
     const Prefix = `${prefix}${folder}/`;
+    const StartAfter = after && Prefix + after;
     const objects = new Map<string, ObjectInfo>();
     const folders: string[] = [];
     let ContinuationToken: string | undefined;
     do {
-      const command = new sdk.ListObjectsV2Command({ Bucket, Prefix, Delimiter: "/", ContinuationToken });
+      const command = new sdk.ListObjectsV2Command({
+        Bucket,
+        Prefix,
+        Delimiter: "/",
+        ContinuationToken,
+        StartAfter,
+      });
       const page = await request(folder, async ({ client }, options) => {
         const answer = await client.send(command, options);
         // Any web server can answer with status 200, which must not pass for an empty bucket.
@@ -140,8 +147,8 @@ export function s3Store(
       if (stored === "archived") throw new ObjectArchived(`s3://${Bucket}/${prefix}${name}`);
       return stored === "missing" ? null : stored;
     },
-    async list(folder) {
-      const { objects, folders } = await listing(folder);
+    async list(folder, after) {
+      const { objects, folders } = await listing(folder, after);
       return [...objects.keys(), ...folders];
     },
     describe: async (folder) => (await listing(folder)).objects,

@@ -9,8 +9,8 @@ export interface ObjectStore {
    * that it writes with.
    */
   get(name: string, accepts?: "current-key"): Promise<Uint8Array | null>;
-  /** The objects and folders directly in `folder`, by their last part, in any order. It reflects every completed change. */
-  list(folder: string): Promise<readonly string[]>;
+  /** The objects and folders directly in `folder`, by their last part, in any order. It reflects every completed change. Names that sort before `after` may be left out. */
+  list(folder: string, after?: string): Promise<readonly string[]>;
   /** As {@link list}, for the objects only. */
   describe(folder: string): Promise<ReadonlyMap<string, ObjectInfo>>;
   /** Removes objects of one folder. Missing ones are ignored. */
@@ -25,8 +25,21 @@ export interface ObjectInfo {
   readonly mayBeArchived?: boolean;
 }
 
+/** Temporary storage for more bytes than memory should hold. */
+export interface Spool {
+  add(bytes: Uint8Array): Promise<void>;
+  /** What was added, in the same pieces. */
+  pieces(): AsyncIterable<Uint8Array>;
+  close(): Promise<void>;
+}
+
+export interface BackupTarget extends ObjectStore {
+  /** For a full backup that has to be read faster than the store takes it. */
+  openSpool(): Spool;
+}
+
 /** The locations of `--backup-to` and `--restore-from`; null where the option is not set. */
 export interface BackupStores {
-  readonly backupTo: ObjectStore | null;
+  readonly backupTo: BackupTarget | null;
   readonly restoreFrom: ObjectStore | null;
 }

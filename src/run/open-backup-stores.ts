@@ -23,7 +23,12 @@ export async function openBackupStores(
   const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);
   const open = (location: string) =>
     location === "" ? null : resources.add(openLocation(location, backupEndpoint, keys));
-  return { backupTo: open(backupTo), restoreFrom: open(restoreFrom) };
+  const { HistorySpool } = await import("../buckets/history-spool.ts");
+  const target = open(backupTo);
+  return {
+    backupTo: target && { ...target, openSpool: () => new HistorySpool() },
+    restoreFrom: open(restoreFrom),
+  };
 }
 
 async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> {

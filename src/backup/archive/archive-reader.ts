@@ -1,37 +1,40 @@
 /** Finds the state to restore in a backup location. */
 
-import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { FrameSplitter } from "../../wire/changes/change-frame.ts";
-import { WireError } from "../../wire/wire-error.ts";
-import { decodeItem, type HistoryItem } from "../history/history-item.ts";
 import {
   findRestorePoint,
   type History,
   HistoryDamage,
   type RestorePoint,
 } from "../history/restore-point.ts";
+import { type ChainRecord, chainRecords } from "./chain-records.ts";
 import { type LocationView, markOf, successionOf, viewLocation } from "./claims.ts";
-import { CHAINS, type Chain, type ChainPath, folderOf, listPath, type Segment } from "./layout.ts";
+import { CHAINS, type Chain, folderOf } from "./layout.ts";
+import { describeChain, historyOf } from "./segments.ts";
 
 export interface ArchivedState {
   readonly history: History;
   readonly point: RestorePoint;
   /** The cluster whose history is the latest in the location. */
   readonly owner: string;
+  /** Of the location before the state was read. @see markOf */
+  readonly mark: string;
   /** The settings that make a cluster that has restored this state the successor of `owner`. */
   readonly succession: readonly SettingChange[];
   /** Missing or damaged objects, because of which the state is older than it should be. */
   readonly damages: readonly string[];
 }
 
-/** Segments that are fetched ahead. Most hold one second of changes, so latency dominates. */
-const READ_AHEAD = 8;
+/** The requested time lies in a hole of the history, or after its end. */
+export class TimeNotRecorded extends RangeError {}
+
+/** A chain overlaps only with its neighbours, so a time is in one of the last two that began before it. */
+const OVERLAPPING_CHAINS = 2;
 
 /**
- * The last complete state up to `atMs`; null if no backup was ever completed. Rejects if the store fails or no backup is usable.
- * `pause` is awaited before each item, so that a node can go on with its other work. `generation`: 0 for any.
+ * The state at `atMs`, or the latest complete one; null if no backup was ever completed. Rejects if the store fails, no backup is usable,
+ * or with {@link TimeNotRecorded}. `pause` is awaited before each item, so that a node can go on with its other work. `generation`: 0 for any.
  */
 export async function findArchivedState(
   store: ObjectStore,
@@ -39,61 +42,18 @@ export async function findArchivedState(
   pause: () => Promise<void> = async () => {},
   generation = 0,
 ): Promise<ArchivedState | null> {
-  const view = await viewLocation(store);
-  const mark = await markOf(store, view);
-  const isLatest = atMs === Number.POSITIVE_INFINITY;
-  const isChosen = (chain: Chain): boolean => generation === 0 || chain.generation === generation;
-  const heads = view.heads.filter(({ chain }) => isChosen(chain));
-  const latest = heads.at(-1);
-  // These are usually incomplete, but their head may also have been lost.
-  const unannounced = view.chains
-    .filter((chain) => isChosen(chain) && chain.name > (latest?.name ?? ""))
-    .reverse();
-  const announced = heads.filter(({ timeMs }) => timeMs <= atMs).reverse();
-  // A clock that was set back gives a later chain an earlier time.
-  if (!isLatest) announced.sort((one, other) => other.timeMs - one.timeMs);
-  const chains = new Map(
-    [...unannounced, ...announced.map(({ chain }) => chain)].map((each) => [each.name, each]),
-  );
-  const lost = isLatest && generation === 0 ? lostChain(view) : null;
-  const damages = lost === null ? [] : [lost];
-  for (const chain of chains.values()) {
-    const listed = await listPath(store, chain);
-    const history = () => readPath(store, chain, listed.path, missingIn(view, chain, listed), pause);
-    const { point, damage } = await findRestorePoint(history, atMs);
-    // A full backup that was given up is no damage.
-    if (point === null && !wasCompleted(view, chain) && (latest !== undefined || view.claim !== null))
-      continue;
-    if (damage !== null) damages.push(damage.message);
-    else if (point === null && !unannounced.includes(chain) && isLatest)
-      damages.push(`the end of the full backup in ${folderOf(chain)} is missing`);
-    if (point === null) continue;
-    const owner = view.heads.at(-1)?.chain.cluster ?? chain.cluster;
-    return { history, point, damages, owner, succession: successionOf(view, mark, owner) };
+  const search = async (scope: "all" | "recent"): Promise<Search> => {
+    const view = await viewLocation(store, scope);
+    return new Search(store, view, await markOf(store, view), generation, pause);
+  };
+  if (Number.isFinite(atMs)) return (await search("all")).at(atMs);
+  if (generation !== 0) return (await search("all")).latest();
+  try {
+    return await (await search("recent")).latest();
+  } catch (error) {
+    if (!(error instanceof HistoryDamage)) throw error;
+    return (await search("all")).latest();
   }
-  if (damages.length > 0) throw new HistoryDamage(`no backup is complete: ${damages.join("; ")}`);
-  if (latest === undefined && generation === 0) return null;
-  if (latest === undefined)
-    throw new RangeError(`there is no backup of generation ${generation}; see 'crema backup list'`);
-  const oldestMs = heads.reduce((oldest, { timeMs }) => Math.min(oldest, timeMs), latest.timeMs);
-  throw new RangeError(
-    `no backup is that old: the oldest was completed at ${new Date(oldestMs).toISOString()}`,
-  );
-}
-
-/** Whether a head or the claim records that the full backup of `chain` was stored. */
-export function wasCompleted({ heads, claim }: LocationView, { name }: Chain): boolean {
-  return claim?.tail?.chain === name || heads.some(({ chain }) => chain.name === name);
-}
-
-/** Describes the first missing segment of `chain`, including a last one that only the claim records. */
-export function missingIn(
-  { claim }: LocationView,
-  chain: Chain,
-  { path, missing }: ChainPath,
-): string | null {
-  const isShort = claim?.tail?.chain === chain.name && path.length <= claim.tail.sequence;
-  return missing ?? (isShort ? `the end of ${folderOf(chain)} is missing` : null);
 }
 
 /** Describes the latest chain if nothing is left of it. */
@@ -103,67 +63,114 @@ export function lostChain({ claim, heads, chains }: LocationView): string | null
   return isLost ? `${CHAINS}/${name} is missing` : null;
 }
 
-/** The last batch in `path` that `isWanted`. Rejects with {@link HistoryDamage}, also if there is none. */
-export async function lastBatch(
-  store: ObjectStore,
-  chain: Chain,
-  path: readonly Segment[],
-  isWanted: (batch: StreamBatch) => boolean = () => true,
-): Promise<StreamBatch> {
-  for (const segment of [...path].reverse()) {
-    const name = `${folderOf(chain)}/${segment.name}`;
-    let found: StreamBatch | null = null;
-    for (const item of itemsOf(name, await store.get(name)))
-      if (item.type === "batch" && isWanted(item.batch)) found = item.batch;
-    if (found !== null) return found;
-  }
-  throw new HistoryDamage(`the end of the full backup in ${folderOf(chain)} is missing`);
-}
+class Search {
+  readonly #store: ObjectStore;
+  readonly #view: LocationView;
+  readonly #mark: string;
+  readonly #generation: number;
+  readonly #pause: () => Promise<void>;
+  readonly #recordOf: (chain: Chain) => Promise<ChainRecord>;
+  /** Of the chosen generation. */
+  readonly #heads: LocationView["heads"];
+  /** Latest first. These are usually incomplete, but their head may also have been lost. */
+  readonly #unannounced: readonly Chain[];
+  readonly #damages: string[] = [];
 
-/** The history in `path`, which ends with {@link HistoryDamage} if something is `missing` after it. */
-export async function* readPath(
-  store: ObjectStore,
-  chain: Chain,
-  path: readonly Segment[],
-  missing: string | null,
-  pause: () => Promise<void>,
-): AsyncGenerator<HistoryItem> {
-  const names = path.map(({ name }) => `${folderOf(chain)}/${name}`);
-  for (let at = 0; at < names.length; at += READ_AHEAD) {
-    const group = names.slice(at, at + READ_AHEAD);
-    const results = await Promise.allSettled(group.map((name) => store.get(name)));
-    for (const [index, result] of results.entries()) {
-      if (result.status === "rejected") throw result.reason;
-      for (const item of itemsOf(group[index] as string, result.value)) {
-        await pause();
-        yield item;
-      }
+  constructor(
+    store: ObjectStore,
+    view: LocationView,
+    mark: string,
+    generation: number,
+    pause: () => Promise<void>,
+  ) {
+    const isChosen = (chain: Chain): boolean => generation === 0 || chain.generation === generation;
+    this.#store = store;
+    this.#view = view;
+    this.#mark = mark;
+    this.#generation = generation;
+    this.#pause = pause;
+    this.#recordOf = chainRecords(store, view);
+    this.#heads = view.heads.filter(({ chain }) => isChosen(chain));
+    const latest = this.#heads.at(-1)?.name ?? "";
+    this.#unannounced = view.chains.filter((chain) => isChosen(chain) && chain.name > latest).reverse();
+  }
+
+  async latest(): Promise<ArchivedState | null> {
+    const lost = this.#generation === 0 ? lostChain(this.#view) : null;
+    if (lost !== null) this.#damages.push(lost);
+    for (const chain of this.#chainsOf([...this.#heads].reverse())) {
+      const { history, point } = await this.#scan(chain, Number.POSITIVE_INFINITY);
+      if (point !== null) return this.#state(chain, history, point, this.#damages);
     }
+    return this.#nothing();
   }
-  if (missing !== null) throw new HistoryDamage(missing);
+
+  async at(atMs: number): Promise<ArchivedState | null> {
+    const heads = this.#heads.filter(({ timeMs }) => timeMs <= atMs).reverse();
+    // A clock that was set back gives a later chain an earlier time.
+    heads.sort((one, other) => other.timeMs - one.timeMs);
+    const endsMs: number[] = [];
+    for (const chain of this.#chainsOf(heads)) {
+      const { history, point, spans, isFinal } = await this.#scan(chain, atMs);
+      if (point === null) continue;
+      if (isFinal || spans.some(([fromMs, toMs]) => fromMs <= atMs && atMs <= toMs))
+        return this.#state(chain, history, point, []);
+      endsMs.push(spans.findLast(([, toMs]) => toMs < atMs)?.[1] ?? 0);
+      if (endsMs.length === OVERLAPPING_CHAINS + this.#unannounced.length) break;
+    }
+    if (endsMs.length === 0) return this.#nothing();
+    const endMs = Math.max(...endsMs);
+    const before = endMs === 0 ? [] : [`the last restorable time before it is ${timeText(endMs)}`];
+    const reasons = [`${timeText(atMs)} lies in a hole of the backups, or after their end`, ...before];
+    throw new TimeNotRecorded([...reasons, ...this.#damages, "see 'crema backup list'"].join("; "));
+  }
+
+  #chainsOf(heads: LocationView["heads"]): Iterable<Chain> {
+    const all = [...this.#unannounced, ...heads.map(({ chain }) => chain)];
+    return new Map(all.map((chain) => [chain.name, chain])).values();
+  }
+
+  /** Reads `chain` up to `atMs`, and notes its damage. */
+  async #scan(chain: Chain, atMs: number) {
+    const [listing, record] = await Promise.all([describeChain(this.#store, chain), this.#recordOf(chain)]);
+    const history = historyOf(this.#store, listing, record.missing(listing), this.#pause);
+    const { point, damage, timeline, isReadWhole } = await findRestorePoint(history, atMs);
+    // A full backup that was given up is no damage.
+    const isGivenUp =
+      point === null && !record.isCompleted && (this.#heads.length > 0 || this.#view.claim !== null);
+    if (damage !== null && !isGivenUp) this.#damages.push(damage.message);
+    else if (point === null && !this.#unannounced.includes(chain) && !Number.isFinite(atMs))
+      this.#damages.push(`the end of the full backup in ${folderOf(chain)} is missing`);
+    const length = isReadWhole ? listing.path.length : null;
+    return {
+      history,
+      point,
+      spans: record.spans(timeline, length),
+      isFinal: record.isFinalAt(timeline, length),
+    };
+  }
+
+  #state(chain: Chain, history: History, point: RestorePoint, damages: readonly string[]): ArchivedState {
+    const owner = this.#view.heads.at(-1)?.chain.cluster ?? chain.cluster;
+    const mark = this.#mark;
+    return { history, point, damages, owner, mark, succession: successionOf(this.#view, mark, owner) };
+  }
+
+  /** No chain has a state. */
+  #nothing(): null {
+    if (this.#damages.length > 0)
+      throw new HistoryDamage(`no backup is complete: ${this.#damages.join("; ")}`);
+    if (this.#heads.length === 0 && this.#generation === 0) return null;
+    if (this.#heads.length === 0)
+      throw new RangeError(`there is no backup of generation ${this.#generation}; see 'crema backup list'`);
+    const oldestMs = this.#heads.reduce(
+      (oldest, { timeMs }) => Math.min(oldest, timeMs),
+      Number.POSITIVE_INFINITY,
+    );
+    throw new RangeError(`no backup is that old: the oldest was taken at ${timeText(oldestMs)}`);
+  }
 }
 
-/** The items of the segment `name`. Throws {@link HistoryDamage}. */
-export function itemsOf(name: string, bytes: Uint8Array | null): Generator<HistoryItem, void> {
-  return framesOf(name, bytes, decodeItem);
-}
-
-/** As {@link itemsOf}, with another way to `read` a frame. */
-export function* framesOf<Item>(
-  name: string,
-  bytes: Uint8Array | null,
-  read: (frame: Uint8Array) => Item,
-): Generator<Item, void> {
-  if (bytes === null) throw new HistoryDamage(`${name} is missing`);
-  try {
-    const frames = new FrameSplitter().push(bytes);
-    const last = frames.pop();
-    const end = last === undefined ? null : decodeItem(last);
-    if (end?.type !== "end") throw new HistoryDamage(`${name} is truncated`);
-    if (end.name !== name) throw new HistoryDamage(`${name} holds the contents of ${end.name}`);
-    for (const frame of frames) yield read(frame);
-  } catch (cause) {
-    if (!(cause instanceof WireError)) throw cause;
-    throw new HistoryDamage(`${name} is damaged: ${cause.message}`, { cause });
-  }
+function timeText(ms: number): string {
+  return new Date(ms).toISOString();
 }

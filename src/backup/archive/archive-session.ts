@@ -4,18 +4,18 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
-import type { BackupNode } from "../cut.ts";
 import { encodeItem } from "../history/history-item.ts";
-import { CLOCK_SKEW_MS, HistoryDamage } from "../history/restore-point.ts";
+import { HistoryDamage } from "../history/restore-point.ts";
+import { CLOCK_SKEW_MS } from "../history/timeline.ts";
 import type { BackupHealth } from "./backup-health.ts";
 import { type ChainCheck, ChainDamage } from "./chain-check.ts";
-import { ChainWriter } from "./chain-writer.ts";
+import { ChainWriter, type WriterDeps } from "./chain-writer.ts";
 import type { Claim } from "./claims.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, chainOf, HEADS, type Head, headOf, listHeads } from "./layout.ts";
 import { ObjectArchived } from "./object-archived.ts";
 import { Deposed, type Ownership } from "./ownership.ts";
+import { type DataCost, SMALL_MS } from "./restore-cost.ts";
 import { deleteChain } from "./retention.ts";
 import { LocationRefused } from "./succession.ts";
 
@@ -27,21 +27,28 @@ export interface FullBackups {
   takeOvers: number;
   /** The latest chain must not be continued. */
   isChainBroken: boolean;
+  /** Requested or not. */
+  written: number;
 }
 
 /** All of these outlive the session. */
-export interface SessionDeps {
-  readonly node: BackupNode;
-  readonly store: ObjectStore;
+export interface SessionDeps extends WriterDeps {
+  readonly dataCost: DataCost;
   readonly ownership: Ownership;
   readonly check: ChainCheck;
   readonly health: BackupHealth;
   readonly fulls: FullBackups;
 }
 
-const HEARTBEAT_MS = 2_000;
+/** A heartbeat is a billed upload. When idle, it comes just often enough to hold the lease if one of them fails. */
+const HEARTBEAT_MS = Object.freeze({ busy: 2_000, idle: 5_000 });
 /** The pause between two checks grows with the chain, since each lists all of it. */
-const CHECK_MS = Object.freeze({ min: 3_000, perSegment: 10 });
+const CHECK_MS = Object.freeze({ min: 3_000, perSegment: 10, idle: 30_000 });
+const MEASURE_MS = 500;
+/** A busy writer has fallen behind if it is late by this much, beyond its interval and the time of a full backup. */
+const BEHIND_MS = 5_000;
+/** Each segment records the holes of its chain, so their number is limited. */
+const SPANS_MAX = 8;
 /** For reading segments back: in a periodic check, and in one that something waits for. */
 const READ_BACK_MS = Object.freeze({ periodic: 10_000, urgent: 1_000 });
 const FULL_RETRY_MS = 60_000;
@@ -52,6 +59,8 @@ export class ArchiveSession {
   #current: { readonly writer: ChainWriter; readonly head: Head } | null = null;
   readonly #writers = new Set<ChainWriter>();
   #fullDueAtMs = Number.NEGATIVE_INFINITY;
+  /** A restore of this chain would take much longer than one of a full backup. */
+  #outgrown: ChainWriter | null = null;
   #failure: unknown = null;
 
   constructor(deps: SessionDeps) {
@@ -62,26 +71,23 @@ export class ArchiveSession {
   async run(): Promise<never> {
     const { node, ownership, fulls } = this.#deps;
     const claim = await this.#claim();
-    void this.#repeat(
-      "renewing the claim",
-      () => HEARTBEAT_MS,
-      () => ownership.renew(),
-    );
-    void this.#repeat(
-      "checking the backup",
-      () => Math.max(CHECK_MS.min, CHECK_MS.perSegment * (this.#current?.writer.length ?? 0)),
-      () => this.#check(READ_BACK_MS.periodic),
-    );
-    if (fulls.isChainBroken || !(await this.#resume(claim))) await this.#writeFull(claim);
-    for (let tried = fulls.completed; ; ) {
-      const isScheduled = (): boolean =>
-        node.clock.nowMs() >= this.#fullDueAtMs || this.#current?.writer.hasClockStepped === true;
+    this.#keepRenewing();
+    this.#keepChecking();
+    this.#keepMeasuring();
+    if (fulls.isChainBroken || !(await this.#resume(claim))) await this.#writeFull(claim, false);
+    for (let tried = fulls.completed, hasFailed = false; ; ) {
       const isDue = (): boolean =>
-        this.#current === null || fulls.requested > tried || (isScheduled() && !node.lifecycle.isEnding);
+        this.#current === null ||
+        fulls.requested > tried ||
+        this.#isBehind(this.#current.writer) ||
+        (this.#isReplaceable(this.#current.writer) && !node.lifecycle.isEnding);
       await this.#until(isDue, Number.POSITIVE_INFINITY);
       tried = fulls.requested;
+      // The next attempt does without a spool, in case that has failed.
+      const spools: boolean = !hasFailed && this.#current !== null && this.#isBehind(this.#current.writer);
       await ownership.confirm();
-      if (await this.#writeFull(await this.#claim())) continue;
+      hasFailed = !(await this.#writeFull(await this.#claim(), spools));
+      if (!hasFailed) continue;
       const retryMs = Math.min(FULL_RETRY_MS, node.options.backupFullIntervalMs);
       await this.#until(() => this.#current === null || fulls.requested > tried, retryMs);
       this.#fullDueAtMs = node.clock.nowMs();
@@ -93,7 +99,7 @@ export class ArchiveSession {
     const writer = this.#current?.writer;
     if (writer === undefined || writer.asOfMs === null) return;
     this.#deps.health.stored(writer.asOfMs);
-    this.#deps.ownership.tail = { chain: writer.chain.name, sequence: writer.length - 1 };
+    this.#deps.ownership.tail = writer.tail;
   }
 
   /** Stores `records` and every write acknowledged so far, and checks the chain. Returns whether a restore would find them. */
@@ -112,6 +118,74 @@ export class ArchiveSession {
     for (const writer of this.#writers) this.#retire(writer);
   }
 
+  #isReplaceable(writer: ChainWriter): boolean {
+    return (
+      this.#deps.node.clock.nowMs() >= this.#fullDueAtMs ||
+      writer === this.#outgrown ||
+      writer.hasClockStepped ||
+      !writer.hasProgress ||
+      writer.timeline.spans.length > SPANS_MAX
+    );
+  }
+
+  /** Whether changes arrive faster than the store takes them, so that a full backup would be up to date sooner. */
+  #isBehind({ isBusy, lagMs }: ChainWriter): boolean {
+    const { node, dataCost } = this.#deps;
+    return isBusy && lagMs > node.options.backupIntervalMs + BEHIND_MS + dataCost.ms;
+  }
+
+  #keepRenewing(): void {
+    const { node, ownership } = this.#deps;
+    let renewedAtMs = node.clock.nowMs();
+    void this.#repeat(
+      "renewing the claim",
+      (pausedMs) =>
+        pausedMs >= HEARTBEAT_MS.busy &&
+        (ownership.hasNewTail || node.clock.nowMs() - renewedAtMs >= HEARTBEAT_MS.idle),
+      async () => {
+        const startedAtMs = node.clock.nowMs();
+        await ownership.renew();
+        renewedAtMs = startedAtMs;
+      },
+    );
+  }
+
+  #keepChecking(): void {
+    const { ownership } = this.#deps;
+    let checked: { readonly writer: ChainWriter; readonly changes: number } | null = null;
+    const isDue = (pausedMs: number): boolean => {
+      const writer = this.#current?.writer;
+      if (writer === undefined) return false;
+      const isIdle =
+        checked?.writer === writer && checked.changes === writer.changes && !ownership.wasClaimLost;
+      return pausedMs >= Math.max(isIdle ? CHECK_MS.idle : CHECK_MS.min, CHECK_MS.perSegment * writer.length);
+    };
+    void this.#repeat("checking the backup", isDue, async () => {
+      const writer = this.#current?.writer;
+      const state = writer && { writer, changes: writer.changes };
+      checked = null;
+      if (await this.#check(READ_BACK_MS.periodic)) checked = state ?? null;
+    });
+  }
+
+  /** The data changes its size only by changes that some writer stores. */
+  #keepMeasuring(): void {
+    const { dataCost } = this.#deps;
+    const totalMs = (): number => [...this.#writers].reduce((sum, { costMs }) => sum + costMs, 0);
+    let measuredMs = 0;
+    void this.#repeat(
+      "measuring the data",
+      (pausedMs) => pausedMs >= MEASURE_MS && totalMs() > SMALL_MS && totalMs() !== measuredMs,
+      async () => {
+        const writer = this.#current?.writer;
+        const [costMs, sumMs] = [writer?.costMs ?? 0, totalMs()];
+        if (!(await dataCost.measure())) return;
+        measuredMs = writer === undefined ? 0 : sumMs;
+        this.#outgrown = dataCost.isOutgrownBy(costMs) ? (writer ?? null) : null;
+      },
+    );
+  }
+
   async #claim(): Promise<Claim> {
     const { ownership, fulls } = this.#deps;
     const view = await ownership.admission(
@@ -126,7 +200,7 @@ export class ArchiveSession {
   async #resume(claim: Claim): Promise<boolean> {
     const { node, store, fulls } = this.#deps;
     // Listed after the claim, so it has everything that the previous writer has reported as stored.
-    const heads = await listHeads(store);
+    const heads = await listHeads(store, claim.tail?.chain);
     const latest = heads.at(-1);
     if (latest?.chain.generation !== claim.generation) return false;
     const { chain } = latest;
@@ -143,7 +217,7 @@ export class ArchiveSession {
     const nowMs = node.clock.wallMs();
     await this.#announce(writer, nowMs);
     // A deposed writer may have announced another chain meanwhile, and then prunes this one.
-    const isAlone = (await listHeads(store)).at(-2)?.name === latest.name;
+    const isAlone = (await listHeads(store, chain.name)).at(-2)?.name === latest.name;
     const ageMs = nowMs - (heads.find((head) => head.chain.name === chain.name)?.timeMs ?? 0);
     if (isAlone && ageMs > -CLOCK_SKEW_MS)
       this.#fullDueAtMs = node.clock.nowMs() + node.options.backupFullIntervalMs - ageMs;
@@ -151,12 +225,13 @@ export class ArchiveSession {
   }
 
   /** The current chain goes on meanwhile. Returns false after a failure that has left it intact. */
-  async #writeFull(claim: Claim): Promise<boolean> {
-    const { node, store, check, health, fulls } = this.#deps;
+  async #writeFull(claim: Claim, spools: boolean): Promise<boolean> {
+    const { node, store, check, health, fulls, dataCost } = this.#deps;
     const { requested } = fulls;
     const writer = this.#newWriter(chainOf(claim.generation, claim.cluster, claim.writer), claim);
+    dataCost.fullBegins();
     try {
-      await writer.writeSnapshots();
+      await writer.writeSnapshots(spools);
     } catch (error) {
       this.#retire(writer);
       if (writer.length > 0)
@@ -168,14 +243,17 @@ export class ArchiveSession {
     // A restore prefers the new chain as soon as it is complete, so further progress of the old one must not be reported.
     const previous = this.#current?.writer;
     this.#current = null;
-    await writer.complete();
-    const completedAtMs = node.clock.wallMs();
-    // The old chain serves every moment before the new one.
-    await Promise.all([previous?.flush(), check.run(writer.chain, writer.length, 0)]);
-    if (previous !== undefined) this.#retire(previous);
-    await this.#announce(writer, completedAtMs);
+    if (previous !== undefined && this.#isBehind(previous)) this.#end(previous);
+    const timeMs = await writer.complete();
+    dataCost.fullCompleted(writer.dataCostMs);
+    await Promise.all([
+      previous && this.#overlap(previous, writer),
+      check.run(writer.chain, writer.length, 0),
+    ]);
+    await this.#announce(writer, timeMs);
     this.#fullDueAtMs = node.clock.nowMs() + node.options.backupFullIntervalMs;
     fulls.completed = requested;
+    fulls.written++;
     fulls.isChainBroken = false;
     health.succeeded("the full backup");
     this.report();
@@ -183,12 +261,30 @@ export class ArchiveSession {
     return true;
   }
 
+  /** Ends `previous` once it serves every moment before `next`. If it falls behind first, that leaves a hole. */
+  async #overlap(previous: ChainWriter, next: ChainWriter): Promise<void> {
+    const { node } = this.#deps;
+    // The clocks of other leaders may be ahead.
+    const aheadMs = next.timeline.eventMs - node.clock.wallMs();
+    if (aheadMs > 0 && aheadMs < CLOCK_SKEW_MS) await this.#until(() => false, aheadMs);
+    const isOver = (): boolean => previous.isClosed || this.#isBehind(previous);
+    await Promise.race([previous.flush(), node.waitFor(isOver, Number.POSITIVE_INFINITY)]);
+    this.#end(previous);
+  }
+
+  #end(writer: ChainWriter): void {
+    const { ownership } = this.#deps;
+    ownership.tail = writer.tail ?? ownership.tail;
+    this.#retire(writer);
+  }
+
+  /** The head also records where the previous chain ends. */
   async #announce(writer: ChainWriter, timeMs: number): Promise<void> {
-    const { store, ownership } = this.#deps;
+    const { uploads, ownership } = this.#deps;
     this.#throwIfEnded();
     const head = headOf(writer.chain, writer.name, timeMs);
     const name = `${HEADS}/${head.name}`;
-    await store.put(name, encodeItem({ type: "end", name }));
+    await uploads.put(name, encodeItem({ type: "end", name, note: JSON.stringify(ownership.tail) }));
     await ownership.confirm();
     this.#throwIfEnded();
     this.#current = { writer, head };
@@ -198,18 +294,20 @@ export class ArchiveSession {
     });
   }
 
-  async #check(budgetMs: number): Promise<void> {
+  /** Returns whether the current chain is intact and wholly read back. */
+  async #check(budgetMs: number): Promise<boolean> {
     const current = this.#current;
-    if (current === null) return;
+    if (current === null) return false;
     const { writer, head } = current;
     try {
-      const latest = (await listHeads(this.#deps.store)).at(-1)?.name ?? "";
+      const latest = (await listHeads(this.#deps.store, writer.chain.name)).at(-1)?.name ?? "";
       // A writer of release 0.3.0 takes no claim.
       if (latest > head.name) throw new Deposed();
       if (latest < head.name) throw new HistoryDamage(`${HEADS}/${head.name} is missing`);
-      await this.#deps.check.run(writer.chain, writer.length, budgetMs);
+      return await this.#deps.check.run(writer.chain, writer.length, budgetMs);
     } catch (error) {
       if (this.#current === current) this.#giveUp(writer, error);
+      return false;
     }
   }
 
@@ -229,8 +327,8 @@ export class ArchiveSession {
 
   #newWriter(chain: Chain, claim: Claim): ChainWriter {
     this.#throwIfEnded();
-    const { node, store, ownership } = this.#deps;
-    const writer = new ChainWriter(node, store, chain, claim.writer, () => ownership.confirm());
+    const { ownership } = this.#deps;
+    const writer = new ChainWriter(this.#deps, chain, claim.writer, () => ownership.confirm());
     this.#writers.add(writer);
     return writer;
   }
@@ -240,16 +338,27 @@ export class ArchiveSession {
     this.#writers.delete(writer);
   }
 
-  /** Runs `task` until the session ends. A failure of the store does not end it. */
-  async #repeat(what: string, pauseMs: () => number, task: () => Promise<void>): Promise<void> {
+  /** Runs `task` whenever it is due, until the session ends. A failure of the store does not end it. */
+  async #repeat(
+    what: string,
+    isDue: (pausedMs: number) => boolean,
+    task: () => Promise<void>,
+  ): Promise<void> {
     const { node, health } = this.#deps;
-    while (!(await node.waitFor(() => this.#failure !== null, pauseMs())))
+    for (;;) {
+      const sinceMs = node.clock.nowMs();
+      await node.waitFor(
+        () => this.#failure !== null || isDue(node.clock.nowMs() - sinceMs),
+        Number.POSITIVE_INFINITY,
+      );
+      if (this.#failure !== null) return;
       await health.attempt(what, () =>
         task().catch((error: unknown) => {
           if (error instanceof Deposed) this.close(error);
           if (this.#failure === null) throw error;
         }),
       );
+    }
   }
 
   async #until(condition: () => boolean, timeoutMs: number): Promise<void> {

@@ -4,10 +4,9 @@
  */
 import { CremaError } from "../../base/errors.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
-import type { BackupNode } from "../cut.ts";
+import type { BackupTarget } from "../../ports/object-store.ts";
+import type { RestoringNode } from "../eventual-restore.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
-import { lastBatch } from "./archive-reader.ts";
 import { ArchiveSession, type SessionDeps } from "./archive-session.ts";
 import { BackupHealth } from "./backup-health.ts";
 import { ChainCheck } from "./chain-check.ts";
@@ -15,12 +14,15 @@ import { type LocationView, viewLocation } from "./claims.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, listHeads, listPath } from "./layout.ts";
 import { Ownership } from "./ownership.ts";
+import { DataCost } from "./restore-cost.ts";
 import { deleteChain, Retention } from "./retention.ts";
+import { lastBatch } from "./segments.ts";
 import { LocationRefused } from "./succession.ts";
+import { Uploads } from "./uploads.ts";
 
 export interface ArchiverDeps {
-  readonly node: BackupNode;
-  readonly store: ObjectStore;
+  readonly node: RestoringNode;
+  readonly store: BackupTarget;
   readonly term: number;
   /** What the previous leader has reported. @see BackupHealth.asOfMs */
   readonly asOfMs: number | null;
@@ -29,7 +31,10 @@ export interface ArchiverDeps {
 
 /** Each session renews the lease, so the longest pause is well below it. */
 const RETRY_MS = Object.freeze({ min: 250, max: 4_000 });
-const PRUNE_MS_MAX = 60_000;
+/** A cluster that the location refuses only looks whether an operator has emptied it. */
+const REFUSED_RETRY_MS = 40_000;
+/** The longest pause after a full backup or a failure, and without either. */
+const PRUNE_MS_MAX = Object.freeze({ busy: 60_000, idle: 600_000 });
 const READ_BACK_MS = 10_000;
 
 export class Archiver {
@@ -49,13 +54,15 @@ export class Archiver {
     this.#deps = {
       node,
       store,
+      uploads: new Uploads(store, node.clock),
+      dataCost: new DataCost(node),
       ownership: new Ownership(node, store, term, this.#retention),
       check: new ChainCheck(store, node.clock),
       health: new BackupHealth(node, asOfMs, (what, reason) => {
         if (what === "the backup" || what === "the full backup") this.#writeFailure = { reason };
         onFailure();
       }),
-      fulls: { requested: 0, completed: 0, takeOvers: 0, isChainBroken: false },
+      fulls: { requested: 0, completed: 0, takeOvers: 0, isChainBroken: false, written: 0 },
     };
   }
 
@@ -124,19 +131,24 @@ export class Archiver {
       if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY_MS.max) retryMs = RETRY_MS.min;
       this.#isUrgent = false;
       await node.waitFor(() => this.#isClosed, RETRY_MS.min);
-      await node.waitFor(() => this.#isClosed || this.#isUrgent, retryMs - RETRY_MS.min);
+      const pauseMs =
+        this.isRefused && !ownership.isAdmitted && retryMs === RETRY_MS.max ? REFUSED_RETRY_MS : retryMs;
+      await node.waitFor(() => this.#isClosed || this.#isUrgent, pauseMs - RETRY_MS.min);
     }
   }
 
   async #keepPruning(): Promise<void> {
-    const { node, health, ownership } = this.#deps;
+    const { node, health, ownership, fulls } = this.#deps;
     const { backupFullIntervalMs, backupRetentionMs } = node.options;
-    const pauseMs = Math.min(PRUNE_MS_MAX, backupFullIntervalMs, backupRetentionMs / 4);
+    const pauseMs = Math.min(PRUNE_MS_MAX.busy, backupFullIntervalMs, backupRetentionMs / 4);
+    const idleMs = Math.min(PRUNE_MS_MAX.idle, backupRetentionMs / 4) - pauseMs;
     // The first round follows the first backup, so that a cluster with short lives prunes too.
     await node.waitFor(() => this.#isClosed || (ownership.isAdmitted && health.asOfMs !== null), pauseMs);
     while (!this.#isClosed) {
+      const { written } = fulls;
       if (ownership.isAdmitted) await health.attempt("deleting old backups", () => this.#prune());
       await node.waitFor(() => this.#isClosed, pauseMs);
+      await node.waitFor(() => this.#isClosed || fulls.written > written || health.failure !== null, idleMs);
     }
   }
 
@@ -151,19 +163,20 @@ export class Archiver {
     if (kept === null) return;
     for (const chain of expired.filter(({ name }) => name < kept.name)) {
       // A successor may have continued an earlier chain meanwhile.
-      const latest = (await listHeads(store)).at(-1)?.chain.name ?? "";
+      const latest = (await listHeads(store, kept.name)).at(-1)?.chain.name ?? "";
       if (this.#isClosed || latest < kept.name) return;
       await deleteChain(store, chain, view.heads);
       this.#retention.deleted(chain);
     }
   }
 
-  /** The latest chain that was read back whole and holds a restorable state; null if there is none, or reading needs another round. */
+  /** The latest chain that was read back whole and holds a restorable state; null if there is none. */
   async #latestVerified({ heads }: LocationView): Promise<Chain | null> {
     const { store, check } = this.#deps;
     for (const chain of new Map([...heads].reverse().map(({ chain }) => [chain.name, chain])).values()) {
       try {
-        if (!(await check.run(chain, 1, READ_BACK_MS))) return null;
+        // Under load the next round would find another latest chain, so this one is read to its end.
+        while (!(await check.run(chain, 1, READ_BACK_MS))) if (this.#isClosed) return null;
         await lastBatch(
           store,
           chain,

@@ -3,8 +3,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { openFrame } from "../../wire/changes/change-frame.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
-import { framesOf } from "./archive-reader.ts";
 import { type Chain, folderOf, pathOf } from "./layout.ts";
+import { framesOf } from "./segments.ts";
 
 /** The current chain, its predecessor and its successor. */
 const CHAINS_REMEMBERED = 3;

@@ -6,7 +6,7 @@ import type { Position } from "../../changes/stream/position.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { isNewer } from "../../crdt/lww-map.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import type { BackupTarget, Spool } from "../../ports/object-store.ts";
 import {
   type BackupNode,
   HEARTBEAT_MS,
@@ -16,11 +16,28 @@ import {
   settingsOf,
 } from "../cut.ts";
 import { encodeItem, eventualItems, type HistoryItem } from "../history/history-item.ts";
-import { CLOCK_SKEW_MS, HistoryDamage } from "../history/restore-point.ts";
-import { lastBatch } from "./archive-reader.ts";
+import { HistoryDamage } from "../history/restore-point.ts";
+import { CLOCK_SKEW_MS, EMPTY_TIMELINE, type Timeline, timelineAfter } from "../history/timeline.ts";
+import { type ChainProgress, readProgress } from "./chain-records.ts";
+import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
+import { costOf, SEGMENT_MS } from "./restore-cost.ts";
+import { lastBatch } from "./segments.ts";
+import { LARGE_BYTES, SEGMENT_BYTES_MAX, type Uploads } from "./uploads.ts";
 
-const SEGMENT_BYTES_AIM = 8 * 1024 * 1024;
+export interface WriterDeps {
+  readonly node: BackupNode;
+  readonly store: BackupTarget;
+  readonly uploads: Uploads;
+}
+
+/** A segment that is not stored yet. */
+interface Draft {
+  /** Of the chain with this segment. */
+  readonly timeline: Timeline;
+  readonly costMs: number;
+}
+
 /** An idle cluster still writes this often, which moves its latest restorable time on. */
 const IDLE_MS = 60_000;
 /** Larger batches compress better. */
@@ -36,8 +53,19 @@ export class ChainWriter {
   asOfMs: number | null = null;
   /** The wall clock is no longer that of the chain's times, so a new chain should begin. */
   hasClockStepped = false;
+  /** Of a restore of the stored segments. @see restore-cost.ts */
+  costMs = 0;
+  /** Counts the segments with changes, as opposed to those that only move the time on. */
+  changes = 0;
+  /** False if an earlier release has written to the chain, so that its timeline and cost are unknown. */
+  hasProgress = true;
+  timeline = EMPTY_TIMELINE;
+  /** The latest segment is large enough for the store's speed to matter. */
+  isBusy = false;
+  readonly #uploads: Uploads;
   readonly #node: BackupNode;
-  readonly #store: ObjectStore;
+  readonly #store: BackupTarget;
+  readonly #openedAtMs: number;
   readonly #confirm: () => Promise<void>;
   readonly #stopListening: () => void;
   readonly #wallOffsetMs: number;
@@ -49,6 +77,14 @@ export class ChainWriter {
   #last: Segment | null = null;
   #frames: Uint8Array[] = [];
   #bytes = 0;
+  #framesCostMs = 0;
+  /** The costs of all that this writer has read, which tell the data's share of a full backup. */
+  readonly #read = { dataMs: 0, changesMs: 0 };
+  /** Holds the rest of a full backup until {@link complete}. */
+  #spooled: { readonly spool: Spool; readonly drafts: Draft[] } | null = null;
+  #isFollowing = false;
+  /** {@link asOfMs} on the wall clock. */
+  #untilMs = 0;
   /** Something was added after the last stored consistent batch. */
   #hasNews = false;
   #settingsVersion = -1;
@@ -57,15 +93,12 @@ export class ChainWriter {
   #isClosed = false;
 
   /** `confirm` rejects if a later writer may have missed what was stored. */
-  constructor(
-    node: BackupNode,
-    store: ObjectStore,
-    chain: Chain,
-    name: string,
-    confirm: () => Promise<void>,
-  ) {
+  constructor(deps: WriterDeps, chain: Chain, name: string, confirm: () => Promise<void>) {
+    const { node, store } = deps;
+    this.#uploads = deps.uploads;
     this.#node = node;
     this.#store = store;
+    this.#openedAtMs = node.clock.nowMs();
     this.#confirm = confirm;
     this.#wallOffsetMs = node.clock.wallMs() - node.clock.nowMs();
     this.chain = chain;
@@ -84,25 +117,49 @@ export class ChainWriter {
     return this.#isClosed;
   }
 
+  /** null while {@link asOfMs} is. */
+  get tail(): Tail | null {
+    if (this.asOfMs === null) return null;
+    return { chain: this.chain.name, sequence: this.length - 1, untilMs: Math.floor(this.#untilMs) };
+  }
+
+  /** For how long the writer has not been up to date. */
+  get lagMs(): number {
+    return this.#node.clock.nowMs() - (this.asOfMs ?? this.#openedAtMs);
+  }
+
+  /** After {@link complete}, the part of {@link costMs} that the data accounts for. */
+  get dataCostMs(): number {
+    const { dataMs, changesMs } = this.#read;
+    return dataMs === 0 ? 0 : (this.costMs * dataMs) / (dataMs + changesMs);
+  }
+
   /** What {@link asOfMs} is if the segment `sequence` is lost. */
   asOfBefore(sequence: number): number | null {
     return this.#asOfBefore.get(sequence) ?? null;
   }
 
-  /** Writes a full backup, which cannot be restored before {@link complete}. */
-  async writeSnapshots(): Promise<void> {
+  /**
+   * Writes a full backup, which cannot be restored before {@link complete}. Changes that are made meanwhile are part of it, so it never ends
+   * if they arrive faster than the store takes them. It is then read into a spool at full speed; with `spools`, from the start.
+   */
+  async writeSnapshots(spools: boolean): Promise<void> {
+    if (spools) this.#beginSpool();
     for await (const item of readEventual(this.#node)) await this.#add(item);
     for await (const item of readUntilConsistent(this.#node, this.#open("snapshot")))
-      await this.#add(item.type === "batch" ? unrestorable(item.batch) : item);
+      await (item.type === "batch" ? this.#addUnrestorable(item.batch) : this.#add(item));
   }
 
-  /** Stores the chain's first restorable state, which has every write acknowledged before this call. */
-  async complete(): Promise<void> {
+  /** Stores the chain's first restorable state, which has every write acknowledged before this call. Returns its wall-clock time. */
+  async complete(): Promise<number> {
     const cut = (this.#stream as ChangeStream).requestCut();
     for (;;) {
       const { batch, asOfMs } = await this.#next();
-      if (batch.position.isConsistent && batch.cut >= cut) return this.#storeUpTo(batch, asOfMs);
-      await this.#add(unrestorable(batch));
+      if (batch.position.isConsistent && batch.cut >= cut) {
+        await this.#storeUpTo(batch, asOfMs);
+        return batch.asOfMs;
+      }
+      await this.#addUnrestorable(batch);
     }
   }
 
@@ -111,6 +168,10 @@ export class ChainWriter {
     const { path, missing } = await listPath(this.#store, this.chain);
     if (missing !== null) throw new HistoryDamage(missing);
     const { position, asOfMs } = await lastBatch(this.#store, this.chain, path);
+    const progress = await readProgress(this.#store, this.chain, path);
+    this.hasProgress = progress !== null;
+    this.timeline = progress?.timeline ?? EMPTY_TIMELINE;
+    this.costMs = progress?.costMs ?? 0;
     this.#last = path.at(-1) ?? null;
     this.hasClockStepped = asOfMs > this.#node.clock.wallMs() + CLOCK_SKEW_MS;
     this.#open(position);
@@ -123,6 +184,7 @@ export class ChainWriter {
   async follow(): Promise<never> {
     const { clock, options } = this.#node;
     let storedAtMs = Number.NEGATIVE_INFINITY;
+    this.#isFollowing = true;
     for (;;) {
       const { batch, asOfMs, hasNews } = await this.#next();
       const isWanted = this.#storedCut < this.#wantedCut && batch.cut >= this.#wantedCut;
@@ -131,9 +193,10 @@ export class ChainWriter {
       const isRestorable = batch.position.isConsistent && batch.cut > 0;
       if (isRestorable && (isDue || isWanted)) {
         storedAtMs = clock.nowMs();
+        this.#hasNews ||= hasNews;
         await this.#storeUpTo(batch, asOfMs);
       } else if (hasNews) await this.#add({ type: "batch", batch });
-      else if (isRestorable && !this.#hasNews) this.asOfMs = asOfMs;
+      else if (isRestorable && !this.#hasNews) this.#reach(batch, asOfMs);
     }
   }
 
@@ -156,6 +219,9 @@ export class ChainWriter {
     this.#isClosed = true;
     this.#stopListening();
     this.#stream?.close();
+    this.#closeSpool().catch((error: Error) =>
+      this.#node.log("warn", `failed to close the temporary file of the backup: ${error.message}`),
+    );
   }
 
   #open(from: "snapshot" | Position): ChangeStream {
@@ -182,40 +248,94 @@ export class ChainWriter {
   }
 
   async #storeUpTo(batch: StreamBatch, asOfMs: number): Promise<void> {
-    this.#frames.push(encodeItem({ type: "batch", batch }));
-    await this.#put();
+    this.#append({ type: "batch", batch });
+    await this.#endSegment();
+    await this.#uploadSpool();
     await this.#confirm();
     this.#hasNews = false;
     this.#storedCut = batch.cut;
+    this.#reach(batch, asOfMs);
+  }
+
+  #reach(batch: StreamBatch, asOfMs: number): void {
     this.asOfMs = asOfMs;
+    this.#untilMs = batch.asOfMs;
+  }
+
+  /** A restore never ends at such a batch. */
+  #addUnrestorable(batch: StreamBatch): Promise<void> {
+    const hasLostPlace = batch.events.some((event) => "reason" in event && event.reason === "compacted");
+    if (hasLostPlace || this.#read.changesMs > this.#read.dataMs) this.#beginSpool();
+    return this.#add({
+      type: "batch",
+      batch: { ...batch, position: { ...batch.position, isConsistent: false } },
+    });
   }
 
   async #add(item: HistoryItem): Promise<void> {
-    const frame = encodeItem(item);
-    this.#frames.push(frame);
-    this.#bytes += frame.length;
+    this.#append(item);
     this.#hasNews = true;
-    if (this.#bytes >= SEGMENT_BYTES_AIM) await this.#put();
+    const bytesMax = this.#isFollowing ? this.#uploads.segmentBytes : SEGMENT_BYTES_MAX;
+    if (this.#bytes >= bytesMax) await this.#endSegment();
   }
 
-  async #put(): Promise<void> {
+  #append(item: HistoryItem): void {
+    const frame = encodeItem(item);
+    const { dataMs, changesMs } = costOf(item);
+    this.#frames.push(frame);
+    this.#bytes += frame.length;
+    this.#framesCostMs += dataMs + changesMs;
+    this.#read.dataMs += dataMs;
+    this.#read.changesMs += changesMs;
+    if (item.type === "batch") this.timeline = timelineAfter(this.timeline, item.batch);
+  }
+
+  async #endSegment(): Promise<void> {
+    this.#throwIfClosed();
+    const frames = this.#frames;
+    const draft = { timeline: this.timeline, costMs: SEGMENT_MS + this.#framesCostMs };
+    this.#frames = [];
+    this.#bytes = 0;
+    this.#framesCostMs = 0;
+    if (this.#spooled === null) return this.#put(frames, draft);
+    this.#spooled.drafts.push(draft);
+    await this.#spooled.spool.add(Buffer.concat(frames));
+  }
+
+  async #put(frames: readonly Uint8Array[], { timeline, costMs }: Draft): Promise<void> {
     this.#throwIfClosed();
     const segment = segmentAfter(this.#last, this.name);
     const name = `${folderOf(this.chain)}/${segment.name}`;
-    const bytes = Buffer.concat([...this.#frames, encodeItem({ type: "end", name })]);
-    this.#frames = [];
-    this.#bytes = 0;
-    await this.#store.put(name, bytes);
+    const progress: ChainProgress = { timeline, costMs: Math.round(this.costMs + costMs) };
+    const note = this.hasProgress ? { note: JSON.stringify(progress) } : {};
+    const bytes = Buffer.concat([...frames, encodeItem({ type: "end", name, ...note })]);
+    this.isBusy = bytes.length >= LARGE_BYTES;
+    // A restore downloads while it replays, so the slower of the two counts.
+    this.costMs += Math.max(costMs, await this.#uploads.put(name, bytes));
+    if (this.#hasNews) this.changes++;
     this.#last = segment;
     this.#asOfBefore.set(segment.sequence, this.asOfMs).delete(segment.sequence - TIMED_SEGMENTS_MAX);
+  }
+
+  #beginSpool(): void {
+    this.#throwIfClosed();
+    this.#spooled ??= { spool: this.#store.openSpool(), drafts: [] };
+  }
+
+  async #uploadSpool(): Promise<void> {
+    if (this.#spooled === null) return;
+    const { spool, drafts } = this.#spooled;
+    for await (const frames of spool.pieces()) await this.#put([frames], drafts.shift() as Draft);
+    await this.#closeSpool();
+  }
+
+  async #closeSpool(): Promise<void> {
+    const spool = this.#spooled?.spool;
+    this.#spooled = null;
+    await spool?.close();
   }
 
   #throwIfClosed(): void {
     if (this.#isClosed) throw new CremaError("CREMA_CLOSED", "the backup was stopped");
   }
-}
-
-/** A restore never ends at such a batch. */
-function unrestorable(batch: StreamBatch): HistoryItem {
-  return { type: "batch", batch: { ...batch, position: { ...batch.position, isConsistent: false } } };
 }

@@ -12,6 +12,14 @@ import { type Chain, CLAIMS, type Head, listChains, listHeads, listPath } from "
 /** A head, and how long writers have run since they first saw it, by their monotonic clocks. */
 export type HeadAge = readonly [head: string, ageMs: number];
 
+/** The last segment that was stored. A listing cannot reveal its loss. */
+export interface Tail {
+  readonly chain: string;
+  readonly sequence: number;
+  /** The data did not change after that segment until this wall-clock time. Absent before release 0.5.0. */
+  readonly untilMs?: number;
+}
+
 export interface Claim {
   readonly cluster: string;
   readonly node: string;
@@ -25,8 +33,7 @@ export interface Claim {
   readonly origin: string | null;
   /** The clusters that this one descends from by restores, latest first. */
   readonly ancestors: readonly string[];
-  /** The last segment that was stored. A listing cannot reveal its loss. */
-  readonly tail: { readonly chain: string; readonly sequence: number } | null;
+  readonly tail: Tail | null;
   readonly headAges: readonly HeadAge[];
 }
 
@@ -67,17 +74,25 @@ export async function listClaims(store: ObjectStore): Promise<number[]> {
     .map(Number);
 }
 
-/** The claim is read first, so everything that it names was stored before the listings. */
-export async function viewLocation(store: ObjectStore): Promise<LocationView> {
+/**
+ * The claim is read first, so everything that it names was stored before the listings. A `recent` view lacks the chains before the one
+ * that the claim names, of which a busy cluster keeps thousands.
+ */
+export async function viewLocation(
+  store: ObjectStore,
+  scope: "all" | "recent" = "all",
+): Promise<LocationView> {
   const numbers = await listClaims(store);
   let claim: Claim | null = null;
   for (const number of [...numbers].reverse()) claim ??= await readClaim(store, number);
-  const heads = await listHeads(store);
+  const from = scope === "recent" ? claim?.tail?.chain : undefined;
+  const heads = await listHeads(store, from);
+  if (from !== undefined && heads.length === 0) return viewLocation(store);
   const latest = heads.at(-1)?.chain;
   // A cluster of release 0.3.0 takes over without a claim.
   if (claim !== null && claim.generation < (latest?.generation ?? 0)) claim = null;
   const owner = claim?.cluster ?? latest?.cluster ?? null;
-  return { numbers, claim, owner, heads, chains: await listChains(store) };
+  return { numbers, claim, owner, heads, chains: await listChains(store, from) };
 }
 
 /** A text that changes whenever a writer of any release does something in the location. */

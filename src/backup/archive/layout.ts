@@ -78,10 +78,10 @@ export function segmentAfter(last: Segment | null, writer: string): Segment {
 
 export const folderOf = (chain: Chain): string => `${CHAINS}/${chain.name}`;
 
-/** Oldest first. */
-export async function listHeads(store: ObjectStore): Promise<Head[]> {
+/** Oldest first. With `from`, the name of a chain, the heads of earlier chains are left out. */
+export async function listHeads(store: ObjectStore, from?: string): Promise<Head[]> {
   return parsed(
-    await store.list(HEADS),
+    await listFrom(store, HEADS, from),
     HEAD,
     ([name = "", generation, cluster = "", writer = "", time, first = ""]) => ({
       name,
@@ -92,11 +92,17 @@ export async function listHeads(store: ObjectStore): Promise<Head[]> {
   );
 }
 
-/** Oldest first, incomplete ones included. */
-export async function listChains(store: ObjectStore): Promise<Chain[]> {
-  return parsed(await store.list(CHAINS), CHAIN, ([, generation, cluster = "", first = ""]) =>
+/** Oldest first, incomplete ones included. `from` is as in {@link listHeads}. */
+export async function listChains(store: ObjectStore, from?: string): Promise<Chain[]> {
+  return parsed(await listFrom(store, CHAINS, from), CHAIN, ([, generation, cluster = "", first = ""]) =>
     chainOf(Number(generation), cluster, first),
   );
+}
+
+async function listFrom(store: ObjectStore, folder: string, from = ""): Promise<readonly string[]> {
+  // One character less, because servers differ in whether they list the folder that has exactly the given name.
+  const names = await store.list(folder, from.slice(0, -1) || undefined);
+  return names.filter((name) => name >= from);
 }
 
 export interface ChainPath {

@@ -1,5 +1,10 @@
 /** One node's hold on a backup location: it takes claims, renews the latest, and notices when a later writer has deposed it. */
-import { ancestorsOf, LOCATION_MARK, PREDECESSOR } from "../../cluster/settings/restore-state.ts";
+import {
+  ancestorsOf,
+  LOCATION_MARK,
+  PREDECESSOR,
+  RESTORED_AT,
+} from "../../cluster/settings/restore-state.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import {
@@ -10,9 +15,11 @@ import {
   listClaims,
   markOf,
   readClaim,
+  type Tail,
   viewLocation,
 } from "./claims.ts";
 import { CLAIMS, writerAfter } from "./layout.ts";
+import { isSameLocation, locationName } from "./predecessor.ts";
 import type { Retention } from "./retention.ts";
 import { LEASE_MS, type Lineage, LocationRefused, refusalOf } from "./succession.ts";
 
@@ -30,8 +37,9 @@ export class Deposed extends Error {
 }
 
 export class Ownership {
-  /** @see Claim.tail */
-  tail: Claim["tail"] = null;
+  tail: Tail | null = null;
+  /** The last heartbeat did not find this node's claim, so other objects may be lost too. */
+  wasClaimLost = false;
   readonly #node: Member;
   readonly #store: ObjectStore;
   readonly #term: number;
@@ -53,6 +61,12 @@ export class Ownership {
     return this.#admitted !== null;
   }
 
+  /** Whether segments were stored that the claim does not record yet. */
+  get hasNewTail(): boolean {
+    const recorded = this.#held?.claim.tail;
+    return recorded?.chain !== this.tail?.chain || recorded?.sequence !== this.tail?.sequence;
+  }
+
   /** Deleting needs no claim, since a full store would refuse that. */
   mayPrune({ owner, claim }: LocationView): boolean {
     if (owner === this.#node.control.clusterId) return true;
@@ -68,7 +82,8 @@ export class Ownership {
     let firstMark: string | null = null;
     // Only the pauses count as silence: a store that is slow for this node may be as slow for the owner.
     for (let silentMs = 0; ; silentMs += LEASE_POLL_MS) {
-      const view = await viewLocation(this.#store);
+      const recent = await viewLocation(this.#store, "recent");
+      const view = recent.owner === control.clusterId ? recent : await viewLocation(this.#store);
       if (view.owner === null || view.owner === control.clusterId) return this.#admit(view);
       const mark = await markOf(this.#store, view);
       const refusal = takesOver() ? null : refusalOf(view, mark, this.#lineage(view));
@@ -110,7 +125,12 @@ export class Ownership {
     return this.#inTurn(async () => {
       const held = this.#held;
       if (held === null || held.claim.isReleased) return;
-      await this.#confirm();
+      // Listings are expensive, and a heartbeat after a later claim is harmless. Downloads cost less than a tenth.
+      const [own, next] = await Promise.all(
+        [0, 1].map((later) => readClaim(this.#store, held.number + later)),
+      );
+      this.wasClaimLost = own === null;
+      if (next !== null || own?.node !== held.claim.node) await this.#confirm();
       const heartbeat = held.claim.heartbeat + 1;
       held.claim = {
         ...held.claim,
@@ -163,17 +183,25 @@ export class Ownership {
       isReleased: false,
       origin: view.claim?.cluster === cluster ? view.claim.origin : this.#lineage(view).origin,
       ancestors: ancestorsOf(control.map),
-      tail: view.claim?.tail ?? null,
+      tail: this.#inheritedTail(view),
       headAges: this.#retention.headAges,
     };
+  }
+
+  /** A cluster that has released the location left its data unchanged until this one began to serve. */
+  #inheritedTail({ claim }: LocationView): Tail | null {
+    if (claim?.tail == null || !claim.isReleased) return claim?.tail ?? null;
+    const restoredAtMs = Number(this.#node.control.map?.shared?.restore.get(RESTORED_AT) ?? 0);
+    return { ...claim.tail, untilMs: Math.max(claim.tail.untilMs ?? 0, restoredAtMs) };
   }
 
   #lineage({ heads }: LocationView): Lineage {
     const { control, options } = this.#node;
     const restore = control.map?.shared?.restore;
     const predecessor = restore?.get(PREDECESSOR) ?? null;
-    const [from = "", to] = [options.restoreFrom, options.backupTo].map((text) => text.replace(/\/+$/, ""));
-    const isFromHere = from === to || heads.some(({ chain }) => chain.cluster === predecessor);
+    const from = locationName(options.restoreFrom);
+    const isFromHere =
+      isSameLocation(from, options.backupTo) || heads.some(({ chain }) => chain.cluster === predecessor);
     return {
       predecessor,
       restoredMark: restore?.get(LOCATION_MARK) ?? null,

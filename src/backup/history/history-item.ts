@@ -23,8 +23,8 @@ export type HistoryItem =
   | SettingsItem
   /** No key has had a higher version so far, deleted keys included. */
   | { readonly type: "revision"; readonly revision: number }
-  /** Ends an object or a response. `name` is the object's, so that objects cannot be swapped. */
-  | { readonly type: "end"; readonly name: string }
+  /** Ends an object or a response. `name` is the object's, so that objects cannot be swapped. Earlier releases ignore the `note`. */
+  | { readonly type: "end"; readonly name: string; readonly note?: string }
   /** Ends a response that failed. */
   | { readonly type: "failed"; readonly error: CremaError };
 
@@ -50,6 +50,7 @@ export function encodeItem(item: HistoryItem): Uint8Array {
       break;
     case "end":
       writer.latin1(item.name);
+      if (item.note !== undefined) writer.latin1(item.note);
       break;
     case "failed":
       writeCremaError(writer, item.error);
@@ -82,7 +83,7 @@ export function decodeItem(frame: Uint8Array): HistoryItem {
     case "revision":
       return { type, revision: reader.varint() };
     case "end":
-      return { type, name: reader.latin1() };
+      return { type, name: reader.latin1(), ...(reader.remaining > 0 ? { note: reader.latin1() } : {}) };
     case "failed":
       return { type, error: readCremaError(reader) };
     default:

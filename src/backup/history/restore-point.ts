@@ -10,6 +10,7 @@ import { childrenOf } from "../../placement/shard-tree.ts";
 import { isMerge, isSplit, mergedChildOf } from "../../shard/changes/change-record.ts";
 import { ChangedKeys } from "./changed-keys.ts";
 import type { HistoryItem } from "./history-item.ts";
+import { CLOCK_SKEW_MS, EMPTY_TIMELINE, isDivisible, type Timeline, timelineAfter } from "./timeline.ts";
 
 /** Reads the same items each time. */
 export type History = () => AsyncIterable<HistoryItem>;
@@ -38,9 +39,6 @@ export interface RestorePoint {
   readonly hasEventual: boolean;
 }
 
-/** Commits carry their leaders' time and cuts the consumer's, so reading goes on for this long after the requested time. */
-export const CLOCK_SKEW_MS = 5_000;
-
 /**
  * Selects the events up to a time. Commits are in causal order, not by time. So a commit is skipped if it is too late or touches a
  * shard that has stopped, and all its shards stop, with the children that it splits off or absorbs.
@@ -55,13 +53,13 @@ export class EventSelection {
   }
 
   /** null: the history cannot be followed further, because the time lies where only whole batches give a consistent state. */
-  select({ events, position }: StreamBatch): readonly StreamEvent[] | null {
-    const isDivisible =
-      this.#wasConsistent && position.isConsistent && events.every(({ type }) => type === "commit");
-    this.#wasConsistent = position.isConsistent;
+  select(batch: StreamBatch): readonly StreamEvent[] | null {
+    const { events } = batch;
+    const wasConsistent = this.#wasConsistent;
+    this.#wasConsistent = batch.position.isConsistent;
     const isLate = (event: StreamEvent): boolean => "timeMs" in event && event.timeMs > this.#atMs;
     if (this.#stopped.size === 0 && !events.some(isLate)) return events;
-    if (!isDivisible) return null;
+    if (!isDivisible(wasConsistent, batch)) return null;
     return events.filter((event) => {
       const records = "records" in event ? event.records : [];
       const shards = [...records.map(({ shard }) => shard), ...records.filter(isMerge).map(mergedChildOf)];
@@ -74,18 +72,29 @@ export class EventSelection {
   }
 }
 
-/** The last consistent state up to `atMs`, or null if there is none. `damage` is what ended the history early. */
+export interface ScanResult {
+  /** The last consistent state up to the requested time. It is the state at that time only if the timeline includes it. */
+  readonly point: RestorePoint | null;
+  /** What ended the history early. */
+  readonly damage: HistoryDamage | null;
+  /** Of the batches that were read. */
+  readonly timeline: Timeline;
+  readonly isReadWhole: boolean;
+}
+
 export async function findRestorePoint(
   history: History,
   atMs = Number.POSITIVE_INFINITY,
-): Promise<{ readonly point: RestorePoint | null; readonly damage: HistoryDamage | null }> {
+): Promise<ScanResult> {
   const scan = new Scan(atMs);
   const damage = await scan.read(history);
-  return { point: scan.point, damage };
+  return { point: scan.point, damage, timeline: scan.timeline, isReadWhole: scan.isReadWhole };
 }
 
 class Scan {
   point: RestorePoint | null = null;
+  timeline = EMPTY_TIMELINE;
+  isReadWhole = false;
   readonly #atMs: number;
   readonly #selection: EventSelection;
   readonly #changed = new ChangedKeys();
@@ -106,8 +115,9 @@ class Scan {
         this.#hasEventual ||= item.type === "eventual";
         if (item.type === "settings") this.#settings = item.entries;
         if (item.type === "revision") this.#revision = Math.max(this.#revision, item.revision);
-        if (item.type === "batch" && !this.#take(item.batch)) break;
+        if (item.type === "batch" && !this.#take(item.batch)) return null;
       }
+      this.isReadWhole = true;
       return null;
     } catch (error) {
       if (error instanceof HistoryDamage) return error;
@@ -117,9 +127,8 @@ class Scan {
 
   /** Returns whether later batches matter. */
   #take(batch: StreamBatch): boolean {
-    // After the clock was set back, later changes would pass for earlier ones.
-    const isSetBack = batch.asOfMs > 0 && batch.asOfMs < (this.point?.asOfMs ?? 0) - CLOCK_SKEW_MS;
-    if (isSetBack && Number.isFinite(this.#atMs)) return false;
+    this.timeline = timelineAfter(this.timeline, batch);
+    if (this.timeline.isSetBack && Number.isFinite(this.#atMs)) return false;
     const events = this.#selection.select(batch);
     if (events === null) return false;
     for (const event of events) this.#note(event);

@@ -15,6 +15,8 @@ export const PENDING = "pending";
 export const PREDECESSOR = "predecessor";
 /** The state of the location before it was read. If that has changed since, the predecessor was alive and this cluster is a copy. */
 export const LOCATION_MARK = "location-mark";
+/** The wall-clock time at which the restored cluster began to serve. */
+export const RESTORED_AT = "restored-at";
 /** The ids of the predecessor and of its ancestors, separated by commas. */
 export const ANCESTORS = "ancestors";
 

@@ -34,8 +34,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/backup/archive/archive-session.ts",
-        find: "await this.#deps.check.run(writer.chain, writer.length, budgetMs);",
-        replace: "void budgetMs;",
+        find: "return await this.#deps.check.run(writer.chain, writer.length, budgetMs);",
+        replace: "return budgetMs > 0;",
       },
     ],
     world: "faulty-bucket",
@@ -86,7 +86,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/backup/archive/archive-session.ts",
-        find: "previous?.flush()",
+        find: "previous.flush()",
         replace: "null",
       },
     ],

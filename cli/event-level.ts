@@ -27,6 +27,7 @@ export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
     case "outage":
     case "disk-full":
     case "disk-stalled":
+    case "node-slow":
     case "shard-quarantined":
     case "shard-recovered":
     case "store-damaged":

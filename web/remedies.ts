@@ -13,6 +13,11 @@ const REMEDIES: Readonly<Record<string, string>> = Object.freeze({
   "disk full": "Free some disk space. The node resumes automatically.",
   "disk stalled":
     "Check the disk's queue length, I/O credits and other users. The node resumes automatically.",
+  "slow event loop":
+    "Look for blocking code in the process, a CPU quota or swapping. If that is expected, use --avoid-leadership.",
+  "slow disk": "Check the disk's queue length, I/O credits and other users.",
+  "slow link":
+    "Check the network for delay and packet loss. If the machine is far away, use --avoid-leadership.",
   "handing over": "The node leads no shards. See its log for the reason.",
   "store failed": "Save the node's log, which has the cause, and restart the node.",
   "groups failed": "Save the node's log, which names the groups and the cause, and restart the node.",

@@ -64,6 +64,14 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} confirms no writes for a second and more, again or still. Others lead its shards meanwhile."
 
+      - alert: CremaMemberSlow
+        expr: crema_slow_event_loop{job="crema"} + crema_slow_disk{job="crema"} + crema_slow_link{job="crema"} > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} responds more slowly than its peers, which lead its shards. crema status names the cause."
+
       - alert: CremaMemberMissing
         expr: max(crema_cluster_machines{job="crema"}) > count(up{job="crema"} == 1)
         for: 10m

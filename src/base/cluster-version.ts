@@ -180,6 +180,8 @@ export const SINCE = Object.freeze({
   longStrings: 5,
   /** Per connection: local reads that name the index and the layout which the replica must have reached. */
   zoneReads: 5,
+  /** Members in the map that are slow or avoid leadership, and the call that compares delays. Per connection: timed pings. */
+  slowMembers: 5,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

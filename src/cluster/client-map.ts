@@ -1,6 +1,6 @@
 /** The cluster map as a client may see it. */
 import { SINCE } from "../base/cluster-version.ts";
-import type { ClusterMap } from "./cluster-map.ts";
+import type { ClusterMap, MapMember } from "./cluster-map.ts";
 import { withoutMerges, withoutSplits } from "./legacy/unsplit-map.ts";
 import { ANCESTORS } from "./settings/restore-state.ts";
 import { settingsForClients } from "./settings/rule-state.ts";
@@ -26,8 +26,15 @@ export function mapForClient(map: ClusterMap, speaks: number): ClusterMap {
     ...(shared !== undefined && (hasRules || restore.size > 0)
       ? { shared: { ...settingsForClients(shared), restore } }
       : {}),
-    ...(speaks >= SINCE.workers ? {} : { members: map.members.map(({ worker: _, ...member }) => member) }),
+    ...(speaks >= SINCE.slowMembers ? {} : { members: map.members.map((each) => olderMember(each, speaks)) }),
     ...(recoveries !== undefined && speaks >= SINCE.timelines ? { recoveries } : {}),
     clusterVersion: Math.min(speaks, map.clusterVersion),
   };
+}
+
+function olderMember(
+  { worker, avoidsLeadership: _, slowness: __, ...member }: MapMember,
+  speaks: number,
+): MapMember {
+  return worker === undefined || speaks < SINCE.workers ? member : { ...member, worker };
 }

@@ -34,6 +34,7 @@ import type {
   ShardPlacement,
   SplitProgress,
 } from "./cluster-map.ts";
+import { fromLeadershipFlags, leadershipFlags } from "./leadership-flags.ts";
 import { type MapCommand, MERGE_STEPS, type WantedReplicas } from "./map-command.ts";
 import { LOST_ADDRESSES_MAX, RECOVERIES_KEPT } from "./recovery/timeline.ts";
 import { sharedFields } from "./settings/rule-state.ts";
@@ -43,6 +44,8 @@ const HOST_BYTES_MAX = 255;
 /** Names and zones have at most 64 characters, so at most 256 bytes. */
 const TEXT_BYTES_MAX = 256;
 const STATES: readonly MapMemberState[] = ["alive", "dead", "draining"];
+/** The leadership flags of a member share a byte with its state. */
+const STATE_BITS = 2;
 const COMMANDS: readonly MapCommand["type"][] = [
   "add-member",
   "update-member",
@@ -208,10 +211,12 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writeBoots(writer, command.formerBoots);
       if (since >= SINCE.provenMembers) writer.u8(command.speaks);
       if (since >= SINCE.workers) writeWorker(writer, command.member);
+      if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(command.member));
       break;
     case "update-member":
       writeIdentity(writer, command.member);
       if (since >= SINCE.workers) writeWorker(writer, command.member);
+      if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(command.member));
       break;
     case "set-member-state":
       writer.nodeId(command.nodeId);
@@ -289,6 +294,7 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
+  if ("member" in command && leadershipFlags(command.member) !== 0) return SINCE.slowMembers;
   if ("member" in command && command.member.worker !== undefined) return SINCE.workers;
   if (
     command.type === "set-shard-target" ||
@@ -318,16 +324,11 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
       const member = readIdentity(reader);
       const formerBoots = readBoots(reader);
       const speaks = since >= SINCE.provenMembers ? reader.u8() : CLUSTER_VERSION_MIN;
-      return {
-        type,
-        member: since >= SINCE.workers ? withWorker(reader, member) : member,
-        formerBoots,
-        speaks,
-      };
+      return { type, member: withAdditions(reader, member, since), formerBoots, speaks };
     }
     case "update-member": {
       const member = readIdentity(reader);
-      return { type, member: since >= SINCE.workers ? withWorker(reader, member) : member };
+      return { type, member: withAdditions(reader, member, since) };
     }
     case "set-member-state": {
       const nodeId = reader.nodeId();
@@ -374,6 +375,16 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
     default:
       return unreachable(type);
   }
+}
+
+/** Adds the fields of a member that follow in a command of cluster version `since`. */
+function withAdditions(reader: ByteReader, identity: MemberIdentity, since: number): MemberIdentity {
+  const member = since >= SINCE.workers ? withWorker(reader, identity) : identity;
+  return since >= SINCE.slowMembers ? withFlags(reader, member, reader.u8()) : member;
+}
+
+function withFlags(reader: ByteReader, identity: MemberIdentity, flags: number): MemberIdentity {
+  return { ...identity, ...(fromLeadershipFlags(flags) ?? reader.fail("unknown member state")) };
 }
 
 function writeRecovery(writer: ByteWriter, record: RecoveryRecord): void {
@@ -509,14 +520,15 @@ function readWanted(reader: ByteReader): WantedReplicas[] {
 
 function writeMember(writer: ByteWriter, member: MapMember): void {
   writeIdentity(writer, member);
-  writer.u8(STATES.indexOf(member.state));
+  writer.u8(STATES.indexOf(member.state) | (leadershipFlags(member) << STATE_BITS));
   writer.varint(member.joinedAtVersion);
 }
 
 function readMember(reader: ByteReader): MapMember {
   const identity = readIdentity(reader);
-  const state = readState(reader);
-  return { ...identity, state, joinedAtVersion: reader.varint() };
+  const byte = reader.u8();
+  const state = STATES[byte % 2 ** STATE_BITS] ?? reader.fail("unknown member state");
+  return { ...withFlags(reader, identity, byte >> STATE_BITS), state, joinedAtVersion: reader.varint() };
 }
 
 function readState(reader: ByteReader): MapMemberState {

@@ -20,6 +20,19 @@ export interface WorkerIdentity {
   readonly number: number;
 }
 
+/** What can make a member slow. Only extended at the end, because a position is an encoding. */
+export const SLOW_CAUSES = Object.freeze(["event-loop", "disk", "link"] as const);
+
+/** What makes a member slow: its event loop, its disk, or its network link. */
+export type SlowCause = (typeof SLOW_CAUSES)[number];
+
+/** The state of a member that has responded more slowly than its peers, and therefore leads no shards. */
+export interface Slowness {
+  readonly cause: SlowCause;
+  /** The member is fast again, and waits before it takes leaderships back. */
+  readonly isRecovering: boolean;
+}
+
 /** Who a node is and where it listens: what it says of itself. */
 export interface MemberIdentity {
   readonly nodeId: NodeId;
@@ -37,6 +50,10 @@ export interface MemberIdentity {
   readonly httpPort: number;
   /** Absent: the member is alone on its machine. Needs `SINCE.workers`. */
   readonly worker?: WorkerIdentity;
+  /** Set by `--avoid-leadership`. Needs `SINCE.slowMembers`. */
+  readonly avoidsLeadership?: true;
+  /** Needs `SINCE.slowMembers`. */
+  readonly slowness?: Slowness;
 }
 
 export interface MapMember extends MemberIdentity {

@@ -22,6 +22,7 @@ import {
   type ShardPlacement,
   sameNodes,
 } from "./cluster-map.ts";
+import { leadershipFlags } from "./leadership-flags.ts";
 import type {
   AddMember,
   BeginRecovery,
@@ -315,6 +316,7 @@ function sameIdentity(left: MemberIdentity, right: MemberIdentity): boolean {
     left.weight === right.weight &&
     left.respPort === right.respPort &&
     left.httpPort === right.httpPort &&
+    leadershipFlags(left) === leadershipFlags(right) &&
     left.worker?.machine === right.worker?.machine &&
     left.worker?.number === right.worker?.number
   );

@@ -1,5 +1,6 @@
 /**
- * Has the cluster map say where this node is, after its address has changed or its machine can be named. It keeps telling until the map does: when all machines
+ * Has the cluster map say where this node is, after its address has changed or its machine can be named, and whether it is slow.
+ * It keeps telling until the map does: when all machines
  * have moved there is no majority at first, and the members find each other by gossip before the map can change.
  */
 import { sameAddress } from "../base/address.ts";
@@ -7,6 +8,7 @@ import { CremaError } from "../base/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import { findMember, type MemberIdentity } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
+import { leadershipFlags } from "./leadership-flags.ts";
 
 const ATTEMPT_MS = 5_000;
 const PAUSE_MS = 500;
@@ -37,9 +39,11 @@ export class Relocation {
 
   get #isBehind(): boolean {
     const { map } = this.#parts.control;
-    const { nodeId, boot, address, worker } = this.#parts.identity();
+    const identity = this.#parts.identity();
+    const { nodeId, boot, address, worker } = identity;
     const member = map === null ? null : findMember(map, nodeId);
     if (member?.boot !== boot) return false;
+    if (leadershipFlags(member) !== leadershipFlags(identity)) return true;
     return !sameAddress(member.address, address) || member.worker?.machine !== worker?.machine;
   }
 

@@ -270,6 +270,12 @@ export const NODE_OPTIONS = Object.freeze({
     group: "cluster",
     meaning: "share of replicas relative to other nodes",
   }),
+  /** The node holds replicas and votes, but leads a group only while no other voter can. Takes effect at cluster version 5. */
+  avoidLeadership: toggle({
+    flag: "avoid-leadership",
+    group: "cluster",
+    meaning: "hold replicas and vote, but lead only where no other voter can",
+  }),
   /** How long a member must be dead before its replicas are replaced, in milliseconds. */
   deadGraceMs: duration(10_000, [0, DAY_MS], {
     flag: "dead-grace",

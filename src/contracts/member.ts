@@ -4,7 +4,7 @@
  */
 
 import type { BootNonce, GroupId, NodeId } from "../base/ids.ts";
-import type { MapMember } from "../cluster/cluster-map.ts";
+import type { MapMember, Slowness } from "../cluster/cluster-map.ts";
 import type { ControlPlane } from "../cluster/control-plane.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
 import type { NodeOptions } from "../config/options.ts";
@@ -36,6 +36,8 @@ export interface StandingView {
   readonly storeFailure: Error | null;
   /** The cluster map no longer lists the node, although it did not leave. */
   readonly isRemoved: boolean;
+  /** undefined unless the node has been slower than its peers. */
+  readonly slowness: Slowness | undefined;
 }
 
 export type PresumedState = "alive" | "suspect" | "dead";

@@ -1,5 +1,6 @@
 import type { Address } from "../base/address.ts";
 import type { ClusterId, GroupId, NodeId, ShardId } from "../base/ids.ts";
+import type { SlowCause } from "../cluster/cluster-map.ts";
 import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 
 export class NodeEvents {
@@ -127,6 +128,10 @@ export type NodeEvent =
     }
   /** The disk is full or nearly full, confirms no writes, or works again. */
   | { readonly type: "disk-full" | "disk-stalled" | "disk-recovered"; readonly reason: string }
+  /** This node responds more slowly than its peers, and transfers its leaderships to them. */
+  | { readonly type: "node-slow"; readonly cause: SlowCause; readonly reason: string }
+  /** This node has been fast for long enough, and takes its leaderships back. */
+  | { readonly type: "node-responsive" }
   /** The replica on this node cannot apply the log entry at `index`, and serves nothing. */
   | {
       readonly type: "shard-quarantined";

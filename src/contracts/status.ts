@@ -1,5 +1,6 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { CapacityStatus } from "../cluster/capacity/capacity-status.ts";
+import type { Slowness } from "../cluster/cluster-map.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 import type { PlacementSuggestion } from "./placement-api.ts";
@@ -11,7 +12,7 @@ export type MemberState = "joining" | "alive" | "suspect" | "dead" | "draining" 
 
 /**
  * The problems of a live member. `waiting`: it is not a member yet. `barred`: another cluster serves its fleet.
- * `hands-over`: it declines leadership without giving a reason.
+ * `hands-over`: it declines leadership without giving a reason. `slow-`: it responds more slowly than its peers.
  */
 export const MEMBER_TROUBLES = Object.freeze([
   "disk-full",
@@ -23,6 +24,9 @@ export const MEMBER_TROUBLES = Object.freeze([
   "removed",
   "stopping",
   "hands-over",
+  "slow-event-loop",
+  "slow-disk",
+  "slow-link",
 ] as const);
 
 /** The kind of problem that a live member has. */
@@ -55,6 +59,10 @@ export interface MemberStatus {
    * member. null if the member is down and its release unknown.
    */
   readonly release: string | null;
+  /** Present if the member was started with `--avoid-leadership`. */
+  readonly avoidsLeadership?: true;
+  /** Present while the member leads no shards because it is or was slower than its peers. */
+  readonly slowness?: Slowness;
   /** Only in {@link ClusterStatus}. Absent if no problem is known. */
   readonly trouble?: MemberTrouble;
 }

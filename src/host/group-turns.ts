@@ -41,6 +41,7 @@ export interface GroupTurnsParts {
   };
   /** `node` needs a snapshot of `group`. */
   readonly onSnapshotWanted: (group: GroupId, node: NodeId) => void;
+  readonly onWriteTimed: (tookMs: number) => void;
   /** `group` met an error: it is to stop. */
   readonly fail: (group: RaftGroup<unknown>, error: unknown) => void;
 }
@@ -59,6 +60,7 @@ export class GroupTurns {
   #turnScheduled = false;
   #inTurn = false;
   #closed = false;
+  #isTimingWrite = false;
   /** Where groups began, which the store has not been told yet. Always empty in memory mode. */
   readonly #beginnings = new Map<GroupId, GroupWrite>();
 
@@ -245,7 +247,14 @@ export class GroupTurns {
   #write(writes: readonly GroupWrite[], receipts: readonly Receipt[]): void {
     this.#parts.counters.writes++;
     this.#parts.writes.given();
-    this.#parts.store.write(writes, (error) => {
+    const { clock, store } = this.#parts;
+    const beganMs = store.durable && !this.#isTimingWrite ? clock.nowMs() : null;
+    if (beganMs !== null) this.#isTimingWrite = true;
+    store.write(writes, (error) => {
+      if (beganMs !== null) {
+        this.#isTimingWrite = false;
+        this.#parts.onWriteTimed(clock.nowMs() - beganMs);
+      }
       this.#parts.writes.confirmed();
       for (const { group, receipt } of receipts) {
         if (group.closed) continue;

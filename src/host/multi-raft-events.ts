@@ -31,6 +31,8 @@ export interface MultiRaftEvents {
   onCheckpointFailed(group: GroupId, error: Error): void;
   /** Writes wait for the store for an election timeout; or again none did for several. */
   onStoreStalled(stalled: boolean): void;
+  /** A durable store has confirmed a write after `tookMs`. Only one write at a time is timed. */
+  onWriteTimed?(tookMs: number): void;
 }
 
 /**

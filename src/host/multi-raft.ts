@@ -123,6 +123,7 @@ export class MultiRaft {
       writes: this.#writeWatch,
       counters: this.counters,
       onSnapshotWanted: (group, node) => parts.events.onSnapshotWanted(group, node),
+      onWriteTimed: (tookMs) => parts.events.onWriteTimed?.(tookMs),
       fail: (group, error) => this.#fail(group, error),
     });
     this.keepAlive = new KeepAlive(parts.clock, this.#options.tickMs, electionTimeoutTicks);
@@ -174,10 +175,11 @@ export class MultiRaft {
     return this.#groups.values();
   }
 
-  /** The other nodes that have a replica of one of this node's groups. */
-  coReplicas(): readonly NodeId[] {
+  /** The other nodes that have a replica of one of this node's groups, or of one that is awake. */
+  coReplicas(of: "all" | "awake" = "all"): readonly NodeId[] {
     const nodes = new Set<NodeId>();
     for (const { raft } of this.#groups.values()) {
+      if (of === "awake" && raft.quiesced) continue;
       const { voters, votersOutgoing, learners } = raft.configuration;
       for (const node of [...voters, ...votersOutgoing, ...learners])
         if (node !== this.#self) nodes.add(node);

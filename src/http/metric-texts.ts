@@ -241,6 +241,16 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     disk_stalled:
       "1 while the disk has confirmed no write for a second or more and other nodes lead the shards, otherwise 0.",
   },
+  "Slow members": {
+    delay_event_loop_seconds: "Mean wait for the event loop, in the third worst of the last 20 seconds.",
+    delay_disk_seconds: "Mean time of a log write, in the third worst of the last 20 seconds.",
+    delay_link_seconds:
+      "Mean round trip to the nearest majority of co-replicas, in the third worst of the last 20 seconds.",
+    slow_event_loop: "1 while this node's event loop is slower than that of its peers, otherwise 0.",
+    slow_disk: "1 while this node's disk is slower than that of its peers, otherwise 0.",
+    slow_link: "1 while this node's network link is slower than that of its peers, otherwise 0.",
+    members_slow: "Members that lead no shards because they are slow or recovering.",
+  },
   Gossip: {
     gossip_datagrams_sent_total: "UDP gossip packets sent.",
     gossip_datagrams_received_total:

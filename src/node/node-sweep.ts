@@ -1,3 +1,4 @@
+import type { Responsiveness } from "../cluster/responsiveness/responsiveness.ts";
 import { RuleSweep } from "../placement-rules/rule-sweep.ts";
 import type { Timer } from "../ports/clock.ts";
 import { BlockedClientSweep } from "../replica/blocked-client-sweep.ts";
@@ -41,6 +42,7 @@ export interface SweepingNode extends ServingMember {
   readonly background: Background;
   readonly knownLeaders: KnownLeaders;
   readonly outages: OutageWatch;
+  readonly responsiveness: Responsiveness;
   readonly splits: SplitDriver;
   readonly autoSplit: AutoSplit;
   readonly oldClients: { look(): void };
@@ -100,6 +102,7 @@ export class NodeSweep {
   #sweep(): void {
     const { turns, capacity, moves, otherClusters, lifecycle, hooks } = this.#node;
     turns.begins("sweep", "for expired and idle keys");
+    this.#node.responsiveness.tick(SWEEP_MS);
     this.#node.shardClocks.look();
     this.#expiry.look();
     capacity.sweep();

@@ -154,7 +154,7 @@ function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly s
     if (!eligible.has(member.nodeId)) return [];
     if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
     // No member is ready during a restore, which may need the split in order to fit.
-    return member.trouble === undefined || isRestoring(map)
+    return member.trouble === undefined || member.trouble.kind.startsWith("slow-") || isRestoring(map)
       ? []
       : `${label(member)}: ${member.trouble.reason}`;
   });

@@ -228,7 +228,7 @@ function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): Wat
     write: (line) => log("warn", line),
   });
   return {
-    watch: new TurnWatch(clock, limitMs, (turn) => lines.note(turn)),
+    watch: new TurnWatch(clock, limitMs, (turn) => lines.note(turn), process.nextTick),
     close: () => {
       lines.close();
       garbage?.close();

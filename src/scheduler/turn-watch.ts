@@ -2,7 +2,8 @@
  * Notices turns of the event loop that take too long, and what they were spent on. While one lasts nobody is
  * answered, and other nodes may think that this one is dead.
  *
- * Whoever begins a piece of work names it; the piece lasts until the next one begins or the turn ends. Names are those
+ * Whoever begins a piece of work names it; the piece lasts until the next one begins or the turn ends, without the time between
+ * Crema's callbacks, which belongs to the program around the node. Names are those
  * of commands, routes and jobs, never keys or values: they end up in logs.
  */
 import type { Clock } from "../ports/clock.ts";
@@ -45,6 +46,8 @@ export const NO_TURN_NOTES: TurnNotes = Object.freeze({
 /** Of a piece of work, as a share of the limit, before its exact name is worth finding out. */
 const NOTABLE_SHARE = 0.2;
 
+const OUTSIDE = "code outside Crema, such as the application";
+
 export class TurnWatch implements TurnNotes {
   /** Long turns so far. */
   count = 0;
@@ -57,6 +60,14 @@ export class TurnWatch implements TurnNotes {
     this.#endAwaited = false;
     this.#endTurn();
   };
+  readonly #afterCallback: (callback: () => void) => void;
+  readonly #onCallbackEnd = (): void => {
+    this.#inCallback = false;
+    if (this.#inTurn) this.#leftAtMs = this.#clock.nowMs();
+  };
+  #inCallback = false;
+  /** When the last callback with named work returned; null while one runs. */
+  #leftAtMs: number | null = null;
   #inTurn = false;
   #inDeferred = false;
   #endAwaited = false;
@@ -70,8 +81,14 @@ export class TurnWatch implements TurnNotes {
   #longestTimes = 0;
   #longestMs = 0;
 
-  /** `limitMs`: 0 watches nothing. */
-  constructor(clock: Clock, limitMs: number, onLong: (turn: LongTurn) => void) {
+  /** `limitMs`: 0 watches nothing. `afterCallback` calls back when the present callback has returned, before any promise continues. */
+  constructor(
+    clock: Clock,
+    limitMs: number,
+    onLong: (turn: LongTurn) => void,
+    afterCallback: (callback: () => void) => void = () => {},
+  ) {
+    this.#afterCallback = afterCallback;
     this.#clock = clock;
     this.#limitMs = limitMs;
     this.#listeners = [onLong];
@@ -82,6 +99,11 @@ export class TurnWatch implements TurnNotes {
   }
 
   begins(kind: string, name: string): void {
+    if (!this.#inCallback && this.#limitMs > 0) {
+      this.#inCallback = true;
+      this.#afterCallback(this.#onCallbackEnd);
+      this.#endOutside();
+    }
     if (this.#inTurn && name === this.#name && kind === this.#kind) {
       this.#times++;
       return;
@@ -126,6 +148,19 @@ export class TurnWatch implements TurnNotes {
     this.#clock.defer(this.#onTurnEnd);
   }
 
+  /** Takes the time since the last callback out of the present piece, and counts it as a piece of its own. */
+  #endOutside(): void {
+    if (this.#leftAtMs === null) return;
+    const tookMs = this.#clock.nowMs() - this.#leftAtMs;
+    this.#leftAtMs = null;
+    this.#beganMs += tookMs;
+    if (tookMs <= this.#longestMs) return;
+    this.#longestMs = tookMs;
+    this.#longestKind = OUTSIDE;
+    this.#longestName = "";
+    this.#longestTimes = 1;
+  }
+
   #endPiece(nowMs: number): void {
     const tookMs = nowMs - this.#beganMs;
     if (tookMs <= this.#longestMs) return;
@@ -136,6 +171,7 @@ export class TurnWatch implements TurnNotes {
   }
 
   #endTurn(): void {
+    this.#endOutside();
     const nowMs = this.#clock.nowMs();
     this.#endPiece(nowMs);
     this.#inTurn = false;

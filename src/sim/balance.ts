@@ -1,5 +1,6 @@
 /** Whether a fleet has finished rebalancing: no split is in progress, and every shard has its planned replicas and leader. */
 import { groupOfShard, shardId } from "../base/ids.ts";
+import { leaderOrder } from "../cluster/leader-order.ts";
 import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
 import { sameSet } from "../cluster/rebalancing/replica-lists.ts";
 import { whatIsMissing } from "./calm.ts";
@@ -13,7 +14,7 @@ export function whatIsUneven(fleet: Fleet): string | null {
   if (map.split !== undefined) return "shards are splitting or merging";
   const nodes = new Map(fleet.lives.map(({ node }) => [node.nodeId, node]));
   for (const [shard, planned] of placementPlan(map).shards.entries()) {
-    const [leader] = planned;
+    const [leader] = leaderOrder(map, planned);
     const replica =
       leader === undefined ? undefined : nodes.get(leader)?.groups.get(groupOfShard(shardId(shard)));
     if (replica?.isReadyLeader !== true) return `shard ${shard} lacks its planned leader`;

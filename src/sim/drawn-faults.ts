@@ -40,6 +40,9 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "joining-programs",
   "merge",
   "auto-shards",
+  "slow-link",
+  "stalls",
+  "slow-member",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -53,6 +56,7 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   recoveries: 2,
   "joining-programs": 3,
   "auto-shards": 2,
+  "slow-member": 3,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

@@ -99,6 +99,10 @@ export const FAULT_KINDS = [
   // The shards merge; the cluster chooses their number by itself.
   "merge",
   "auto-shards",
+  // A link is slow, or a process stalls again and again. After the storm: one member is slow, and the others must not be.
+  "slow-link",
+  "stalls",
+  "slow-member",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

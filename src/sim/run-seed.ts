@@ -38,6 +38,7 @@ import { RefusalWorkload } from "./faults/refusal-workload.ts";
 import { ReplicaWorkload } from "./faults/replica-workload.ts";
 import { ReshardWorkload } from "./faults/reshard-faults.ts";
 import { ScriptWorkload } from "./faults/script-workload.ts";
+import { SLOW_FAULTS } from "./faults/slow-faults.ts";
 import { SplitWorkload } from "./faults/split-faults.ts";
 import { Storm } from "./faults/storm.ts";
 import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
@@ -423,6 +424,7 @@ class Run {
       ...WAY_FAULTS,
       ...processFaults(this.#durable),
       ...diskFaults(this.#durable),
+      ...SLOW_FAULTS,
       ...CLOCK_FAULTS,
       ...FLEET_FAULTS,
       ...ADDRESS_FAULTS,

@@ -108,7 +108,8 @@ export class StreamPipe {
   }
 
   #drawReadyAtMs(): number {
-    const readyAtMs = this.#network.clock.nowMs() + this.#network.drawDelayMs();
+    const delayMs = this.#network.drawDelayMs() + this.#network.extraDelayMs(this.#from, this.#to);
+    const readyAtMs = this.#network.clock.nowMs() + delayMs;
     this.#lastReadyAtMs = Math.max(this.#lastReadyAtMs, readyAtMs);
     return this.#lastReadyAtMs;
   }

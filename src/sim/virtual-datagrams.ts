@@ -82,7 +82,8 @@ export class VirtualDatagrams implements Datagrams {
       random.nextFloat() < conditions.reorderRate ? random.nextFloat() * conditions.reorderDelayMs : 0;
     if (heldBackMs > 0) counters.heldBack++;
     this.#inFlight++;
-    this.#network.clock.setTimer(this.#network.drawDelayMs() + heldBackMs, () => {
+    const delayMs = this.#network.drawDelayMs() + this.#network.extraDelayMs(this.#key, to);
+    this.#network.clock.setTimer(delayMs + heldBackMs, () => {
       this.#inFlight--;
       if (this.#network.brings(this.#key, to)) this.#network.datagramsAt(to)?.arrive(this.local, bytes);
     });

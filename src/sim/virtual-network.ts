@@ -77,6 +77,8 @@ export class VirtualNetwork {
   readonly #stalls = new Set<string>();
   /** Directions in which datagrams vanish while streams pass, likewise. */
   readonly #mutes = new Set<string>();
+  /** What each message from or to an address takes longer, in milliseconds. */
+  readonly #extraDelays = new Map<string, number>();
   /** Addresses whose machine is off. */
   readonly #dark = new Set<string>();
   readonly #stalled = new Set<StreamPipe>();
@@ -141,12 +143,18 @@ export class VirtualNetwork {
     if (!oneWay) this.#mutes.add(direction(formatAddress(to), formatAddress(from)));
   }
 
-  /** Undoes the cuts, stalls and mutes between two addresses, or all of them. */
+  /** Every message from or to `address` takes `delayMs` longer. */
+  slowDown(address: Address, delayMs: number): void {
+    this.#extraDelays.set(formatAddress(address), delayMs);
+  }
+
+  /** Undoes the cuts, stalls and mutes between two addresses, or all of them and the slow links. */
   heal(one?: Address, other?: Address): void {
     if (one === undefined || other === undefined) {
       this.#cuts.clear();
       this.#stalls.clear();
       this.#mutes.clear();
+      this.#extraDelays.clear();
     } else {
       const ways = [direction(formatAddress(one), formatAddress(other))];
       ways.push(direction(formatAddress(other), formatAddress(one)));
@@ -203,6 +211,11 @@ export class VirtualNetwork {
     this.counters.tail++;
     // Half of them up to the median, and then ever rarer: u^-1 of a uniform u, cut at a fiftyfold.
     return usualMs + (tailDelayMs * 0.5) / Math.max(0.01, this.random.nextFloat());
+  }
+
+  /** What the slow links of both ends add to {@link drawDelayMs}. */
+  extraDelayMs(from: string, to: string): number {
+    return (this.#extraDelays.get(from) ?? 0) + (this.#extraDelays.get(to) ?? 0);
   }
 
   /** Whether what `from` sends reaches `to` now. */

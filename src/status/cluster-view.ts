@@ -198,6 +198,8 @@ export class ClusterView {
       httpPort,
       self: nodeId === this.#node.nodeId,
       ...(worker === undefined ? {} : { worker }),
+      ...(member.avoidsLeadership === undefined ? {} : { avoidsLeadership: true }),
+      ...(member.slowness === undefined ? {} : { slowness: member.slowness }),
       release: this.#node.releases.of(this.#node.gossip.member(nodeId)?.meta),
     };
   }

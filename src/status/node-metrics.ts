@@ -1,8 +1,9 @@
 import type { AutomaticBackups } from "../backup/automatic-backups.ts";
 import type { ChangeServer } from "../changes/stream/change-server.ts";
 import type { Watches } from "../changes/watches.ts";
-import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { type ClusterMap, SLOW_CAUSES } from "../cluster/cluster-map.ts";
 import { machineCount } from "../cluster/machine-members.ts";
+import type { Responsiveness } from "../cluster/responsiveness/responsiveness.ts";
 import { isMerge } from "../cluster/split-commands.ts";
 import type { MemberState, NodeMetrics } from "../contracts/status.ts";
 import type { Eventual } from "../eventual/eventual.ts";
@@ -45,6 +46,7 @@ export interface MeteredNode extends ReadinessView {
   readonly portWatch: PortWatch;
   readonly relays: Relays;
   readonly turns: TurnWatch;
+  readonly responsiveness: Responsiveness;
   readonly view: Pick<ClusterView, "members">;
   storeCounters(): Readonly<Record<string, number>>;
   notReadyReason(): string | null;
@@ -175,6 +177,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     cluster_members: node.control.map?.members.length ?? 0,
     cluster_machines: machineCount(node.control.map?.members ?? []),
     ...memberGauges(node),
+    ...slownessGauges(node),
     cluster_map_version: node.control.map?.version ?? 0,
     cluster_shards: node.control.map?.shardCount ?? 0,
     ...reshardGauges(node.control.map),
@@ -185,6 +188,22 @@ function gauges(node: MeteredNode): Record<string, number> {
     gossip_local_health: node.gossip.localHealth,
     ready: node.notReadyReason() === null ? 1 : 0,
   };
+}
+
+function slownessGauges({
+  responsiveness: { delays },
+  standing: { slowness },
+  control,
+}: MeteredNode): Record<string, number> {
+  const held = (control.map?.members ?? []).filter((member) => member.slowness !== undefined);
+  const ofCauses = SLOW_CAUSES.flatMap((cause) => {
+    const name = cause.replace("-", "_");
+    return [
+      [`delay_${name}_seconds`, (delays[cause] ?? 0) / 1_000],
+      [`slow_${name}`, slowness?.cause === cause && !slowness.isRecovering ? 1 : 0],
+    ];
+  });
+  return { ...Object.fromEntries(ofCauses), members_slow: held.length };
 }
 
 /** Members by their state, as `crema members` shows it. */

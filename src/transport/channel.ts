@@ -2,12 +2,17 @@
  * A handshaken connection: frames between two nodes that know each other. Pings, pongs and the goodbye are dealt with
  * here; every other frame goes to the owner.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
+import { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "../wire/frame-types.ts";
 import type { Identity, Purpose } from "../wire/handshake-codec.ts";
 import type { FrameManner, FrameStream } from "./frame-stream.ts";
 import type { Login } from "./logins.ts";
+
+/** A ping between members carries the time at which it was sent, and its pong repeats that. */
+const PING_TIME_BYTES = 8;
 
 /** What the handshake agreed on. */
 export interface ChannelTerms {
@@ -35,6 +40,8 @@ export class Channel {
   onFrame: (type: number, body: Uint8Array) => void = () => {};
   /** Nothing waits to be sent any more. */
   onDrain: () => void = () => {};
+  /** A ping of this end has returned. */
+  onRoundTrip: (roundTripMs: number) => void = () => {};
   /** Called once. Null: this end or the other said goodbye. An error: the other end may be dead. */
   onClose: (error: Error | null) => void = () => {};
 
@@ -136,7 +143,7 @@ export class Channel {
     }
     const idle = silentMs >= pingIntervalMs || nowMs - this.#frames.lastSentMs >= pingIntervalMs;
     const keeper = this.terms.incoming !== (this.terms.purpose === "link");
-    if (keeper && idle) this.send(FRAME_PING);
+    if (keeper && idle) this.ping();
     return false;
   }
 
@@ -147,7 +154,11 @@ export class Channel {
 
   /** Asks the other end for a sign of life. */
   ping(): void {
-    this.send(FRAME_PING);
+    const writer = this.#frames.beginFrame(FRAME_PING);
+    if (writer === null) return;
+    const { purpose, protocol } = this.terms;
+    if (purpose === "link" && protocol >= SINCE.slowMembers) writer.f64(this.#frames.nowMs);
+    this.#frames.endFrame();
   }
 
   /** Forgets silence up to now: this process did not listen. */
@@ -158,9 +169,10 @@ export class Channel {
   #receive(type: number, body: Uint8Array): void {
     switch (type) {
       case FRAME_PING:
-        this.send(FRAME_PONG);
+        this.#pong(body);
         return;
       case FRAME_PONG:
+        if (body.length === PING_TIME_BYTES) this.#timeRoundTrip(new ByteReader(body).f64());
         return;
       case FRAME_GOODBYE:
         this.#farewell = true;
@@ -168,6 +180,18 @@ export class Channel {
       default:
         this.onFrame(type, body);
     }
+  }
+
+  #pong(ping: Uint8Array): void {
+    const writer = this.#frames.beginFrame(FRAME_PONG);
+    if (writer === null) return;
+    if (ping.length === PING_TIME_BYTES) writer.raw(ping);
+    this.#frames.endFrame();
+  }
+
+  #timeRoundTrip(sentAtMs: number): void {
+    const roundTripMs = this.lastHeardMs - sentAtMs;
+    if (Number.isFinite(roundTripMs) && roundTripMs >= 0) this.onRoundTrip(roundTripMs);
   }
 
   #closed(error: Error | null): void {

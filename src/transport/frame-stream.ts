@@ -122,6 +122,10 @@ export class FrameStream {
     return !this.#held.isEmpty || this.#connection.bufferedBytes >= NETWORK_BYTES_MAX;
   }
 
+  get nowMs(): number {
+    return this.#context.clock.nowMs();
+  }
+
   /** When bytes last came, in monotonic milliseconds. */
   get lastHeardMs(): number {
     return this.#lastHeardMs;

@@ -81,6 +81,8 @@ export class PeerLinks {
   onFrame: (channel: Channel, incoming: boolean, type: number, body: Uint8Array) => void = () => {};
   /** A link of either direction has sent all that it was given. */
   onDrain: (channel: Channel) => void = () => {};
+  /** A ping on the outgoing link to `node` has returned. */
+  onRoundTrip: (node: NodeId, roundTripMs: number) => void = () => {};
   /** A node of another cluster was met. `dialled`: where this node found it; null: it came by itself. */
   onForeignCluster: (remote: Identity, dialled: Address | null) => void = () => {};
   /** A member of a cluster dialled while this node has none. */
@@ -159,6 +161,7 @@ export class PeerLinks {
       onUp: (channel) => {
         channel.onFrame = (type, body) => this.#dispatch(channel, type, body);
         channel.onDrain = () => this.onDrain(channel);
+        channel.onRoundTrip = (roundTripMs) => this.onRoundTrip(node, roundTripMs);
         this.onMet(channel.remote, channel.terms.release);
         this.onUp(node, channel);
       },

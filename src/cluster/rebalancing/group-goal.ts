@@ -2,11 +2,12 @@
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { leaderOrder, leaderRank } from "../leader-order.ts";
 import { machineCount, machineOfNode } from "../machine-members.ts";
 import { withoutLost } from "./electorate.ts";
 import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
 
-export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf">;
+export type GroupGoal = Pick<ShardSituation, "wanted" | "memberStates" | "machineOf" | "leaderRank">;
 
 /** null if the map has no such group. */
 export function groupGoal(
@@ -21,7 +22,8 @@ export function groupGoal(
   const isLeftToTwo = machineCount(map.members.filter(({ state }) => state === "alive")) === 2;
   const isLost = (node: NodeId) => !isDurable && findMember(map, node)?.state === "dead";
   return {
-    wanted: isLeftToTwo ? withoutLost(wanted, isLost) : wanted,
+    wanted: leaderOrder(map, isLeftToTwo ? withoutLost(wanted, isLost) : wanted),
+    leaderRank: (node) => leaderRank(map, node),
     memberStates: { get: (node) => memberState(map, gossip, node) },
     machineOf: (node) => machineOfNode(map, node),
   };

@@ -14,6 +14,7 @@ import {
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
 import type { GroupReport, LearnerProgress } from "../group-report.ts";
+import { leaderOrder } from "../leader-order.ts";
 import { groupMovement, replicasInPlace } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
 import { intended, placementPlan } from "./placement-moves.ts";
@@ -118,9 +119,10 @@ function moveOf(
     const state = isHeld ? "paused" : "waiting";
     return { ...told, state, phase: null, to: planned };
   }
-  const [preferred] = wanted;
+  const to = leaderOrder(map, wanted);
+  const [preferred] = to;
   if (preferred === undefined || leader === preferred || !facts.isLive(preferred)) return null;
-  return { ...told, state: "moving", phase: "leader-transfer", to: wanted };
+  return { ...told, state: "moving", phase: "leader-transfer", to };
 }
 
 function phaseOf(report: GroupReport | undefined, wanted: readonly NodeId[], facts: MemberFacts): MovePhase {
@@ -160,7 +162,7 @@ function sharesOf(
     for (const node of inPlace) shareOf(node).replicas++;
     for (const node of planned) shareOf(node).replicasPlanned++;
     if (report?.leader != null) shareOf(report.leader).leaders++;
-    const [leaderPlanned] = planned;
+    const [leaderPlanned] = leaderOrder(map, planned);
     if (leaderPlanned !== undefined) shareOf(leaderPlanned).leadersPlanned++;
     replicasToMove += planned.filter((node) => !inPlace.includes(node)).length;
     if (report?.leader !== leaderPlanned) leadersToMove++;

@@ -126,7 +126,8 @@ export class ReplicaDriver {
         return false;
       }
       case "transfer": {
-        const isForBalance = wish.wanted.includes(self) && wish.memberStates.get(self) === "alive";
+        const isFit = wish.memberStates.get(self) === "alive" && !wish.leaderRank?.(self);
+        const isForBalance = wish.wanted.includes(self) && isFit;
         if (isForBalance && this.#ramp.delays(group.id, step.to, clock.nowMs())) return false;
         const offer = this.#nextOffer(group.id, step.to, status.term);
         if (offer === null) return false;

@@ -84,9 +84,18 @@ export class ShardStanding {
     return this.isRetiring(self) && !configuration.voters.some((node) => this.mayRecover(node));
   }
 
-  /** Leadership handed to this voter arrives: it lives, stays, and lacks little. */
+  /** Whether `node` would be a better leader than this one, which is slow or avoids leadership. */
+  outranksLeader(node: NodeId): boolean {
+    const { self, leaderRank } = this.#situation;
+    return leaderRank !== undefined && leaderRank(node) < leaderRank(self);
+  }
+
+  /**
+   * Leadership handed to this voter arrives: it lives, stays, and lacks little. Under load all followers of a slow leader seem to lack
+   * much, so being level with the quorum is enough then.
+   */
   canLead(node: NodeId): boolean {
-    return this.isReady(node) && this.#lacksLittle(node);
+    return this.isReady(node) && (this.#lacksLittle(node) || this.outranksLeader(node));
   }
 
   /** May have every decision of a group to itself: it leads already and may go on, or could take over now. */

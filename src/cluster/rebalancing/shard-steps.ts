@@ -50,6 +50,8 @@ export function nextShardStep(situation: ShardSituation): ShardStep {
     const successor = standing.successor(configuration.voters);
     if (successor !== null) return { type: "transfer", to: successor };
   }
+  const better = standing.successor(configuration.voters.filter((node) => standing.outranksLeader(node)));
+  if (better !== null) return { type: "transfer", to: better };
   const step =
     learnerStep(situation, standing) ?? voterStep(situation, standing) ?? leaderStep(situation, standing);
   return step.type === "propose" ? step : (exitStep(situation, standing) ?? step);

@@ -119,6 +119,10 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     }),
   );
   const serverPorts = { respPort: 0, httpPort: 0 };
+  const leadership = (): Pick<MemberIdentity, "avoidsLeadership" | "slowness"> => ({
+    ...(options.avoidLeadership && version.allows(SINCE.slowMembers) ? { avoidsLeadership: true } : {}),
+    ...(standing.slowness === undefined ? {} : { slowness: standing.slowness }),
+  });
   const linkIdentity = (): Identity => {
     const identity = { node: nodeId, boot, clusterId: above.listener.clusterId(), address: ownAddress.value };
     const timeline = above.listener.timeline();
@@ -169,7 +173,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
       const address = ownAddress.value;
       const name = options.name === "" ? formatAddress(address) : options.name;
       const { zone, weight } = options;
-      const alone = { nodeId, boot, address, name, zone, weight, ...serverPorts };
+      const alone = { nodeId, boot, address, name, zone, weight, ...serverPorts, ...leadership() };
       if (worker === undefined || !version.allows(SINCE.workers)) return alone;
       return { ...alone, worker: { machine: worker.machine, number: worker.number } };
     },

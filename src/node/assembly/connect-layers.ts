@@ -35,6 +35,7 @@ export function connectLayers(node: NodeLayers, slots: ListenerSlots, initial: I
     raft: raftListener(node),
     control: controlListener(node, initial),
     gossipEvent: (event) => onGossipEvent(node, node.knownLeaders.hints, event),
+    identityChanged: () => node.membership.identityChanged(),
     routeChanged: (group) => node.router.routeChanged(group),
   });
   slots.requests.connect({ requestUndecided: (shard) => node.outages.requestFailed(shard) });
@@ -91,6 +92,7 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
       node.gossip.probeNow(peer);
     },
     onHalt: (group, error) => node.quarantines.halted(group, error),
+    onWriteTimed: (tookMs) => node.responsiveness.meter.writeConfirmed(tookMs),
   };
 }
 

@@ -9,6 +9,7 @@ import { ControlPlane } from "../../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
 import { LeaderTable } from "../../cluster/leader-table.ts";
 import { AutoRecovery } from "../../cluster/recovery/auto-recovery.ts";
+import { Responsiveness } from "../../cluster/responsiveness/responsiveness.ts";
 import type { PresumedState } from "../../contracts/member.ts";
 import { Gossip } from "../../host/gossip.ts";
 import { MultiRaft } from "../../host/multi-raft.ts";
@@ -32,6 +33,7 @@ export interface ConsensusLayer {
   readonly control: ControlPlane;
   readonly leaders: LeaderTable;
   readonly knownLeaders: KnownLeaders;
+  readonly responsiveness: Responsiveness;
   /** The leader of `group` as far as this node knows. */
   leaderOf(group: GroupId): NodeId | null;
   presumedState(member: NodeId): PresumedState;
@@ -41,7 +43,13 @@ export interface ConsensusListener {
   readonly raft: Required<
     Pick<
       MultiRaftEvents,
-      "onLeadership" | "onConfiguration" | "onSnapshotWanted" | "onUnknownGroup" | "onSilent" | "onHalt"
+      | "onLeadership"
+      | "onConfiguration"
+      | "onSnapshotWanted"
+      | "onUnknownGroup"
+      | "onSilent"
+      | "onHalt"
+      | "onWriteTimed"
     >
   >;
   readonly control: Pick<
@@ -57,6 +65,7 @@ export interface ConsensusListener {
     | "lostMajority"
   >;
   gossipEvent(event: SwimEvent): void;
+  identityChanged(): void;
   /** Requests for `group` may have a new destination. */
   routeChanged(group: GroupId): void;
 }
@@ -146,7 +155,20 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       routeChanged,
     }),
   );
-  return { groups, shards, gossip, control, leaders, knownLeaders, leaderOf, presumedState };
+  const responsiveness = new Responsiveness({
+    clock,
+    groups,
+    links,
+    calls,
+    version,
+    onChange: (slowness, reason) => {
+      base.standing.slownessChanged(slowness, reason);
+      above.listener.identityChanged();
+    },
+    onError: (error) => base.log("error", `failed to compare delays with other members: ${describe(error)}`),
+  });
+  links.onRoundTrip = (peer, roundTripMs) => responsiveness.meter.pongReceived(peer, roundTripMs);
+  return { groups, shards, gossip, control, leaders, knownLeaders, responsiveness, leaderOf, presumedState };
 }
 
 function createGroups({ base, ports, random, above }: ConsensusLayerDeps): MultiRaft {
@@ -196,6 +218,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps): Multi
       onCheckpoint: (taken) => base.events.emit({ type: "checkpoint-taken", ...taken }),
       onCheckpointFailed: (group, error) =>
         base.log("warn", `checkpoint of group ${group} failed and will be retried: ${error.message}`),
+      onWriteTimed: (tookMs) => above.listener.raft.onWriteTimed(tookMs),
       onStoreStalled: (stalled) => base.standing.stallChanged(stalled),
     },
     probe: ports.probe,

@@ -3,6 +3,7 @@
  * full or stalled. Its leaderships then move to other members. @see Standing
  */
 
+import type { Slowness } from "../../cluster/cluster-map.ts";
 import type { StandingView } from "../../contracts/member.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { Standing } from "../../host/standing.ts";
@@ -14,6 +15,7 @@ export class NodeStanding implements StandingView {
   diskStalled = false;
   storeFailure: Error | null = null;
   isRemoved = false;
+  slowness: Slowness | undefined;
   #isMovingVotes = false;
   readonly #lifecycle: Lifecycle;
   readonly #take: (standing: Standing) => void;
@@ -41,6 +43,14 @@ export class NodeStanding implements StandingView {
     this.update();
     if (stalled) this.#emit({ type: "disk-stalled", reason: "disk writes are stalled" });
     else this.#emit({ type: "disk-recovered", reason: "disk writes have resumed" });
+  }
+
+  /** Slowness does not change the standing: a slow node still leads where no other voter can. */
+  slownessChanged(slowness: Slowness | undefined, reason: string): void {
+    const isNews = this.slowness === undefined || slowness?.isRecovering === false;
+    this.slowness = slowness;
+    if (slowness === undefined) this.#emit({ type: "node-responsive" });
+    else if (isNews) this.#emit({ type: "node-slow", cause: slowness.cause, reason });
   }
 
   /** While a stopping node moves its votes it may lead, because the other voters of a group may all be stopping too. */

@@ -220,6 +220,11 @@ export class Membership {
     if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }
 
+  /** Has the cluster map follow this node's identity. */
+  identityChanged(): void {
+    this.#relocation.look();
+  }
+
   /** This machine has another address. */
   moved(): void {
     this.#joining.moved();

@@ -34,6 +34,8 @@ interface Candidate extends KnownSentinel {
   /** `unknown`: the member has no Sentinel port for this name. */
   readonly state: State | "unknown";
   readonly liveness: string;
+  /** Its link or disk is slow. A slow event loop does not count: Sentinel clients may cause it, and would take it along. */
+  readonly isSlow: boolean;
   readonly aliveAtMs: number;
 }
 
@@ -121,7 +123,7 @@ export class SentinelDirectory implements SentinelApi {
     return state === "alive" && links.channel(member) === null ? "suspect" : state;
   }
 
-  #candidateOf({ nodeId, boot, address, respPort, worker, state }: MapMember): Candidate {
+  #candidateOf({ nodeId, boot, address, respPort, worker, state, slowness }: MapMember): Candidate {
     const node = this.#node;
     const latest = this.#reports.get(nodeId);
     const report = latest?.boot === boot ? latest : undefined;
@@ -142,6 +144,7 @@ export class SentinelDirectory implements SentinelApi {
       isSelf: nodeId === node.nodeId || id === node.worker?.machine,
       state: current,
       liveness,
+      isSlow: slowness !== undefined && slowness.cause !== "event-loop",
       aliveAtMs: report?.aliveAtMs ?? 0,
     };
   }
@@ -151,7 +154,8 @@ export class SentinelDirectory implements SentinelApi {
 function primariesOf(all: readonly Candidate[]): readonly Candidate[] {
   const alive = all.filter(({ liveness }) => liveness === "alive");
   const ready = alive.filter(({ state }) => state === "ready");
-  if (ready.length > 0) return ready;
+  const fast = ready.filter(({ isSlow }) => !isSlow);
+  if (ready.length > 0) return fast.length > 0 ? fast : ready;
   // This node is in a minority. Its clients may well reach the members that it has lost.
   const lost = 2 * alive.length <= all.length ? all.filter(({ state }) => state === "ready") : [];
   const lostAtMs = Math.max(...lost.map(({ aliveAtMs }) => aliveAtMs));

@@ -4,9 +4,11 @@ import type { Episode } from "./episode.ts";
 import { playJoiningPrograms } from "./joining-programs.ts";
 import { OneHistory, RunOver } from "./one-history.ts";
 import { playRecoveries } from "./recoveries.ts";
+import { playSlowMember } from "./slow-member.ts";
 import { playTurnover } from "./turnover.ts";
 
 const EPISODES = [
+  ["slow-member", playSlowMember],
   ["turnover", playTurnover],
   ["recoveries", playRecoveries],
   ["joining-programs", playJoiningPrograms],

@@ -27,6 +27,7 @@ export function eventSubject(event: NodeEvent): string {
     case "capacity-reached":
     case "capacity-left":
     case "disk-full":
+    case "node-slow":
     case "not-ready":
       return "";
     default:

@@ -71,6 +71,10 @@ export function describeEvent(event: NodeEvent): string {
       return `${event.reason}: transferring leadership until the disk recovers`;
     case "disk-recovered":
       return event.reason;
+    case "node-slow":
+      return `this node is slow: ${event.reason}; transferring leadership`;
+    case "node-responsive":
+      return "this node is responsive again, and takes its leaderships back";
     case "store-damaged":
       return `${groupText(event.group)} is damaged on this disk and will be restored from its leader: ${event.reason}`;
     case "shard-quarantined":

@@ -4,7 +4,8 @@
  */
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
-import type { MemberStatus, MemberTroubleKind } from "../../contracts/status.ts";
+import { causeName } from "../../cluster/responsiveness/slow-text.ts";
+import type { MemberStatus, MemberTrouble, MemberTroubleKind } from "../../contracts/status.ts";
 import { omissionText } from "../loss-advice.ts";
 import { machinesIn } from "../machine-status.ts";
 import type { HealthSurvey } from "./health-survey.ts";
@@ -35,9 +36,16 @@ export function assessedReports(survey: HealthSurvey): ReadonlyMap<GroupId, Grou
 
 /** `member` with what the survey knows beyond gossip. */
 export function assessedMember({ silent, troubles }: HealthSurvey, member: MemberStatus): MemberStatus {
-  const trouble = troubles.get(member.nodeId);
+  const trouble = troubles.get(member.nodeId) ?? slowTrouble(member);
   const state = member.state === "alive" && silent.has(member.nodeId) ? "suspect" : member.state;
   return { ...member, state, ...(trouble === undefined ? {} : { trouble }) };
+}
+
+/** A member that avoids leadership is expected to be slow. */
+function slowTrouble({ slowness, avoidsLeadership }: MemberStatus): MemberTrouble | undefined {
+  if (slowness === undefined || slowness.isRecovering || avoidsLeadership === true) return undefined;
+  const reason = `its ${causeName(slowness.cause)} is slower than that of other members, which lead its shards`;
+  return { kind: `slow-${slowness.cause}`, reason };
 }
 
 /**

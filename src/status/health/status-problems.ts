@@ -19,10 +19,14 @@ const TROUBLE_WORDS: Readonly<Record<MemberTroubleKind, string>> = {
   removed: "removed",
   stopping: "stopping",
   "hands-over": "handing over",
+  "slow-event-loop": "slow event loop",
+  "slow-disk": "slow disk",
+  "slow-link": "slow link",
 };
 
 /** How a member is, in a word or two: what keeps it from its part says more than that it lives. */
-export function memberState({ state, trouble }: MemberStatus): string {
+export function memberState({ state, trouble, slowness }: MemberStatus): string {
+  if (trouble === undefined && state === "alive" && slowness?.isRecovering === true) return "recovering";
   if (trouble === undefined || (state !== "alive" && state !== "joining")) return state;
   // A newer node may know more kinds.
   return TROUBLE_WORDS[trouble.kind] ?? trouble.kind;

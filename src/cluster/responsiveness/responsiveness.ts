@@ -1,0 +1,127 @@
+/**
+ * Finds out whether this node is slower than its co-replicas. The result becomes part of its identity in the cluster map, where
+ * `leaderOrder` reads it. Peers are asked for their delays only after a period in which this node had a noticeable one.
+ * @see docs/decisions/0072-slow-members.md
+ */
+import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
+import { CremaError } from "../../base/errors.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { MultiRaft } from "../../host/multi-raft.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { PeerLinks } from "../../transport/peer-links.ts";
+import type { Rpc } from "../../transport/rpc.ts";
+import { SLOW_CAUSES, type Slowness } from "../cluster-map.ts";
+import { HORIZONS, type Horizon } from "./delay-history.ts";
+import { DelayMeter } from "./delay-meter.ts";
+import { HoldBack } from "./hold-back.ts";
+import { causeName } from "./slow-text.ts";
+import { type Delays, slowVerdict } from "./slow-verdict.ts";
+
+const METHOD = "node.delays";
+const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
+const PERIOD_MS = 1_000;
+const PING_INTERVAL_MS = 300;
+/** A process that has just started is slow because its code is not compiled yet. */
+const WARM_UP_MS = 5_000;
+const PEERS_ASKED_MAX = 8;
+
+export interface ResponsivenessDeps {
+  readonly clock: Clock;
+  readonly groups: Pick<MultiRaft, "coReplicas">;
+  readonly links: Pick<PeerLinks, "ask" | "isUp">;
+  readonly calls: Rpc;
+  readonly version: VersionGate;
+  /** `reason` is for people. */
+  readonly onChange: (slowness: Slowness | undefined, reason: string) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Responsiveness {
+  readonly meter = new DelayMeter();
+  readonly #deps: ResponsivenessDeps;
+  readonly #holdBack = new HoldBack();
+  readonly #warmAtMs: number;
+  readonly #comparing = new Set<Horizon>();
+  #slowness: Slowness | undefined;
+  #reason = "";
+  #tickedAtMs: number | null = null;
+  #pingedAtMs = 0;
+  #periodBeganMs = 0;
+
+  constructor(deps: ResponsivenessDeps) {
+    this.#deps = deps;
+    this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
+    // One occurrence fewer than the caller uses: when all become slow together, the first to notice must not stand out.
+    deps.calls.handle(METHOD, (params) => {
+      const horizon = params === "long" ? HORIZONS.long : HORIZONS.short;
+      return this.meter.delays(horizon, horizon.occurrences - 1);
+    });
+  }
+
+  /** The delays by which this node is judged now. */
+  get delays(): Delays {
+    return this.meter.delays(HORIZONS.short, HORIZONS.short.occurrences);
+  }
+
+  /** To be called by a timer of `intervalMs`. */
+  tick(intervalMs: number): void {
+    const { clock, groups, links, version } = this.#deps;
+    const nowMs = clock.nowMs();
+    const previousMs = this.#tickedAtMs;
+    this.#tickedAtMs = nowMs;
+    if (previousMs === null || nowMs < this.#warmAtMs || !version.allows(SINCE.slowMembers)) return;
+    this.meter.timerFired(intervalMs, Math.max(0, nowMs - previousMs - intervalMs));
+    if (nowMs - this.#pingedAtMs >= PING_INTERVAL_MS) {
+      this.#pingedAtMs = nowMs;
+      // The links of sleeping groups are pinged anyway, because they are idle.
+      for (const peer of groups.coReplicas("awake")) if (links.isUp(peer)) links.ask(peer);
+    }
+    if (nowMs - this.#periodBeganMs < PERIOD_MS) return;
+    this.#periodBeganMs = nowMs;
+    const peers = groups.coReplicas();
+    this.meter.endPeriod(peers);
+    for (const name of ["short", "long"] as const) this.#compare(name, peers).catch(this.#deps.onError);
+    this.#publish();
+  }
+
+  async #compare(name: keyof typeof HORIZONS, peers: readonly NodeId[]): Promise<void> {
+    const horizon = HORIZONS[name];
+    if (this.#comparing.has(horizon) || !this.meter.hasNewDelay(horizon)) return;
+    const own = this.meter.delays(horizon, horizon.occurrences);
+    if (SLOW_CAUSES.every((cause) => (own[cause] ?? 0) < horizon.floorMs)) return;
+    this.#comparing.add(horizon);
+    const asked = peers.filter((peer) => this.#deps.links.isUp(peer)).slice(0, PEERS_ASKED_MAX);
+    const responses = await Promise.all(asked.map((peer) => this.#delaysOf(peer, name))).finally(() =>
+      this.#comparing.delete(horizon),
+    );
+    const verdict = slowVerdict(own, responses.flat(), horizon.floorMs);
+    if (verdict === null) return;
+    const { cause, ownMs, peersMs } = verdict;
+    const finding = name === "short" ? "delays requests by" : "has stalled repeatedly for";
+    this.#reason = `the ${causeName(cause)} ${finding} ${Math.round(ownMs)} ms (other members: ${Math.round(peersMs)} ms)`;
+    this.#holdBack.foundSlow(cause, name === "short", this.#deps.clock.nowMs());
+    this.#publish();
+  }
+
+  /** Empty if `peer` does not respond. */
+  async #delaysOf(peer: NodeId, horizon: string): Promise<readonly Delays[]> {
+    try {
+      const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ?? {}) as Partial<Delays>;
+      const read = (value: unknown): number | null => (typeof value === "number" ? value : null);
+      return [
+        { "event-loop": read(response["event-loop"]), disk: read(response.disk), link: read(response.link) },
+      ];
+    } catch (error) {
+      if (error instanceof CremaError) return [];
+      throw error;
+    }
+  }
+
+  #publish(): void {
+    const before = this.#slowness;
+    const slowness = this.#holdBack.stateAt(this.#deps.clock.nowMs());
+    if (slowness?.cause === before?.cause && slowness?.isRecovering === before?.isRecovering) return;
+    this.#slowness = slowness;
+    this.#deps.onChange(slowness, this.#reason);
+  }
+}

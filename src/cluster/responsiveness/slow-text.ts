@@ -1,0 +1,12 @@
+/** Words for a slow member. */
+import type { SlowCause } from "../cluster-map.ts";
+
+const CAUSE_NAMES: Readonly<Record<SlowCause, string>> = {
+  "event-loop": "event loop",
+  disk: "disk",
+  link: "network link",
+};
+
+export function causeName(cause: SlowCause): string {
+  return CAUSE_NAMES[cause];
+}

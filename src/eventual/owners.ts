@@ -20,6 +20,8 @@ export interface EventualMember {
   readonly weight: number;
   /** The cluster does not hold it for dead. A dead one may be cut off, and come back. */
   readonly isLiving: boolean;
+  /** It is not asked first. */
+  readonly isSlow?: boolean;
 }
 
 /** Where a part of a keyspace lies, as seen from one member. */
@@ -30,7 +32,7 @@ export interface Place {
   /** All others that should, living or not. */
   readonly others: readonly NodeId[];
   readonly living: readonly EventualMember[];
-  /** Those of `living` that are in this node's zone, if it has one. */
+  /** Those of `living` that are in this node's zone, if it has one, and are not slow. */
   readonly near: readonly NodeId[];
   /** Of all of them, this member included. */
   readonly zones: readonly string[];
@@ -104,7 +106,9 @@ function placeOf(owners: readonly EventualMember[], self: EventualMember): Place
     others: others.map(({ id }) => id),
     living: others.filter(({ isLiving }) => isLiving),
     near: others
-      .filter(({ isLiving, zone }) => isLiving && zone !== "" && zone === self.zone)
+      .filter(
+        ({ isLiving, isSlow, zone }) => isLiving && isSlow !== true && zone !== "" && zone === self.zone,
+      )
       .map(({ id }) => id),
     zones: [...new Set(owners.filter(({ isLiving }) => isLiving).map(({ zone }) => zone))],
   };

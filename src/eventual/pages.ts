@@ -57,7 +57,8 @@ export class Pages {
     const { living, near } = this.#parts.neighbourhood
       .ownersOf(collection.settings)
       .at(Math.floor(leaf / FANOUT));
-    for (const id of new Set([...near, ...living.map((member) => member.id)])) {
+    const fastFirst = [...living.filter(({ isSlow }) => isSlow !== true), ...living];
+    for (const id of new Set([...near, ...fastFirst.map((member) => member.id)])) {
       const found = await this.#askFor(id, collection, leaf);
       if (found !== null) return found;
     }

@@ -2,6 +2,7 @@
  * `npm run bench:failover -- --kills N`: after `kill -9` of a node, how long until writes to the shards that it led succeed again,
  * with default settings. With `--freeze` the node is stopped instead: its connections stay open, as when a cable is pulled. Three nodes, all shards written to meanwhile; the node is started again at its address, and the next one is
  * killed when all is whole and evenly led. Prints the distribution over all shards of all kills.
+ * Then, unless `--freeze` is given, it prints the latency beside a slow member, also for etcd. `--kills 0` measures only that.
  */
 import { parseArgs } from "node:util";
 import type { ClusterStatus } from "../../src/index.ts";
@@ -14,6 +15,7 @@ import { DEFAULT_DATA, keyText, type RespWork, valueText } from "./job.ts";
 import { askOnce } from "./load/ask-once.ts";
 import { RespLoad } from "./load/resp-load.ts";
 import { CORES, sampleCpu } from "./machine.ts";
+import { besideSlowMember } from "./slow-member.ts";
 import { Tally } from "./tally.ts";
 import { waitUntil } from "./wait-until.ts";
 
@@ -37,7 +39,7 @@ const { values } = parseArgs({
   options: { kills: { type: "string", default: "30" }, freeze: { type: "boolean", default: false } },
 });
 const kills = Number(values.kills);
-if (!Number.isInteger(kills) || kills < 1) throw new RangeError("--kills must be a whole number above 0");
+if (!Number.isInteger(kills) || kills < 0) throw new RangeError("--kills must be a whole number");
 
 const keyHash = await loadKeyHash();
 const ports = await freePorts(NODES);
@@ -45,12 +47,13 @@ const nodes: CremaProcess[] = [];
 const histogram = new Histogram();
 const resumedMs: number[] = [];
 try {
-  for (const at of ports.keys()) await start(at);
+  for (const at of kills > 0 ? ports.keys() : []) await start(at);
   for (let kill = 1; kill <= kills; kill++) await killOne(kill, kill % NODES);
-  console.log(summary());
+  if (kills > 0) console.log(summary());
 } finally {
   await Promise.all(nodes.map(({ server }) => server.kill()));
 }
+if (!values.freeze) for await (const line of besideSlowMember()) console.log(line);
 
 /** Starts the node with this number, at its address. */
 async function start(at: number): Promise<CremaProcess> {

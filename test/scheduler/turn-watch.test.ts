@@ -82,3 +82,29 @@ test("a limit of 0 watches nothing", () => {
   clock.turn();
   expect(long).toEqual([]);
 });
+
+test("time between the node's callbacks is attributed to the program around it, and interrupts no count", () => {
+  const clock = new HandClock();
+  const long: LongTurn[] = [];
+  const afterCallback = [];
+  const turns = new TurnWatch(
+    clock,
+    LIMIT_MS,
+    (turn) => long.push(turn),
+    (callback) => afterCallback.push(callback),
+  );
+  const callback = (kind: string, tookMs: number, outsideMs: number): void => {
+    turns.begins(kind, "");
+    clock.now += tookMs;
+    afterCallback.pop()();
+    clock.now += outsideMs;
+  };
+  callback("raft", 2, 700);
+  clock.turn();
+  for (let at = 0; at < 30; at++) callback("command", 2, 1);
+  clock.turn();
+  expect(long).toMatchObject([
+    { tookMs: 702, work: "code outside Crema, such as the application", workMs: 700 },
+    { tookMs: 90, work: "command", times: 30, workMs: 60 },
+  ]);
+});

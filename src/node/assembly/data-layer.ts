@@ -128,7 +128,10 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   );
 }
 
-function asEventualMember({ nodeId, zone, weight, state, worker }: MapMember, self: NodeId): EventualMember {
+function asEventualMember(
+  { nodeId, zone, weight, state, worker, slowness }: MapMember,
+  self: NodeId,
+): EventualMember {
   // A draining member gets no new records, and hands over those that others can hold.
   return {
     id: nodeId,
@@ -136,5 +139,6 @@ function asEventualMember({ nodeId, zone, weight, state, worker }: MapMember, se
     zone,
     weight: state === "draining" ? 0 : weight,
     isLiving: state !== "dead" || nodeId === self,
+    isSlow: slowness !== undefined,
   };
 }

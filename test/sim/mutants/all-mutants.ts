@@ -29,6 +29,7 @@ import { RELAY_MUTANTS } from "./relay-mutants.ts";
 import { REPLICA_MUTANTS } from "./replica-mutants.ts";
 import { REPLICA_READ_MUTANTS } from "./replica-read-mutants.ts";
 import { RESHARD_MUTANTS } from "./reshard-mutants.ts";
+import { SLOW_MUTANTS } from "./slow-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
 import { SPLIT_STREAM_MUTANTS } from "./split-stream-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
@@ -64,5 +65,6 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...WORKER_MUTANTS,
   ...REDIS_MUTANTS,
   ...DRAIN_MUTANTS,
+  ...SLOW_MUTANTS,
   ...FOUND_BUGS,
 ]);

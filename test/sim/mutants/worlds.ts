@@ -461,6 +461,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   recoveries: { patience: 1, options: { ...EPISODE, faults: ["recoveries"] } },
   /** After a short calm, machines are replaced or stopped, or one loses the end of its log. */
   turnover: { patience: 1, options: { ...EPISODE, faults: ["turnover"] } },
+  /** After a short calm, one member or all turn slow. */
+  "slow-member": { patience: 1, options: { ...EPISODE, faults: ["slow-member"] } },
   /** After a short calm, programs join each other and leave. */
   "joining-programs": { patience: 1, options: { ...EPISODE, nodes: 1, faults: ["joining-programs"] } },
   /** Nodes live at their limits, and leaders change. Machines come, so that nodes hold different shares. */

@@ -1,0 +1,102 @@
+/** Whole fleets in virtual time. The simulator's episode `slow-member` bounds latencies and moves. */
+import { expect, test } from "vitest";
+import { whatIsUneven } from "../../src/sim/balance.ts";
+import { memberState, troublesIn } from "../../src/status/health/status-problems.ts";
+import { SimulatedFleet } from "../support/simulated-fleet.ts";
+
+const led = ({ life }) => [...life.node.groups.groups()].filter(({ isLeader }) => isLeader).length;
+
+async function balancedFleet(nodes, options = {}) {
+  const fleet = new SimulatedFleet({ shards: 3, ...options });
+  const machines = await fleet.add(nodes);
+  await fleet.clock.runFor(6_000);
+  await fleet.until(() => whatIsUneven(fleet) === null);
+  return { fleet, machines };
+}
+
+test("status, metrics and events name a slow member and the cause, and no move is left open", async () => {
+  const { fleet, machines } = await balancedFleet(3);
+  const [slow, other] = machines;
+  const status = () => fleet.result(other.life.node.view.status());
+  const stateOfSlow = async () =>
+    memberState((await status()).members.find(({ nodeId }) => nodeId === slow.life.node.nodeId));
+  fleet.network.slowDown(slow.address, 150);
+  await fleet.until(() => led(slow) === 0, 15_000);
+  await fleet.clock.runFor(1_000);
+  expect(await stateOfSlow()).toBe("slow link");
+  expect(troublesIn(await status())).toEqual([expect.stringContaining("its network link is slower")]);
+  expect(slow.life.node.metrics().gauges).toMatchObject({ slow_link: 1, slow_disk: 0, members_slow: 1 });
+  expect(slow.life.node.metrics().gauges.delay_link_seconds).toBeCloseTo(0.3, 1);
+  expect(other.life.node.metrics().gauges).toMatchObject({ slow_link: 0, members_slow: 1 });
+  expect((await fleet.result(other.life.node.rebalancing.status())).moves).toEqual([]);
+
+  fleet.network.heal();
+  await fleet.until(() => slow.life.node.standing.slowness.isRecovering);
+  await fleet.clock.runFor(1_000);
+  expect(await stateOfSlow()).toBe("recovering");
+  expect(troublesIn(await status())).toEqual([]);
+  await fleet.until(() => led(slow) > 0, 10_000);
+  expect(fleet.events.filter(({ type }) => type === "node-slow" || type === "node-responsive")).toMatchObject(
+    [
+      { type: "node-slow", cause: "link", machine: slow },
+      { type: "node-responsive", machine: slow },
+    ],
+  );
+});
+
+test("a process that pauses now and then soon stays without leaderships, but one pause costs nothing", async () => {
+  const { fleet, machines } = await balancedFleet(3);
+  const ledBeforePauses = [];
+  for (let pause = 0; pause < 6; pause++) {
+    ledBeforePauses.push(led(machines[0]) > 0);
+    fleet.pause(machines[0].life, 2_000);
+    await fleet.clock.runFor(25_000);
+  }
+  expect(ledBeforePauses).toEqual([true, true, true, true, false, false]);
+});
+
+test("of two machines the one that stalls becomes the standby", async () => {
+  const { fleet, machines } = await balancedFleet(2);
+  for (let pause = 0; pause < 8; pause++) {
+    fleet.pause(machines[0].life, 400);
+    await fleet.clock.runFor(1_000);
+  }
+  expect(machines.map(led)).toEqual([0, 4]);
+  expect(machines[1].life.node.standing.slowness).toBeUndefined();
+});
+
+test.each([false, true])(
+  "a member that avoids leadership votes, and leads only when it must (disks: %s)",
+  async (durable) => {
+    const { fleet, machines } = await balancedFleet(2, { durable });
+    const [far] = await fleet.add(1, machines, { avoidLeadership: true });
+    await fleet.until(() => whatIsUneven(fleet) === null);
+    expect([...far.life.node.groups.groups()].map(({ raft }) => raft.configuration.voters.length)).toEqual([
+      3, 3, 3, 3,
+    ]);
+    fleet.network.slowDown(far.address, 100);
+    await fleet.until(() => far.life.node.standing.slowness !== undefined);
+    await fleet.result(far.life.node.cache.put("key", "kept"));
+    expect(troublesIn(await fleet.result(machines[0].life.node.view.status()))).toEqual([]);
+    expect(led(far)).toBe(0);
+
+    fleet.network.heal();
+    await fleet.result(fleet.leave(machines[0].life));
+    await fleet.until(() => led(machines[1]) === 4);
+    await fleet.result(fleet.leave(machines[1].life));
+    await fleet.until(() => led(far) === 4);
+    expect(await fleet.result(far.life.node.cache.consistentGet("key"))).toBe("kept");
+  },
+);
+
+test("a fleet with a member of release 0.4.0 marks no member, and keeps its leaders", async () => {
+  const fleet = new SimulatedFleet({ shards: 3, avoidLeadership: true });
+  const [old] = await fleet.add(1, null, { speaks: { min: 1, max: 4 } });
+  const [slow] = await fleet.add(2, [old]);
+  fleet.network.slowDown(slow.address, 150);
+  await fleet.clock.runFor(20_000);
+  expect(
+    old.life.node.control.map.members.filter((member) => member.slowness ?? member.avoidsLeadership),
+  ).toEqual([]);
+  expect(led(slow)).toBeGreaterThan(0);
+});

@@ -65,7 +65,7 @@ export function flagOfOption(spec: OptionDescription, defaultText?: string): Fla
     case "integer-or-auto":
       return integerOrAutoFlag(type.least, type.most, words);
     case "number":
-      return numberFlag(type.least, type.most, words);
+      return numberFlag(type, words);
     case "duration":
       return durationFlag(type, words);
     case "bytes":
@@ -147,17 +147,18 @@ function integerOrAutoFlag(least: number, most: number, words: FlagWords): Flag<
   });
 }
 
-export function numberFlag(least: number, most: number, words: FlagWords): Flag<number> {
+export function numberFlag({ least, most, zeroIsNone }: AmountLimits, words: FlagWords): Flag<number> {
   return singleValue(described(words, "n"), (text, origin) => {
     const value = Number(text);
-    if (!/^-?\d+(\.\d+)?$/.test(text) || value < least || value > most) {
-      throw new UsageError(`${origin}: '${text}' is not a number ${least} .. ${most}`);
+    const isAllowed = (value >= least && value <= most) || (zeroIsNone && text[0] !== "-" && value === 0);
+    if (!/^-?\d+(\.\d+)?$/.test(text) || !isAllowed) {
+      throw new UsageError(`${origin}: '${text}' is ${neither(zeroIsNone)}a number ${least} .. ${most}`);
     }
     return value;
   });
 }
 
-/** In milliseconds or bytes. `zeroIsNone`: 0 is taken, too, though it is less than `least`. */
+/** Milliseconds, bytes or a plain number. `zeroIsNone`: 0 is taken, too, though it is less than `least`. */
 export interface AmountLimits {
   readonly least: number;
   readonly most: number;

@@ -61,6 +61,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
   const labels = labelsOf(status);
   const hasZones = status.members.some(({ zone }) => zone !== "");
   const hasWorkers = status.members.some(({ worker }) => worker !== undefined);
+  const hasWeights = status.members.some(({ weight }) => weight === 0);
   const columns = [
     { title: "NODE" },
     { title: "NAME" },
@@ -68,6 +69,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     ...(hasWorkers ? [{ title: "WORKERS" }] : []),
     { title: "RELEASE" },
     ...(hasZones ? [{ title: "ZONE" }] : []),
+    ...(hasWeights ? [{ title: "WEIGHT" }] : []),
     { title: "CLUSTER" },
     { title: "REDIS", align: "right" },
     { title: "HTTP", align: "right" },
@@ -81,6 +83,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     ...(hasWorkers ? [workersText(workers)] : []),
     member.release ?? "-",
     ...(hasZones ? [member.zone === "" ? "-" : member.zone] : []),
+    ...(hasWeights ? [member.weight === 0 ? "0 (no data)" : String(member.weight)] : []),
     member.address,
     portText(member.respPort),
     portText(member.httpPort),
@@ -95,13 +98,13 @@ function capacityLines(status: ClusterStatus, colours: Colours): readonly string
   if (status.capacity === undefined) return [];
   const { machines, hosts, machineLoss, zoneLoss, unmetGoals } = status.capacity;
   const labels = labelsOf(status);
-  const rows = machinesIn(status.members).map(({ id, first }) => {
+  const rows = machinesIn(status.members).flatMap(({ id, first }) => {
     const usage = machines.find(({ machine }) => machine === (first.worker?.machine ?? first.nodeId));
-    if (usage === undefined) return [labels.of(id), "-", "-", "-", "-"];
+    if (usage === undefined) return first.weight === 0 ? [] : [[labels.of(id), "-", "-", "-", "-"]];
     const { bytes, bytesMax, keys, keysMax } = usage;
     const fill = Math.max(bytesMax ? bytes / bytesMax : 0, keysMax ? keys / keysMax : 0);
     const limit = bytesMax === null ? "none" : bytesText(bytesMax);
-    return [labels.of(id), String(keys), bytesText(bytes), limit, `${Math.round(fill * 100)}%`];
+    return [[labels.of(id), String(keys), bytesText(bytes), limit, `${Math.round(fill * 100)}%`]];
   });
   return [
     "",

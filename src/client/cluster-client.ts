@@ -22,6 +22,7 @@ import type { Random } from "../base/random.ts";
 import { Changes, callChanges } from "../changes/stream/changes.ts";
 import { Watches } from "../changes/watches.ts";
 import { type ClusterMap, likelyReplicas } from "../cluster/cluster-map.ts";
+import { isWithoutData } from "../cluster/holders.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
@@ -287,9 +288,11 @@ export class ClusterClient {
     }
   }
 
-  /** Those that are connected first, and among equals those in this client's zone. */
+  /** Of the members with data, those that are connected first, and among equals those in this client's zone. */
   #livingMembers(): readonly NodeId[] {
-    const members = (this.#follower.map?.members ?? []).filter(({ state }) => state === "alive");
+    const members = (this.map?.members ?? []).filter(
+      ({ nodeId, state }) => state === "alive" && !isWithoutData(this.map, nodeId),
+    );
     const ids = zoneFirst(
       this.map,
       this.zone,

@@ -4,12 +4,14 @@
  * A client must not move to a second cluster while its own still runs: that would split the data of one application. So any answer from
  * the old cluster prevents the move, and silence, which may be a partition, counts for less than a refused connection.
  */
+
 import { type Address, formatAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { holdersIn } from "../cluster/holders.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { Rpc } from "../transport/rpc.ts";
 
@@ -52,7 +54,7 @@ export async function findSuccessor({
   map,
   silentMs,
 }: SuccessorSearch): Promise<Succession> {
-  const living = map.members.filter(({ state }) => state !== "dead");
+  const living = holdersIn(map).filter(({ state }) => state !== "dead");
   const sample = random.shuffle(living.map(({ address }) => address)).slice(0, PROBED_MEMBERS_MAX);
   const probeAll = (addresses: readonly Address[]): Promise<Probe[]> =>
     Promise.all(addresses.map((address) => probe(calls, address)));
@@ -68,7 +70,7 @@ export async function findSuccessor({
   if (successor.clusterId !== found.clusterId) return "unknown";
 
   if (members.filter(({ isGone }) => isGone).length >= majorityOf(members.length)) return successor;
-  const isSmaller = successor.members.length < majorityOf(living.length);
+  const isSmaller = holdersIn(successor).length < majorityOf(living.length);
   return silentMs >= (isSmaller ? SILENCE_FOR_SMALLER_MS : SILENCE_MS) ? successor : "unknown";
 }
 

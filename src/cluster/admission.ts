@@ -2,7 +2,7 @@
  * How a node becomes a member: it asks any member, which has the map changed and answers the map that lists it.
  */
 import { type Address, formatAddress } from "../base/address.ts";
-import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
+import { type ClusterVersion, firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -45,7 +45,7 @@ export interface AdmissionParts {
   /** undefined: this node is alone on its machine. */
   readonly worker: WorkerIdentity | undefined;
   /** Why nobody may join through this node, for people; null when everybody may. */
-  readonly refusal: () => string | null;
+  readonly refusal: (applicant: MemberIdentity) => string | null;
   /** The cause and the remedy if the system group has lost its majority; else null. */
   readonly lostMajority: () => string | null;
 }
@@ -81,7 +81,9 @@ export class Admission {
       writeIdentity(writer, identity);
       writeBoots(writer, formerBoots);
       if (asWorker !== undefined) writeWorker(writer, { worker: asWorker });
-      const options = { timeoutMs: TIMEOUT_MS, needs: asWorker === undefined ? 1 : SINCE.workers };
+      const needs =
+        identity.weight === 0 ? SINCE.membersWithoutData : asWorker === undefined ? 1 : SINCE.workers;
+      const options = { timeoutMs: TIMEOUT_MS, needs };
       return decodeMap(
         bytesOf((await calls.callAddress(address, METHOD_JOIN, writer.take(), options)).value),
       );
@@ -91,6 +93,7 @@ export class Admission {
     } catch (error) {
       // A member of an older release admits the first worker as an ordinary node.
       const isOlder = error instanceof CremaError && error.code === "CREMA_PROTOCOL";
+      if (isOlder && identity.weight === 0) throw needsUpgrade();
       if (!isOlder || worker?.number !== 1) throw error;
       return call(undefined);
     }
@@ -110,6 +113,7 @@ export class Admission {
       throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
         retryable: true,
       });
+    if (member.weight === 0 && !version.allows(SINCE.membersWithoutData)) throw needsUpgrade();
     const command = {
       type: "add-member",
       member: knowsWorkers ? member : alone,
@@ -145,7 +149,7 @@ export class Admission {
     if (store.map === null) {
       throw new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
     }
-    const refusal = this.#parts.refusal();
+    const refusal = this.#parts.refusal(member);
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     links.setPeer(member.nodeId, member.address);
     return await this.#mapListing(
@@ -188,6 +192,13 @@ export class Admission {
       check();
     });
   }
+}
+
+/** Why a cluster of an older version has no members of weight 0. */
+export const WEIGHT_NEEDS_UPGRADE = `weight 0 needs release ${firstRelease(SINCE.membersWithoutData)} on all members, and then 'crema upgrade'`;
+
+function needsUpgrade(): CremaError {
+  return new CremaError("CREMA_NOT_READY", WEIGHT_NEEDS_UPGRADE, { retryable: true });
 }
 
 function bytesOf(value: unknown): Uint8Array {

@@ -24,6 +24,7 @@ import { isDoubled } from "../placement/shard-tree.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import { readTimeline, writeTimeline } from "../wire/handshake-codec.ts";
+import { decodeWeight, encodeWeight } from "../wire/weight-codec.ts";
 import { WireError } from "../wire/wire-error.ts";
 import type {
   ClusterMap,
@@ -445,7 +446,7 @@ export function writeIdentity(writer: ByteWriter, identity: MemberIdentity): voi
   writeAddress(writer, identity.address);
   writer.utf8(identity.name);
   writer.utf8(identity.zone);
-  writer.f64(identity.weight);
+  writer.f64(encodeWeight(identity.weight));
   writer.u16(identity.respPort);
   writer.u16(identity.httpPort);
 }
@@ -461,7 +462,7 @@ export function readIdentity(reader: ByteReader): MemberIdentity {
     throw new WireError("weight must be > 0", reader.offset);
   const respPort = reader.u16();
   const httpPort = reader.u16();
-  return { nodeId, boot, address, name, zone, weight, respPort, httpPort };
+  return { nodeId, boot, address, name, zone, weight: decodeWeight(weight), respPort, httpPort };
 }
 
 /** The worker's number and its machine, or 0 for a member that is alone on its machine. */

@@ -43,7 +43,7 @@ export interface MemberIdentity {
   readonly name: string;
   /** Failure domain; empty = none. */
   readonly zone: string;
-  /** Share of replicas relative to the others. */
+  /** Share of replicas relative to the others. 0 needs `SINCE.membersWithoutData`. @see holders.ts */
   readonly weight: number;
   /** 0 = closed. */
   readonly respPort: number;

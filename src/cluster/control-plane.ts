@@ -5,7 +5,7 @@
  * Gossip suggests, Raft decides: nothing here changes who may vote except through a committed configuration entry.
  */
 import type { Address } from "../base/address.ts";
-import type { ClusterVersion } from "../base/cluster-version.ts";
+import { type ClusterVersion, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { type BootNonce, type ClusterId, type GroupId, type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -81,7 +81,7 @@ export interface ControlPlaneParts {
   readonly onRecovered: RecoveryParts["onRecovered"];
   readonly onReplicaClosed: (group: GroupId) => void;
   /** Why nobody may join through this node, for people; null when everybody may. */
-  readonly refusesMembers: () => string | null;
+  readonly refusesMembers: (applicant: MemberIdentity) => string | null;
   /** @see AdmissionParts.lostMajority */
   readonly lostMajority: () => string | null;
   readonly log: (text: string) => void;
@@ -245,6 +245,13 @@ export class ControlPlane {
     return this.#clusterId;
   }
 
+  /** This node as the map should list it. A member that restarts with weight 0 keeps its weight until the cluster version allows 0. */
+  get listedIdentity(): MemberIdentity {
+    const identity = this.#parts.identity();
+    if (identity.weight > 0 || this.#parts.version.allows(SINCE.membersWithoutData)) return identity;
+    return { ...identity, weight: (this.map && findMember(this.map, this.#self))?.weight ?? 0 };
+  }
+
   /** The map lists this node as a member. */
   get isListed(): boolean {
     return this.#listed;
@@ -299,7 +306,7 @@ export class ControlPlane {
    * CREMA_REMOVED: the cluster went on without this node.
    */
   async comeBack(address: Address | null): Promise<void> {
-    const identity = this.#parts.identity();
+    const identity = this.listedIdentity;
     const formerBoots = this.#parts.formerBoots();
     if (address === null) await this.#admission.add(identity, formerBoots, this.#parts.version.speaks.max);
     else this.store.offer(await this.#admission.ask(address, identity, formerBoots));
@@ -381,9 +388,9 @@ export class ControlPlane {
     });
   }
 
-  /** Says what changed about this node: its address or ports. */
+  /** Says what changed about this node: its address, ports or weight. */
   async updateIdentity(timeoutMs: number): Promise<void> {
-    await this.system.propose({ type: "update-member", member: this.#parts.identity() }, timeoutMs);
+    await this.system.propose({ type: "update-member", member: this.listedIdentity }, timeoutMs);
   }
 
   leadershipChanged(group: GroupId): void {

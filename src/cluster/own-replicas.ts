@@ -1,6 +1,7 @@
 /**
  * The replicas that a node holds: those of an earlier life, those it founds, and those that a leader wants it to have.
  */
+
 import { CremaError } from "../base/errors.ts";
 import { generationOf } from "../base/generations.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../base/ids.ts";
@@ -12,6 +13,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
 import type { RaftMessage } from "../raft/messages.ts";
 import type { ClusterMap } from "./cluster-map.ts";
+import { holdersIn } from "./holders.ts";
 import { workersWith } from "./machine-members.ts";
 import { SystemMachine } from "./system-machine.ts";
 
@@ -193,7 +195,7 @@ function leastGenerationOf({ shards, halvings = 0 }: ClusterMap, group: GroupId)
 export function refuseDamage(damaged: readonly DamagedGroup[], map: ClusterMap | null, self: NodeId): void {
   const [first] = damaged;
   const own = map === null ? [] : workersWith(map, self);
-  const others = map?.members.filter(({ nodeId }) => !own.includes(nodeId)).length ?? 0;
+  const others = holdersIn(map).filter(({ nodeId }) => !own.includes(nodeId)).length;
   if (first === undefined || others > 0) return;
   throw new CremaError(
     "CREMA_STORE_DAMAGED",

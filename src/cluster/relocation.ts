@@ -6,7 +6,7 @@
 import { sameAddress } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { Clock } from "../ports/clock.ts";
-import { findMember, type MemberIdentity } from "./cluster-map.ts";
+import { findMember } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { leadershipFlags } from "./leadership-flags.ts";
 
@@ -14,7 +14,6 @@ const ATTEMPT_MS = 5_000;
 const PAUSE_MS = 500;
 
 export interface RelocationParts {
-  readonly identity: () => MemberIdentity;
   readonly control: ControlPlane;
   readonly clock: Clock;
 }
@@ -28,7 +27,7 @@ export class Relocation {
     this.#parts = parts;
   }
 
-  /** Begins, if the map has this life of the node at another address. Goes on if it is at it already. */
+  /** Begins, if the map has this life of the node with another address or weight. Goes on if it is at it already. */
   look(): void {
     if (!this.#telling && this.#isBehind) void this.#tell();
   }
@@ -39,11 +38,12 @@ export class Relocation {
 
   get #isBehind(): boolean {
     const { map } = this.#parts.control;
-    const identity = this.#parts.identity();
+    const identity = this.#parts.control.listedIdentity;
     const { nodeId, boot, address, worker } = identity;
     const member = map === null ? null : findMember(map, nodeId);
     if (member?.boot !== boot) return false;
-    if (leadershipFlags(member) !== leadershipFlags(identity)) return true;
+    if (leadershipFlags(member) !== leadershipFlags(identity) || member.weight !== identity.weight)
+      return true;
     return !sameAddress(member.address, address) || member.worker?.machine !== worker?.machine;
   }
 

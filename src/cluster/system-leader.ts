@@ -2,6 +2,7 @@
  * What the leader of the system group does all day: compares the map with what gossip and reports say, and commits what
  * `controller.ts` answers. On every other node this sleeps.
  */
+
 import type { GroupId, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
@@ -12,6 +13,7 @@ import type { ClusterMap } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";
 import { planControl } from "./controller.ts";
 import type { GroupReport } from "./group-report.ts";
+import { holdersIn } from "./holders.ts";
 import type { SystemGroup } from "./system-group.ts";
 
 /** How soon after an event the situation is looked at. */
@@ -119,7 +121,9 @@ export class SystemLeader {
   }
 
   #noteMembers(map: ClusterMap): void {
-    const members = map.members.map(({ nodeId, boot, state }) => `${nodeId}:${boot}:${state}`).join();
+    const members = holdersIn(map)
+      .map(({ nodeId, boot, state }) => `${nodeId}:${boot}:${state}`)
+      .join();
     if (members === this.#members) return;
     this.#members = members;
     this.#membersChangedAtMs = this.#parts.clock.nowMs();

@@ -49,10 +49,10 @@ export type OptionKind =
         | "switch"
         | "fsync";
     }
-  | { readonly kind: "integer" | "integer-or-auto" | "number"; readonly least: number; readonly most: number }
-  /** In milliseconds or bytes. `zeroIsNone`: 0 is allowed too, and means that there is no limit or that nothing is done. */
+  | { readonly kind: "integer" | "integer-or-auto"; readonly least: number; readonly most: number }
+  /** Milliseconds, bytes or a plain number. `zeroIsNone`: 0 is allowed too, and means that there is no limit or that nothing is done. */
   | {
-      readonly kind: "duration" | "bytes";
+      readonly kind: "duration" | "bytes" | "number";
       readonly least: number;
       readonly most: number;
       readonly zeroIsNone: boolean;
@@ -202,13 +202,15 @@ export function doorPort<const Flag extends string | null>(
 export function number<const Flag extends string | null>(
   byDefault: number,
   [least, most]: readonly [least: number, most: number],
-  words: OptionWords<Flag>,
+  { zeroIsNone = false, ...words }: OptionWords<Flag> & { readonly zeroIsNone?: boolean },
 ): OptionSpec<number, Flag> {
   const check = (name: string, value: number): void => {
-    if (!(value >= least && value <= most))
-      throw new RangeError(`option ${name} must be ${least} .. ${most}, got ${value}`);
+    if (!(value >= least && value <= most) && !(zeroIsNone && value === 0))
+      throw new RangeError(
+        `option ${name} must be ${zeroIsNone ? "0 or " : ""}${least} .. ${most}, got ${value}`,
+      );
   };
-  return { ...words, type: { kind: "number", least, most }, default: byDefault, check };
+  return { ...words, type: { kind: "number", least, most, zeroIsNone }, default: byDefault, check };
 }
 
 /** Milliseconds. With `zeroIsNone` 0 is allowed below `least`. */

@@ -264,11 +264,12 @@ export const NODE_OPTIONS = Object.freeze({
     placeholder: "name",
     defaultText: "its address",
   }),
-  /** This node's share of replicas relative to other nodes. */
+  /** This node's share of replicas relative to other nodes. With 0 it serves all requests, but holds no data and has no vote. */
   weight: number(1, [0.1, 100], {
+    zeroIsNone: true,
     flag: "weight",
     group: "cluster",
-    meaning: "share of replicas relative to other nodes",
+    meaning: "share of replicas relative to other nodes; 0: no data and no vote",
   }),
   /** The node holds replicas and votes, but leads a group only while no other voter can. Takes effect at cluster version 5. */
   avoidLeadership: toggle({

@@ -30,6 +30,8 @@ export interface EventualSource {
   readonly clock: Clock;
   readonly router?: { readonly refusal: string | null };
   readonly options: { readonly requestTimeoutMs: number };
+  /** Default true. False on a member without data. */
+  holdsKeyspaces?(): boolean;
   /** Whether the process has memory for `bytes` more. */
   readonly capacity: { hasMemoryFor(bytes: number): boolean };
 }
@@ -260,6 +262,8 @@ export class LocalKeyspaces implements KeyspaceApi {
     if (replica.isClosed) throw new CremaError("CREMA_CLOSED", "this node is closed");
     const refusal = source.router?.refusal ?? null;
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
+    if (source.holdsKeyspaces?.() === false)
+      throw new CremaError("CREMA_NOT_READY", "this node holds no data", { retryable: true });
     // A node that has to join its cluster anew takes writes meanwhile.
     if (source.version.allows(SINCE.eventual) || !replica.isUnused) return source;
     throw new CremaError(

@@ -69,7 +69,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     shards_without_quorum:
       "Shards without a majority that responds and has working disks. They accept no writes.",
     cluster_members: "Members in the cluster map, in any state.",
-    cluster_machines: "The same, with the workers of a machine counted as one.",
+    cluster_machines: "Members that hold data, with the workers of a machine counted as one.",
+    cluster_members_without_data: "Members of weight 0 in the cluster map.",
     cluster_map_version:
       "Version of this node's cluster map. A node that stays behind the others is partitioned.",
     members_joining: "Nodes that gossip has found and the cluster map does not list yet.",

@@ -3,6 +3,7 @@
  */
 
 import type { Watches } from "../changes/watches.ts";
+import { isWithoutData } from "../cluster/holders.ts";
 import type { Eventual } from "../eventual/eventual.ts";
 import type { PubSub } from "../pubsub/pubsub.ts";
 import type { Replicas } from "../replica/shard-service.ts";
@@ -47,6 +48,9 @@ export function dispatchFrames(node: LinkedMember): void {
   });
   links.setRoute(FRAME_REQUESTS, (channel, body) => {
     turns.begins("frame", "of requests");
+    // A member without data goes on sending while the cluster stops or gives way to another, as a client does.
+    const isRefusing = node.shutdown.isClusterStopping || node.otherClusters.givesWay;
+    if (isRefusing && isWithoutData(node.control.map, channel.remote.node)) return;
     node.forwarding.onRequestFrame(channel, body);
   });
   links.setRoute(FRAME_RESPONSES, (channel, body) => {
@@ -104,6 +108,7 @@ export function dispatchFrames(node: LinkedMember): void {
     if (remote.clusterId === null) return;
     const { address: from, clusterId } = remote;
     if (dialled !== null) node.lookout.foreignAt(dialled);
+    node.orphanWatch.replacementSighted();
     node.membership.foreignClusterMet({ clusterId, from, seeks: null, dialled });
   };
   links.onClusterHeard = (remote) => {

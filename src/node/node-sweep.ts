@@ -46,6 +46,7 @@ export interface SweepingNode extends ServingMember {
   readonly splits: SplitDriver;
   readonly autoSplit: AutoSplit;
   readonly oldClients: { look(): void };
+  readonly orphanWatch: { look(): void };
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
 
@@ -119,6 +120,7 @@ export class NodeSweep {
     this.#node.health.poll();
     this.checkReadiness();
     this.#node.outages.look();
+    this.#node.orphanWatch.look();
     const successor = otherClusters.sweep();
     if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }

@@ -5,10 +5,12 @@
  * The mode belongs to the cluster. Until it is set, a founder's flag sets it, and so do the flags of all members. Before cluster version 5
  * it cannot be stored, and every live member needs the flag.
  */
+
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import { fleetOf, type SplitNeed } from "../cluster/capacity/split-relief.ts";
 import { type ClusterMap, findMember } from "../cluster/cluster-map.ts";
+import { holdersIn } from "../cluster/holders.ts";
 import { isRestoring } from "../cluster/settings/restore-state.ts";
 import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
 import { fewestShardsOf, isMerging, mayDouble, splitOf } from "../cluster/split-commands.ts";
@@ -66,7 +68,7 @@ export class AutoSplit {
     const { map } = control;
     if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
     const { min, perMember, max } = ROUND_MS;
-    this.#nextRoundMs = clock.nowMs() + Math.min(max, Math.max(min, perMember * map.members.length));
+    this.#nextRoundMs = clock.nowMs() + Math.min(max, Math.max(min, perMember * holdersIn(map).length));
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
     if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
       this.#run(this.#storeMode());
@@ -108,7 +110,13 @@ export class AutoSplit {
   async #round(map: ClusterMap, expected: readonly Usage[] | null): Promise<boolean> {
     const { nodeId, clock, control } = this.#node;
     const [responses, usage] = await Promise.all([
-      askMembers(this.#node, this.#deps.calls, GROWTH_CALL),
+      askMembers(
+        this.#node,
+        this.#deps.calls,
+        GROWTH_CALL,
+        null,
+        holdersIn(map).map((member) => member.nodeId),
+      ),
       control.usage.gather(map),
     ]);
     const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
@@ -248,6 +256,6 @@ export class AutoSplit {
   }
 }
 
-function aliveIn({ members }: ClusterMap): readonly NodeId[] {
-  return members.flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : []));
+function aliveIn(map: ClusterMap): readonly NodeId[] {
+  return holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : []));
 }

@@ -2,11 +2,13 @@
  * What a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
  * map and of what the members report.
  */
+
 import { SINCE } from "../base/cluster-version.ts";
 import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
 import { fleetUsage } from "../cluster/capacity/fleet-usage.ts";
 import type { MemberUsage } from "../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { holdersIn } from "../cluster/holders.ts";
 import { sizeText } from "../cluster/loss.ts";
 import { machineCount } from "../cluster/machine-members.ts";
 import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
@@ -100,8 +102,8 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
 }
 
 /** The members that placement may use. The workers of a machine count as one. */
-export function eligibleCount({ members }: ClusterMap): number {
-  return machineCount(members.filter(({ state }) => state === "alive"));
+export function eligibleCount(map: ClusterMap): number {
+  return machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
 }
 
 /** Rounded down, so that the parts never exceed the whole. */
@@ -149,7 +151,7 @@ function memberShortage(map: ClusterMap, factor: number): readonly string[] {
 
 /** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
 function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly string[] {
-  const eligible = new Set(map.members.flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
+  const eligible = new Set(holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
   return status.members.flatMap((member) => {
     if (!eligible.has(member.nodeId)) return [];
     if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;

@@ -254,8 +254,8 @@ export function needsUpgrade(): CremaError {
   );
 }
 
-export function notReady(): CremaError {
-  return new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
+export function notReady(reason = "this node has not joined a cluster yet"): CremaError {
+  return new CremaError("CREMA_NOT_READY", reason, { retryable: true });
 }
 
 export function overloadError(limit: number): CremaError {

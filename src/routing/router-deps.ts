@@ -11,6 +11,8 @@ export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "fi
   readonly commands: ShardCommands;
   /** null until the cluster map is known. */
   layout(): KnownLayout | null;
+  /** Why there is no layout, if more can be said than that the node has not joined. */
+  whyNoLayout?(): string | undefined;
   readonly hashModulo: HashModulo;
   /** A request failed because nobody could decide it, or answered in time. */
   undecided(shard: ShardId): void;

@@ -113,7 +113,11 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.commands = node.commands;
     this.#clock = clock;
     this.#random = random;
-    this.#layout = new RoutingLayout(() => node.layout(), node.hashModulo);
+    this.#layout = new RoutingLayout(
+      () => node.layout(),
+      node.hashModulo,
+      () => node.whyNoLayout?.(),
+    );
     this.#lanes = new Lanes({
       node,
       clock,
@@ -487,7 +491,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   #refusal(): CremaError | null {
     if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
-    if (this.#node.layout() === null) return notReady();
+    if (this.#node.layout() === null) return notReady(this.#node.whyNoLayout?.());
     if (this.#barred !== null) return barredError(this.#barred, null);
     if (this.refusal !== null) return new CremaError("CREMA_NOT_READY", this.refusal, { retryable: true });
     if (this.#lanes.outstanding < OUTSTANDING_MAX) return null;

@@ -28,7 +28,6 @@ import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
 import type { ReshardOptions, ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import { BY_PROGRAM } from "../contracts/settings-api.ts";
 import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
-import { LocalKeyspaces } from "../eventual-api/local-keyspaces.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 import { goingWith } from "../node/lifecycle/going-together.ts";
@@ -37,6 +36,7 @@ import { NodeSupervisor } from "../node/lifecycle/node-supervisor.ts";
 import { drainOther, ShutdownRequests } from "../node/lifecycle/shutdown-requests.ts";
 import { isWholeStop } from "../node/lifecycle/whole-stop.ts";
 import { joinNamed } from "../node/membership/join.ts";
+import { keyspacesOf } from "../node/node-keyspaces.ts";
 import { shardsOf } from "../placement/shard-map.ts";
 import { placementApi } from "../placement-rules/rule-changes.ts";
 import { CurrentPubSub } from "../pubsub/current-pubsub.ts";
@@ -127,7 +127,7 @@ export class RunningNode {
       current,
       closeServers: (endStreams) => servers.closeInOrder(endStreams),
     });
-    this.keyspaces = new LocalKeyspaces(current);
+    this.keyspaces = keyspacesOf(current);
     this.#lifecycle = lifecycle;
     this.#lives = lives;
     this.#world = world;

@@ -73,7 +73,10 @@ function missingOfGroup(lives: readonly FleetLife[], map: ClusterMap, group: Gro
   if (leader === null) return "no leader";
   const { configuration, commit } = leader.raft;
   if (configuration.votersOutgoing.length > 0) return "its configuration is joint";
-  const machines = new Set(lives.map(({ node }) => node.worker?.machine ?? node.nodeId)).size;
+  const misplaced = lives.find(({ node }) => node.options.weight === 0 && replicas.has(node.nodeId));
+  if (misplaced !== undefined) return `${misplaced.name} has weight 0, and still holds a replica`;
+  const holders = lives.filter(({ node }) => node.options.weight > 0);
+  const machines = new Set(holders.map(({ node }) => node.worker?.machine ?? node.nodeId)).size;
   const target =
     group === SYSTEM_GROUP ? systemVoterTarget(machines) : Math.min(map.replicationFactor, machines);
   // Of two one votes, and the other keeps up.

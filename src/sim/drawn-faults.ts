@@ -43,6 +43,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "slow-link",
   "stalls",
   "slow-member",
+  "without-data",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -57,6 +58,7 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   "joining-programs": 3,
   "auto-shards": 2,
   "slow-member": 3,
+  "without-data": 2,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

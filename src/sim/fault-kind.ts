@@ -103,6 +103,8 @@ export const FAULT_KINDS = [
   "slow-link",
   "stalls",
   "slow-member",
+  // Members of weight 0 serve clients, and are killed in groups.
+  "without-data",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -164,9 +164,11 @@ export class Fleet {
     machine.format = 1;
   }
 
-  /** Machines that run a process which stays, or will run one again. */
+  /** Machines with data that run a process which stays, or will run one again. */
   get staying(): number {
-    return this.machines.filter(({ lost, life }) => !lost && life?.leaving !== true).length;
+    return this.machines.filter(
+      ({ lost, life, isWithoutData }) => !lost && !isWithoutData && life?.leaving !== true,
+    ).length;
   }
 
   /** Lives that have not ended, paused ones among them. */
@@ -180,6 +182,11 @@ export class Fleet {
       (life) =>
         !life.leaving && !life.node.standing.isRemoved && life.node.control.isListed && !this.isStray(life),
     );
+  }
+
+  /** The members that have a weight. */
+  get dataMembers(): readonly FleetLife[] {
+    return this.members.filter(({ node }) => node.options.weight > 0);
   }
 
   /** There is a cluster. */
@@ -205,6 +212,7 @@ export class Fleet {
     machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
       ...this.#parts.nodeOptions,
+      ...(machine.isWithoutData === true ? { weight: 0 } : {}),
       ...options,
       seeds: [...seeds, ...machine.seedProviders],
       insecure: true,
@@ -464,7 +472,7 @@ export class Fleet {
   }
 
   #heard(life: FleetLife, event: NodeEvent): void {
-    if (event.type === "founded" && this.members.length === 0) this.#clusterId = event.clusterId;
+    if (event.type === "founded" && this.dataMembers.length === 0) this.#clusterId = event.clusterId;
     this.trace.say(this.nowMs, life.name, describeEvent(event));
     this.onEvent(life, event);
   }

@@ -20,6 +20,7 @@ const WITHOUT_HISTORY = [
   "election-safety",
   "group-alive",
   "whole-entries",
+  "no-data",
   "liveness",
   "split",
   "backups",

@@ -45,6 +45,8 @@ export interface Machine {
   seedProviders?: readonly SeedProvider[];
   /** Set if this is the place of one worker of a larger machine. */
   worker?: WorkerPlace | undefined;
+  /** Its processes are started with weight 0. */
+  isWithoutData?: boolean;
   /** How its clocks go; obeyed by lives that begin afterwards. */
   clocks: ProcessClockOptions;
 }

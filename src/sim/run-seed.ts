@@ -45,6 +45,7 @@ import { StreamBooks, streamFaults } from "./faults/stream-faults.ts";
 import { TransactionBooks, transactionFaults } from "./faults/transaction-faults.ts";
 import { WaitingBooks, waitingFaults } from "./faults/waiting-faults.ts";
 import { WAY_FAULTS } from "./faults/way-faults.ts";
+import { WITHOUT_DATA } from "./faults/without-data-faults.ts";
 import { Fleet } from "./fleet.ts";
 import { playEpisodes } from "./history/episodes.ts";
 import { describeThrown, Judge } from "./judge.ts";
@@ -257,7 +258,7 @@ class Run {
     if (this.#judge.failure === null && this.#limits === null) await this.#playEpisodes();
   }
 
-  #playEpisodes(): Promise<void> {
+  async #playEpisodes(): Promise<void> {
     const fleet = this.#fleet;
     const inject = (kind: FaultKind, what: string): void => {
       this.#storm.count(kind, 1);
@@ -266,6 +267,10 @@ class Run {
     this.#storm.stopSupervising();
     // It writes to every second cluster, which could then not join another.
     this.#strays?.stop();
+    // The episodes count on every machine having replicas.
+    const withoutData = fleet.lives.filter(({ host }) => host.isWithoutData);
+    for (const life of withoutData) void fleet.leave(life);
+    if (withoutData.length > 0) await this.#becomeWhole("members without data leave");
     const deps = { fleet, judge: this.#judge, random: this.#random, durable: this.#durable, inject };
     return playEpisodes(deps, this.#enabled);
   }
@@ -427,6 +432,7 @@ class Run {
       ...SLOW_FAULTS,
       ...CLOCK_FAULTS,
       ...FLEET_FAULTS,
+      WITHOUT_DATA,
       ...ADDRESS_FAULTS,
       ...founderFaults(this.#durable),
       ...loadFaults(this.#books),
@@ -446,7 +452,7 @@ class Run {
   }
 
   #foundingSeeds(): readonly Address[] {
-    return this.#fleet.machines.slice(0, SEEDS_MAX).map(({ name }) => name);
+    return this.#fleet.machines.slice(0, Math.min(SEEDS_MAX, this.#options.nodes)).map(({ name }) => name);
   }
 
   /** An operator names the machines that run; before there is a cluster, those that are to found it. */

@@ -2,6 +2,7 @@ import type { AutomaticBackups } from "../backup/automatic-backups.ts";
 import type { ChangeServer } from "../changes/stream/change-server.ts";
 import type { Watches } from "../changes/watches.ts";
 import { type ClusterMap, SLOW_CAUSES } from "../cluster/cluster-map.ts";
+import { holdersIn } from "../cluster/holders.ts";
 import { machineCount } from "../cluster/machine-members.ts";
 import type { Responsiveness } from "../cluster/responsiveness/responsiveness.ts";
 import { isMerge } from "../cluster/split-commands.ts";
@@ -175,7 +176,8 @@ function gauges(node: MeteredNode): Record<string, number> {
     message_channels: node.messages.topics("channel") + node.messages.topics("shard-channel"),
     message_patterns: node.messages.topics("pattern"),
     cluster_members: node.control.map?.members.length ?? 0,
-    cluster_machines: machineCount(node.control.map?.members ?? []),
+    cluster_machines: machineCount(holdersIn(node.control.map)),
+    cluster_members_without_data: node.control.map?.members.filter(({ weight }) => weight === 0).length ?? 0,
     ...memberGauges(node),
     ...slownessGauges(node),
     cluster_map_version: node.control.map?.version ?? 0,

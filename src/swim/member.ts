@@ -21,7 +21,7 @@ export interface MemberMeta {
   readonly name: string;
   /** Failure domain, for placement; empty = none. */
   readonly zone: string;
-  /** Capacity relative to the others, > 0. */
+  /** Capacity relative to the others; 0: the member holds no data. */
   readonly weight: number;
   /** Oldest and newest protocol version it speaks. */
   readonly protocolMin: number;
@@ -100,8 +100,8 @@ export function memberMetaProblem(meta: MemberMeta): string | null {
   if (!isPort(meta.httpPort)) return `httpPort must be 0..65535, got ${meta.httpPort}`;
   if (!isText(meta.name)) return "name must be text without control characters";
   if (!isText(meta.zone)) return "zone must be text without control characters";
-  if (!(meta.weight > 0 && meta.weight <= WEIGHT_MAX))
-    return `weight must be > 0 and <= ${WEIGHT_MAX}, got ${meta.weight}`;
+  if (!(meta.weight >= 0 && meta.weight <= WEIGHT_MAX))
+    return `weight must be >= 0 and <= ${WEIGHT_MAX}, got ${meta.weight}`;
   if (!isPort(meta.protocolMin) || !isPort(meta.protocolMax) || meta.protocolMin > meta.protocolMax) {
     return `protocol versions must be 0..65535 and in order, got ${meta.protocolMin}..${meta.protocolMax}`;
   }

@@ -9,6 +9,7 @@
  * Where a cluster has a secret, `net/` encrypts the body: it starts with key id u8 and nonce 12, and ends with a tag of 16. The core leaves
  * room for them.
  */
+
 import type { Address } from "../base/address.ts";
 import { unreachable } from "../base/assert.ts";
 import type { ClusterId } from "../base/ids.ts";
@@ -24,6 +25,7 @@ import type {
 } from "../swim/messages.ts";
 import { ByteReader } from "./byte-reader.ts";
 import { ByteWriter } from "./byte-writer.ts";
+import { decodeWeight, encodeWeight } from "./weight-codec.ts";
 import { WireError } from "./wire-error.ts";
 
 /** The version of this encoding. Others are refused. */
@@ -233,7 +235,7 @@ function writeMeta(writer: ByteWriter, meta: MemberMeta): void {
   writer.u16(meta.httpPort);
   writer.utf8(meta.name);
   writer.utf8(meta.zone);
-  writer.f64(meta.weight);
+  writer.f64(encodeWeight(meta.weight));
   writer.u16(meta.protocolMin);
   writer.u16(meta.protocolMax);
   writeClusterId(writer, meta.clusterId);
@@ -249,7 +251,7 @@ function readMeta(reader: ByteReader): MemberMeta {
     httpPort: reader.u16(),
     name: reader.utf8(),
     zone: reader.utf8(),
-    weight: reader.f64(),
+    weight: decodeWeight(reader.f64()),
     protocolMin: reader.u16(),
     protocolMax: reader.u16(),
     clusterId: readClusterId(reader),

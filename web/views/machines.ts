@@ -46,7 +46,11 @@ export function machines({ status, member }: Picture): Content {
       html("span", { class: "swatch", "aria-hidden": "true" }),
       html("strong", {}, names.of(id)),
       html("span", { class: "state" }, memberState(each)),
-      html("span", { class: "facts" }, `leaders ${leads} · replicas ${holds}`),
+      html(
+        "span",
+        { class: "facts" },
+        each.weight === 0 && holds === 0 ? "holds no data" : `leaders ${leads} · replicas ${holds}`,
+      ),
       html("span", { class: "facts" }, `${each.address} · ${each.release ?? "release unknown"}`),
     );
   };
@@ -88,6 +92,7 @@ export function memberDialog({ status, member }: Picture): readonly ElementData[
     ["Node id", found.nodeId],
     ["Release", found.release ?? "unknown"],
     ["Zone", found.zone === "" ? "none" : found.zone],
+    ["Weight", found.weight === 0 ? "0: no data and no vote" : found.weight],
     ["Cluster address", found.address],
     ["Redis port", found.respPort === 0 ? "closed" : found.respPort],
     ["Shards", `${leads} as leader, ${holds} replicas`],

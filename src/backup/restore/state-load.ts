@@ -2,7 +2,9 @@
  * Replaces the keys of fenced shards by those of a backup. It measures the backup, waits until every member can hold its part, writes,
  * and checks that nothing was evicted. Only with an operator's consent it writes just what fits.
  */
+
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { hasEvicted } from "../../contracts/restore-api.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
 import { NO_USAGE, type Usage } from "../../placement/usage.ts";
@@ -136,7 +138,7 @@ export class StateLoad {
     const { node } = this.#attempt;
     for (;;) {
       const usages = await node.usages();
-      const silent = this.#map.members.find(
+      const silent = holdersIn(this.#map).find(
         ({ nodeId }) => !usages.has(nodeId) && node.gossip.member(nodeId)?.state === "alive",
       );
       if (silent === undefined || this.#attempt.mayBePartial) return usages;

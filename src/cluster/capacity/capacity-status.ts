@@ -1,9 +1,11 @@
 /** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
+
 import { groupOfShard, type NodeId, shardId } from "../../base/ids.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";
+import { holdersIn } from "../holders.ts";
 import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
 import { placementPlan } from "../rebalancing/placement-moves.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
@@ -49,7 +51,7 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
   const used = new Map<NodeId, Usage>();
   const zones = new Map<string, Set<NodeId>>();
   const hosts = new Map<string, Set<NodeId>>();
-  for (const member of map.members) {
+  for (const member of holdersIn(map)) {
     const machine = machineOf(member);
     const host = hostOf({ address: machineAddress(map, member) });
     hosts.set(host, (hosts.get(host) ?? new Set<NodeId>()).add(machine));
@@ -75,14 +77,14 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
     }),
     hosts: hosts.size,
     machineLoss: worstOf([...hosts.values()]),
-    zoneLoss: map.members.some(({ zone }) => zone !== "") ? worstOf([...zones.values()]) : null,
+    zoneLoss: holdersIn(map).some(({ zone }) => zone !== "") ? worstOf([...zones.values()]) : null,
     unmetGoals: unmetGoals(map, usage),
   };
 }
 
 /** What placement cannot achieve for lack of memory. Empty while the limit of some machine is unknown. */
 export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
-  if (map.members.some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
+  if (holdersIn(map).some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
     return [];
   const { unmet, shards, overfilling, displaced } = placementPlan(map, usage);
   // Such a plan covers only the repair.
@@ -96,7 +98,7 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
     ...(unmet.copies > 0 ? [`to keep all copies of ${ofShards(unmet.copies)}`] : []),
     ...(unmet.zones > 0 ? [`to spread ${ofShards(unmet.zones)} over the zones`] : []),
     ...(unmet.limits > 0
-      ? [`to keep ${unmet.limits} of ${machineCount(map.members)} machines below their limits`]
+      ? [`to keep ${unmet.limits} of ${machineCount(holdersIn(map))} machines below their limits`]
       : []),
   ];
   if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
@@ -135,8 +137,14 @@ function hasRoomToRepair(
   reports: Reports,
   domains: readonly ReadonlySet<NodeId>[],
 ): boolean {
-  const alive = [...new Set(map.members.filter(({ state }) => state === "alive").map(machineOf))];
-  const held = new Map(map.members.map((member) => [machineOf(member), new Set<number>()]));
+  const alive = [
+    ...new Set(
+      holdersIn(map)
+        .filter(({ state }) => state === "alive")
+        .map(machineOf),
+    ),
+  ];
+  const held = new Map(holdersIn(map).map((member) => [machineOf(member), new Set<number>()]));
   for (const shard of map.shards.keys())
     for (const node of reports.get(groupOfShard(shardId(shard)))?.voters ?? [])
       held.get(machineOfNode(map, node))?.add(shard);

@@ -1,8 +1,10 @@
 /** Whether more shards would give the data more memory. */
+
 import type { NodeId } from "../../base/ids.ts";
 import { betterCount, type Fleet, GAIN_MIN, headroomOf, SPLIT_FILL } from "../../placement/headroom.ts";
 import { addUsage, NO_USAGE, scaleUsage, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap, MapMember } from "../cluster-map.ts";
+import { holdersIn } from "../holders.ts";
 import { machineCount, machineOf, workersWith } from "../machine-members.ts";
 import { isRestoring } from "../settings/restore-state.ts";
 import { shardModeOf } from "../settings/shard-mode.ts";
@@ -78,6 +80,6 @@ export function memoryNeed(fleet: Fleet, sizes: readonly Usage[]): SplitNeed | n
   return { wanted, reason: `the data takes ${used}, and the fleet has more` };
 }
 
-function aliveIn({ members }: ClusterMap): readonly MapMember[] {
-  return members.filter(({ state }) => state === "alive");
+function aliveIn(map: ClusterMap): readonly MapMember[] {
+  return holdersIn(map).filter(({ state }) => state === "alive");
 }

@@ -1,10 +1,12 @@
 /** Asks the members for their usage and limits: regularly on the leader of the system group, and on demand elsewhere. */
+
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Rpc } from "../../transport/rpc.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { holdersIn } from "../holders.ts";
 import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
 import { decodeUsage, encodeUsage, type MemberUsage } from "./member-usage.ts";
 
@@ -52,7 +54,7 @@ export class UsagePoll {
     // The replicas of a member that is gone say nothing about today's sizes.
     for (const [node, usage] of members)
       if (!this.#canAsk(node)) members.set(node, { ...usage, shards: new Map() });
-    const others = map.members.filter(({ nodeId }) => nodeId !== this.#self && this.#canAsk(nodeId));
+    const others = holdersIn(map).filter(({ nodeId }) => nodeId !== this.#self && this.#canAsk(nodeId));
     await Promise.allSettled(
       others.map(async ({ nodeId }) =>
         members.set(
@@ -72,7 +74,7 @@ export class UsagePoll {
     const isCurrent = last !== null && last.atMs >= membersChangedAtMs && isSamePhase(last.map, map);
     const isAwaited = ({ nodeId }: { nodeId: NodeId }) =>
       this.#canAsk(nodeId) && !last?.usage.members.has(nodeId);
-    const waits = nowMs - membersChangedAtMs < FIRST_REPORT_MS && map.members.some(isAwaited);
+    const waits = nowMs - membersChangedAtMs < FIRST_REPORT_MS && holdersIn(map).some(isAwaited);
     if (!this.#isPolling && (!isCurrent || nowMs - last.atMs >= (waits ? RETRY_MS : POLL_MS))) {
       this.#isPolling = true;
       void this.gather(map, last?.usage).then((usage) => {

@@ -4,6 +4,7 @@
  *
  * A value of cluster version 1 has no version field; any other names its version at the end.
  */
+
 import type { Address } from "../../base/address.ts";
 import { unreachable } from "../../base/assert.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../base/cluster-version.ts";
@@ -19,6 +20,7 @@ import {
 } from "../../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../base/limits.ts";
 import { decodeValue, encodeValue } from "../../wire/value-codec.ts";
+import { decodeWeight, encodeWeight } from "../../wire/weight-codec.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { AcceptorState } from "./acceptor.ts";
@@ -209,7 +211,7 @@ function readValue(data: unknown): FoundingValue {
 
 function writeIdentity(identity: MemberIdentity): unknown[] {
   const { nodeId, boot, address, name, zone, weight, respPort, httpPort } = identity;
-  return [nodeId, boot, address.host, address.port, name, zone, weight, respPort, httpPort];
+  return [nodeId, boot, address.host, address.port, name, zone, encodeWeight(weight), respPort, httpPort];
 }
 
 function readIdentity(data: unknown): MemberIdentity {
@@ -224,7 +226,7 @@ function readIdentity(data: unknown): MemberIdentity {
     address,
     name: text(name),
     zone: text(zone),
-    weight,
+    weight: decodeWeight(weight),
     respPort: integer(respPort, 0, 65_535),
     httpPort: integer(httpPort, 0, 65_535),
   };

@@ -21,9 +21,9 @@ import {
   isVoterOf,
   versionOfMessage,
 } from "./messages.ts";
-import { FoundingProbes, isUnheard, type ProbedAddress } from "./probes.ts";
+import { FoundingProbes, isUnheard, isVacant, type ProbedAddress } from "./probes.ts";
 import { FoundingProposer } from "./proposer.ts";
-import { FoundingReports, whyOnlyJoining } from "./reports.ts";
+import { FoundingReports, NO_DATA_MEMBER, whyOnlyJoining } from "./reports.ts";
 import { SeedList, sameSeeds } from "./seed-list.ts";
 
 export { type AcceptorState, EMPTY_ACCEPTOR_STATE } from "./acceptor.ts";
@@ -229,7 +229,8 @@ export class Founding {
     if (at === null || this.#phase === "settled") return;
     if (this.#met.get(at.text) === at) {
       this.#met.answered(at, answer, self, nowMs);
-      const isOurs = this.#foundsAlone || sameSeeds(answer.from.seeds, this.#seeds.texts);
+      const isOurs =
+        this.#foundsAlone || sameSeeds(answer.from.seeds, this.#seeds.texts) || this.#isSeedOf(answer.from);
       if (answer.type === "cluster" && isOurs) this.#heardOfCluster(at, answer);
       this.#step(nowMs);
       return;
@@ -252,6 +253,8 @@ export class Founding {
     const at = this.#endCall(callId);
     if (at === null || this.#phase === "settled") return;
     at.failure = reason;
+    // A member without data may be all that was left of its cluster.
+    if (at.from?.identity.weight === 0 && isVacant(at)) at.heard = null;
     if (this.#met.get(at.text) === at) return;
     for (const seed of this.#seeds.seedsBehind(at.text)) {
       const failures = this.#seeds.addressesOf(seed).map((text) => this.#probes.get(text)?.failure ?? null);
@@ -379,12 +382,20 @@ export class Founding {
     return this.#named && Math.max(this.#seeds.slotCount, this.#options.bootstrapExpect) === 1;
   }
 
+  /** A node of weight 0 takes no part in a ballot, so its seeds may differ from those of the founders that list it. */
+  #isSeedOf({ seeds }: FoundingResponder): boolean {
+    if (this.#self.weight > 0) return false;
+    const own = [formatAddress(this.#self.address), ...this.#seeds.texts];
+    return seeds.some((seed) => own.includes(seed));
+  }
+
   get #mayPropose(): boolean {
     return this.#options.bootstrap === "auto" && this.#named && this.#isListed;
   }
 
   #obstacle(nowMs: number): string | null {
     if (this.#mayPropose && !this.#seeds.isEmpty) return this.#proposer.obstacle(nowMs);
+    if (this.#self.weight === 0) return NO_DATA_MEMBER;
     return whyOnlyJoining(this.#seeds, this.#options, this.#isListed);
   }
 

@@ -28,6 +28,7 @@ import {
   type FoundingOptions,
 } from "./founding.ts";
 import type { Listening } from "./listening.ts";
+import { NO_DATA_MEMBER } from "./reports.ts";
 import { isIpAddress } from "./seed-list.ts";
 import { SeedResolver } from "./seed-resolver.ts";
 
@@ -156,7 +157,9 @@ export class Joining {
 
   /** What stands between this node and a cluster, for people. */
   get waitingFor(): string {
-    return [this.#waitingFor, ...this.providerProblems].join("; ");
+    const isFirst =
+      this.isSeeking && this.#parts.identity().weight === 0 && !this.#waitingFor.includes(NO_DATA_MEMBER);
+    return [...(isFirst ? [NO_DATA_MEMBER] : []), this.#waitingFor, ...this.providerProblems].join("; ");
   }
 
   /** null: this node has no seed providers. */
@@ -261,12 +264,14 @@ export class Joining {
     const { identity, options, speaks, random, clock } = this.#parts;
     const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
     const isProvided = this.#poller !== null;
+    const onlyJoins =
+      identity().weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
     const founding = new Founding({
       self: identity(),
       seeds: this.#seeds,
       isProvided,
       options: {
-        bootstrap: isProvided && bootstrap === "auto" && bootstrapExpect === 0 ? "never" : bootstrap,
+        bootstrap: onlyJoins ? "never" : bootstrap,
         bootstrapExpect,
         foundingDelayMs,
         shardCount: shards,

@@ -105,9 +105,9 @@ export class FoundingProposer {
     if (mismatch !== undefined)
       return `this node's seed list differs from that of ${formatAddress(mismatch.identity.address)}`;
     // What may be decided already is finished by any majority; only something new waits for all that are expected.
-    const wanted = acceptor.state.accepted === null ? this.#wanted : this.#quorum;
+    const wanted = acceptor.state.accepted === null ? this.#wanted(nowMs) : this.#quorum(nowMs);
     if (founders.length < wanted) {
-      return `${founders.length} of ${seeds.slotCount} seeds can take part in founding a cluster, ${wanted} are needed`;
+      return `${founders.length} of ${this.#slots(nowMs)} seeds can take part in founding a cluster, ${wanted} are needed`;
     }
     const silent = seeds.unanswered((text) => probes.processAt(text, nowMs));
     // During a ballot the addresses are being tried again.
@@ -167,15 +167,25 @@ export class FoundingProposer {
     }
   }
 
-  /** A majority of the seed list; with providers, at least the expected number too. */
-  get #quorum(): number {
-    const { seeds, options } = this.#parts;
-    if (seeds.isProvided) return Math.max(options.bootstrapExpect, Math.floor(seeds.slotCount / 2) + 1);
-    return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2) + 1;
+  /** The seeds that may hold data. One that is silent counts, so any two majorities share a node with a weight. */
+  #slots(nowMs: number): number {
+    const { seeds, probes } = this.#parts;
+    const withoutData = [...probes.responders(nowMs).values()].filter(
+      ({ identity }) => identity.weight === 0,
+    );
+    return Math.max(1, seeds.slotCount - withoutData.length);
   }
 
-  get #wanted(): number {
-    return Math.max(this.#quorum, this.#parts.options.bootstrapExpect);
+  /** A majority of the seed list; with providers, at least the expected number too. */
+  #quorum(nowMs: number): number {
+    const { seeds, options } = this.#parts;
+    const slots = this.#slots(nowMs);
+    if (seeds.isProvided) return Math.max(options.bootstrapExpect, Math.floor(slots / 2) + 1);
+    return Math.floor(Math.max(slots, options.bootstrapExpect) / 2) + 1;
+  }
+
+  #wanted(nowMs: number): number {
+    return Math.max(this.#quorum(nowMs), this.#parts.options.bootstrapExpect);
   }
 
   /** The living processes that would take part, this one included. */
@@ -224,7 +234,7 @@ export class FoundingProposer {
   #drive(ballot: FoundingBallot, nowMs: number): void {
     const { self, acceptor, sender } = this.#parts;
     if (ballot.phase === "prepare") {
-      const wanted = ballot.boundValue === null ? this.#wanted : this.#quorum;
+      const wanted = ballot.boundValue === null ? this.#wanted(nowMs) : this.#quorum(nowMs);
       if (ballot.promiseCount >= wanted && ballot.enoughSinceMs === null) {
         ballot.enoughSinceMs = nowMs;
         ballot.deadlineMs = nowMs + PHASE_TIMEOUT_MS + this.#parts.options.foundingDelayMs;
@@ -243,7 +253,7 @@ export class FoundingProposer {
     const { value } = ballot;
     if (value !== null) {
       const isAgreed = !this.#parts.seeds.isProvided || ballot.isUnanimous;
-      if (isAgreed && ballot.acceptCount >= this.#quorum) {
+      if (isAgreed && ballot.acceptCount >= this.#quorum(nowMs)) {
         this.#decided(value);
         return;
       }
@@ -260,7 +270,7 @@ export class FoundingProposer {
       (text) => ballot.processAt(text) ?? (probes.get(text)?.self ? self.boot : null),
     );
     // A provider's list may have changed since enough had promised.
-    if (seeds.isProvided && (!seeds.isResolved || ballot.promiseCount < this.#quorum)) return false;
+    if (seeds.isProvided && (!seeds.isResolved || ballot.promiseCount < this.#quorum(nowMs))) return false;
     if (this.#mayBeRunning(open).length > 0) return false;
     if (open.length === 0) return true;
     return nowMs >= ballot.enoughSinceMs + VOTERS_GRACE_MS && this.#silentLongEnough(open, nowMs);

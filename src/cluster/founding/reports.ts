@@ -88,6 +88,10 @@ export class FoundingReports {
   }
 }
 
+/** What a node of weight 0 waits for while it knows no cluster. */
+export const NO_DATA_MEMBER =
+  "no member that holds data is known, and a node of weight 0 founds no cluster: start a node with a weight above 0";
+
 /** Why a node proposes no founding. `isListed`: all its providers have answered. */
 export function whyOnlyJoining(seeds: SeedList, options: FoundingOptions, isListed: boolean): string {
   const none = "no seed belongs to a cluster";

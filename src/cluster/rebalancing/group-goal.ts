@@ -1,7 +1,9 @@
 /** The voters that a group should have and the states of the members, from the cluster map and gossip. */
+
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { holdersIn, placementState } from "../holders.ts";
 import { leaderOrder, leaderRank } from "../leader-order.ts";
 import { machineCount, machineOfNode } from "../machine-members.ts";
 import { withoutLost } from "./electorate.ts";
@@ -19,7 +21,7 @@ export function groupGoal(
   const wanted = group === SYSTEM_GROUP ? map.systemVoters : map.shards[shardOfGroup(group)]?.wanted;
   if (wanted === undefined) return null;
   // If a third member is alive, it replaces the dead one: voters are exchanged, never removed first.
-  const isLeftToTwo = machineCount(map.members.filter(({ state }) => state === "alive")) === 2;
+  const isLeftToTwo = machineCount(holdersIn(map).filter(({ state }) => state === "alive")) === 2;
   const isLost = (node: NodeId) => !isDurable && findMember(map, node)?.state === "dead";
   return {
     wanted: leaderOrder(map, isLeftToTwo ? withoutLost(wanted, isLost) : wanted),
@@ -30,8 +32,9 @@ export function groupGoal(
 }
 
 function memberState(map: ClusterMap, gossip: Gossip, node: NodeId): ShardMemberState | undefined {
-  const state = findMember(map, node)?.state;
-  if (state === undefined) return undefined;
+  const listed = findMember(map, node);
+  if (listed === null) return undefined;
+  const state = placementState(listed);
   const member = gossip.member(node);
   const gossiped = member?.state;
   if (state === "dead" || gossiped === "dead" || gossiped === "left") return "dead";

@@ -1,9 +1,11 @@
 /**
  * Whether a group is on its way to its wanted replicas, there, or unable to go anywhere.
  */
+
 import type { NodeId } from "../../base/ids.ts";
-import { type ClusterMap, findMember } from "../cluster-map.ts";
+import type { ClusterMap } from "../cluster-map.ts";
 import { type GroupReport, standbysOf } from "../group-report.ts";
+import { holdersIn } from "../holders.ts";
 import { isPair, withoutLost } from "./electorate.ts";
 import type { MemberFacts } from "./member-facts.ts";
 
@@ -46,9 +48,10 @@ function mayDecide(wanted: readonly NodeId[], facts: MemberFacts): boolean {
 /** Whether a copy to `receiver` is a repair or part of a drain: without it, too few of `voters` stay. */
 export function lacksCopy(map: ClusterMap | null, voters: readonly NodeId[], receiver: NodeId): boolean {
   if (map === null) return false;
-  const staying = voters.filter((node) => node !== receiver && findMember(map, node)?.state === "alive");
+  const alive = holdersIn(map).filter(({ state }) => state === "alive");
+  const staying = alive.filter(({ nodeId }) => nodeId !== receiver && voters.includes(nodeId));
   // The standby of a pair is not among the voters.
   const factor = map.raisedFrom ?? map.replicationFactor;
-  if (factor === 2 && map.members.every(({ state }) => state === "alive")) return false;
+  if (factor === 2 && alive.length === holdersIn(map).length) return false;
   return staying.length < factor;
 }

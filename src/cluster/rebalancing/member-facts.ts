@@ -1,9 +1,11 @@
 /**
  * The members as the planner of moves needs them: looked up by id, the map's word joined with that of gossip.
  */
+
 import type { NodeId } from "../../base/ids.ts";
 import type { MapMember } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
+import { placementState } from "../holders.ts";
 import { hostOf } from "../machine-members.ts";
 
 export class MemberFacts {
@@ -11,7 +13,9 @@ export class MemberFacts {
   readonly #gossip: ControlSituation["gossip"];
 
   constructor({ map, gossip }: Pick<ControlSituation, "map" | "gossip">) {
-    this.#members = new Map(map.members.map((member) => [member.nodeId, member]));
+    this.#members = new Map(
+      map.members.map((member) => [member.nodeId, { ...member, state: placementState(member) }]),
+    );
     this.#gossip = gossip;
   }
 

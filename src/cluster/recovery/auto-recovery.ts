@@ -4,15 +4,17 @@
  * does it. The time counts on one leader, so a change of leader only delays a recovery.
  * @see docs/decisions/0015-forced-recovery.md
  */
+
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Gossip } from "../../host/gossip.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { holdersIn } from "../holders.ts";
 import type { SystemGroup } from "../system-group.ts";
 import { ballotOf, type Recovery, type Survey } from "./recovery.ts";
 import { RecoveryLoop } from "./recovery-loop.ts";
-import type { RecoveryStep } from "./recovery-plan.ts";
+import { type RecoveryStep, withData } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 500;
 /** After a survey that found every shard able to elect a leader, unless the unreachable members change. */
@@ -85,8 +87,8 @@ export class AutoRecovery {
     await recovery.runAsLeader(survey);
   }
 
-  #absentMembers({ members }: ClusterMap): readonly NodeId[] {
-    return members.flatMap(({ nodeId }) => {
+  #absentMembers(map: ClusterMap): readonly NodeId[] {
+    return holdersIn(map).flatMap(({ nodeId }) => {
       const state = this.#deps.gossip.member(nodeId)?.state;
       return state === "alive" || state === "suspect" ? [] : nodeId;
     });
@@ -100,7 +102,7 @@ function lossOf({ group, answering }: RecoveryStep): string {
 
 /** A recovery removes every unresponsive member. One that no lost shard has waited for must at least have had its `--dead-grace`. */
 function givesUpOnlyTheDead({ map, plan }: Survey): boolean {
-  return plan.lost.every(
+  return withData(map, plan.lost).every(
     (node) =>
       findMember(map, node)?.state !== "alive" || plan.steps.some(({ voters }) => voters.includes(node)),
   );

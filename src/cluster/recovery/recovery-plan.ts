@@ -2,6 +2,7 @@
  * What `crema recover` would do: which groups have lost their majority, and which replica that is left would decide alone.
  * Pure, so that people can read it before anything is done.
  */
+
 import {
   type GroupId,
   groupOfShard,
@@ -14,7 +15,8 @@ import {
 import { shardsOf } from "../../placement/shard-map.ts";
 import { countAtBirth, parentOf } from "../../placement/shard-tree.ts";
 import type { Timeline } from "../../wire/handshake-codec.ts";
-import type { ClusterMap, RecoveryRecord } from "../cluster-map.ts";
+import { type ClusterMap, findMember, type RecoveryRecord } from "../cluster-map.ts";
+import { isWithoutData } from "../holders.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
 import { isDestroyed, type RecoveryFacts, type ReplicaFacts } from "./recovery-facts.ts";
 import { LOST_ADDRESSES_MAX } from "./timeline.ts";
@@ -43,6 +45,9 @@ export interface RecoveryPlan {
   readonly steps: readonly RecoveryStep[];
 }
 
+const NO_HOST =
+  "only members of weight 0 respond: start a node with a weight above 0, which founds a new cluster";
+
 /** A replica and the node that holds it. */
 interface HeldReplica extends ReplicaFacts {
   readonly node: NodeId;
@@ -54,12 +59,19 @@ export function planRecovery(map: ClusterMap, answers: ReadonlyMap<NodeId, Recov
   const hasLostMembers = lost.length > 0 || map.removed.length > 0;
   const steps: RecoveryStep[] = [];
   const groups = replicasByGroup(map, answers);
+  const hosts = [...answers.keys()].filter((node) => findMember(map, node)?.weight !== 0).sort();
   for (const [group, replicas] of groups) {
     if (unsplitAncestorOf(group, map, groups) !== null) continue;
-    const step = stepFor(group, replicas, wantedOf(map, group), answers, hasLostMembers);
+    const step = stepFor(group, replicas, wantedOf(map, group), answers, hasLostMembers, hosts);
     if (step !== null) steps.push(step);
   }
-  return { lost, obstacle: obstacleTo(lost, answers), steps };
+  const lacksHost = hosts.length === 0 && steps.some(({ lastIndex }) => lastIndex === 0);
+  return { lost, obstacle: lacksHost ? NO_HOST : obstacleTo(withData(map, lost), answers), steps };
+}
+
+/** Of the `lost` members, those that matter. The others are removed with them, and rejoin if they run. */
+export function withData(map: ClusterMap, lost: readonly NodeId[]): readonly NodeId[] {
+  return lost.filter((node) => !isWithoutData(map, node));
 }
 
 /** The change of the map that goes with `plan`. */
@@ -171,6 +183,7 @@ function stepFor(
   wanted: readonly NodeId[],
   answers: ReadonlyMap<NodeId, RecoveryFacts>,
   hasLostMembers: boolean,
+  hosts: readonly NodeId[],
 ): RecoveryStep | null {
   if (replicas.some(({ leads }) => leads)) return null;
   const furthest = furthestOf(replicas);
@@ -186,7 +199,7 @@ function stepFor(
   if (canElect && !isGone) return null;
   const voters = [...new Set(voterSets.flat())].sort();
   const answering = furthest === null && canElect ? [] : voters.filter(canVote);
-  const node = furthest?.node ?? somebody(group, answers);
+  const node = furthest?.node ?? somebody(group, hosts.length > 0 ? hosts : [...answers.keys()]);
   const { lastIndex, lastTerm } = furthest ?? { lastIndex: 0, lastTerm: 0 };
   return { group, node, lastIndex, lastTerm, voters, answering };
 }
@@ -207,8 +220,7 @@ function isFurther(one: ReplicaFacts, other: ReplicaFacts): boolean {
 }
 
 /** Who begins an empty group: they take turns, so that one node does not get them all. */
-function somebody(group: GroupId, answers: ReadonlyMap<NodeId, RecoveryFacts>): NodeId {
-  const nodes = [...answers.keys()].sort();
+function somebody(group: GroupId, nodes: readonly NodeId[]): NodeId {
   return nodes[group % nodes.length] as NodeId;
 }
 

@@ -48,6 +48,7 @@ import {
   recordOf,
   removalOf,
   survivingIndexes,
+  withData,
 } from "./recovery-plan.ts";
 
 const METHOD_FACTS = "cluster.recovery-facts";
@@ -181,7 +182,7 @@ export class Recovery {
     if (map !== null) await this.#parts.spread.deliver(map);
     const fenced = await this.survey();
     const ballots = [...fenced.answers.values()].map(({ mapVersion }) => ballotOf(mapVersion));
-    if (fenced.plan.lost.length > 0 || ballots.some((each) => each !== ballot))
+    if (withData(fenced.map, fenced.plan.lost).length > 0 || ballots.some((each) => each !== ballot))
       throw new CremaError("CREMA_BUSY", "not every member has confirmed the recovery", { retryable: true });
     return fenced;
   }
@@ -219,7 +220,7 @@ export class Recovery {
   async #run(lost: readonly NodeId[]): Promise<RecoveryPlan> {
     const { map, answers, plan } = await this.survey();
     if (plan.obstacle !== null) throw refused(plan.obstacle);
-    if (!sameSet(lost, plan.lost))
+    if (!sameSet(withData(map, lost), withData(map, plan.lost)))
       throw refused(`the unreachable members are ${listText(plan.lost)}, not ${listText(lost)}`);
     if (plan.steps.length === 0) return plan;
     const { log, system } = this.#parts;
@@ -284,9 +285,9 @@ export class Recovery {
   async #recoverChildren(children: readonly GroupId[], ballot: number | null): Promise<void> {
     const forced = new Set<GroupId>();
     const forceStuck = async (open: readonly GroupId[]): Promise<void> => {
-      const { plan } = await this.survey();
+      const { map, plan } = await this.survey();
       const isDue = ({ group }: RecoveryStep): boolean => open.includes(group) && !forced.has(group);
-      for (const step of plan.lost.length === 0 ? plan.steps.filter(isDue) : []) {
+      for (const step of withData(map, plan.lost).length === 0 ? plan.steps.filter(isDue) : []) {
         forced.add(step.group);
         await this.#force(step, ballot);
       }

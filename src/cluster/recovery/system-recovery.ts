@@ -3,6 +3,7 @@
  * lost machines are gone. The coordinator is the survivor with the best replica of that group. This file decides when;
  * `Recovery.runAsSurvivor` does it. @see docs/decisions/0015-forced-recovery.md
  */
+
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
@@ -10,10 +11,12 @@ import type { Gossip } from "../../host/gossip.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
+import { holdersIn, isWithoutData } from "../holders.ts";
 import { machineAddress, machineCount } from "../machine-members.ts";
 import type { LossClaim, LossVote, LossWitness } from "./loss-witness.ts";
 import type { Survey } from "./recovery.ts";
 import { RecoveryLoop } from "./recovery-loop.ts";
+import { withData } from "./recovery-plan.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** Votes and the survey after them take up to 6 s. A longer round was interrupted, and its votes are outdated. */
@@ -89,14 +92,16 @@ export class SystemRecovery {
   #mayCoordinate(): boolean {
     const { self, control, gossip, version, lacksMajority } = this.#deps;
     if (!version.allows(SINCE.automaticRecovery) || !lacksMajority()) return false;
-    const lowest = control.map?.members.find(
+    const lowest = holdersIn(control.map).find(
       ({ nodeId }) => nodeId === self || gossip.member(nodeId)?.state === "alive",
     );
     return control.system.group !== undefined || lowest?.nodeId === self;
   }
 
   /** Identifies the loss that `survey` shows; null if there is none, or another node must coordinate. */
-  #lossIn({ plan: { steps, lost, obstacle } }: Survey): string | null {
+  #lossIn({ map, plan }: Survey): string | null {
+    const { steps, obstacle } = plan;
+    const lost = withData(map, plan.lost);
     const [step] = steps;
     if (step?.group !== SYSTEM_GROUP || step.node !== this.#deps.self) return null;
     return obstacle === null && lost.length > 0 ? `${step.lastTerm} ${step.lastIndex} ${lost.join()}` : null;
@@ -112,17 +117,21 @@ export class SystemRecovery {
       clusterId: map.clusterId,
       mapVersion: map.version,
       coordinator,
-      lost: plan.lost.flatMap((node) => this.#addressesOf(map, node)),
+      lost: withData(map, plan.lost).flatMap((node) => this.#addressesOf(map, node)),
     };
     // Only the first worker of a machine has its providers.
     const own = await ((member.worker?.number ?? 1) === 1
       ? witness.vote(claim)
       : witness.ask(coordinator, claim));
     // Asked even if this machine objects, so that all nodes watch their providers during the same period.
-    const votes = await Promise.all(
-      own.listed.map((address) => (sameAddress(address, coordinator) ? own : witness.ask(address, claim))),
+    const withoutData = map.members.filter(({ nodeId }) => isWithoutData(map, nodeId));
+    const listed = own.listed.filter(
+      (each) => !withoutData.some(({ address }) => sameAddress(address, each)),
     );
-    return own.objection ?? missingMajority(own.listed, votes);
+    const votes = await Promise.all(
+      listed.map((address) => (sameAddress(address, coordinator) ? own : witness.ask(address, claim))),
+    );
+    return own.objection ?? missingMajority(listed, votes);
   }
 
   #addressesOf(map: ClusterMap, node: NodeId): readonly Address[] {

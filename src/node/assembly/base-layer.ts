@@ -32,6 +32,8 @@ export interface NodeHooks {
   onGiveUp: (address: Address) => void;
   /** The cluster removed the node, whose id must not be used again. Members are at `addresses`. */
   onRemoved: (addresses: readonly Address[]) => void;
+  /** The node has no data, and all members with data are gone. It should seek another cluster, also at `addresses`. */
+  onOrphaned: (addresses: readonly Address[]) => void;
   /** Another process holds the node's id. The node has closed itself, because two voters with one id break Raft. */
   onDisplaced: (reason: string) => void;
   /** The cluster map marks the node as draining, and the node has not begun to drain. */
@@ -152,6 +154,7 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     hooks: {
       onGiveUp: () => {},
       onRemoved: () => {},
+      onOrphaned: () => {},
       onDisplaced: () => {},
       onDrainAsked: () => {},
       onMap: () => {},

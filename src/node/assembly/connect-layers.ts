@@ -5,8 +5,10 @@
 
 import { formatAddress } from "../../base/address.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { findMember } from "../../cluster/cluster-map.ts";
 import { timelineOf } from "../../cluster/recovery/timeline.ts";
 import { servingVersion } from "../../cluster/split-commands.ts";
+import { missingDataMembers } from "../../status/health/data-members.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -125,7 +127,11 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
       node.watches.onReplicaChanged(shardOfGroup(group));
       node.changeServer.replicaClosed(shardOfGroup(group));
     },
-    refusesMembers: () => node.otherClusters.refusal,
+    refusesMembers: ({ nodeId, weight }) => {
+      if (weight > 0 && control.map !== null && findMember(control.map, nodeId) === null)
+        node.orphanWatch.replacementSighted();
+      return node.otherClusters.refusal ?? missingDataMembers(node);
+    },
     lostMajority: () => lostSystemMajority(node),
   };
 }

@@ -118,7 +118,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
       onSuperseded: (successor) => above.listener.control.onSuperseded(successor),
       onRecovered: (shard, lastIndex) => base.events.emit({ type: "shard-recovered", shard, lastIndex }),
       onReplicaClosed: (group) => above.listener.control.onReplicaClosed(group),
-      refusesMembers: () => above.listener.control.refusesMembers(),
+      refusesMembers: (applicant) => above.listener.control.refusesMembers(applicant),
       lostMajority: () => above.listener.control.lostMajority(),
     }),
   );

@@ -7,6 +7,7 @@ import type { NodeId } from "../../base/ids.ts";
 import { groupOfShard, SHARDS_MAX, term } from "../../base/ids.ts";
 import { splitRelief } from "../../cluster/capacity/split-relief.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { lacksCopy } from "../../cluster/rebalancing/group-movement.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -33,6 +34,8 @@ export interface DataLayer {
   readonly capacity: Capacity;
   readonly transfers: SnapshotTransfer;
   readonly quarantines: Quarantines;
+  /** Whether the node has a part of the eventual keyspaces. */
+  holdsKeyspaces(): boolean;
 }
 
 export interface DataLayerDeps {
@@ -92,6 +95,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     eventual,
     capacity,
     transfers,
+    holdsKeyspaces: () =>
+      options.weight > 0 || holdersIn(node.control.map).some(({ nodeId }) => nodeId === node.nodeId),
     quarantines: new Quarantines({ ...node, transfers }, ports.store, background),
   };
 }
@@ -102,13 +107,13 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   const alone: readonly EventualMember[] = [own];
   let known: { readonly of: readonly MapMember[]; readonly members: readonly EventualMember[] } | null = null;
   const members = (): readonly EventualMember[] => {
-    const listed = node.control.map?.members;
-    if (listed === undefined || !node.version.allows(SINCE.eventual)) return alone;
+    if (node.control.map === null || !node.version.allows(SINCE.eventual)) return alone;
+    const listed = holdersIn(node.control.map);
     if (known?.of !== listed) {
       const all = listed.map((member) => asEventualMember(member, node.nodeId));
       known = {
         of: listed,
-        members: all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
+        members: weight === 0 || all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
       };
     }
     return known.members;

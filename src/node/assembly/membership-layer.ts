@@ -21,6 +21,7 @@ import { quorumLoss } from "../../routing/group-quorum.ts";
 import { CacheCounters } from "../../status/cache-counters.ts";
 import { ClusterView } from "../../status/cluster-view.ts";
 import { ExportProblems } from "../../status/export-problems.ts";
+import { weightProblem } from "../../status/health/data-members.ts";
 import { HealthReports } from "../../status/health/health-reports.ts";
 import { StartGate } from "../../status/health/start-gate.ts";
 import { MemberMetrics } from "../../status/member-metrics.ts";
@@ -39,6 +40,7 @@ import { MemberAddresses } from "../membership/member-addresses.ts";
 import { MemberClients } from "../membership/member-clients.ts";
 import { MemberEvents } from "../membership/member-events.ts";
 import { Membership } from "../membership/membership.ts";
+import { OrphanWatch } from "../membership/orphan-watch.ts";
 import { OtherClusters } from "../membership/other-clusters.ts";
 import { ownStart, SeedlessStarts } from "../membership/seedless-starts.ts";
 import { SentinelDirectory } from "../membership/sentinel-directory.ts";
@@ -57,6 +59,7 @@ export interface MembershipLayer {
   readonly loneStarts: SeedlessStarts;
   readonly otherClusters: OtherClusters;
   readonly lostWorkers: LostWorkers;
+  readonly orphanWatch: OrphanWatch;
   readonly invitations: Invitations;
   readonly sentinels: SentinelDirectory;
   readonly portWatch: PortWatch;
@@ -166,9 +169,13 @@ export function createMembershipLayer({
 
   const releases = new MemberReleases();
   const problems = (): readonly string[] =>
-    [ownAddress.problem, ...portWatch.problems(), ...relays.problems(), membership.seedProblem].filter(
-      (problem) => problem !== null,
-    );
+    [
+      ownAddress.problem,
+      ...portWatch.problems(),
+      ...relays.problems(),
+      membership.seedProblem,
+      weightProblem(node),
+    ].filter((problem) => problem !== null);
   const settings = new SettingDifferences(node, calls);
   const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
@@ -180,6 +187,7 @@ export function createMembershipLayer({
   const exportProblems = new ExportProblems(node, calls);
   const health = new HealthReports({ ...serving, relays, portWatch }, calls);
   const startGate = new StartGate(node);
+  const orphanWatch = new OrphanWatch(node);
   const oldClients = new OldClientRequests(node, calls);
   const olderClients = new OlderClients(clock);
   const splits = new SplitDriver(node, calls, () => ({
@@ -206,6 +214,7 @@ export function createMembershipLayer({
     loneStarts,
     otherClusters,
     lostWorkers: new LostWorkers(node),
+    orphanWatch,
     invitations: new Invitations({ ...node, membership, otherClusters }),
     sentinels: new SentinelDirectory(node, calls),
     portWatch,
@@ -238,6 +247,7 @@ export function createMembershipLayer({
         splits,
         autoSplit,
         oldClients,
+        orphanWatch,
       }),
     ),
     repairs: resources.add(new Repairs({ ...node, usages }, stores)),

@@ -29,6 +29,7 @@ import { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Router } from "../../routing/router.ts";
 import { ServiceRegistry } from "../../services/service-registry.ts";
+import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
 import type { Channel } from "../../transport/channel.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -134,6 +135,7 @@ export function createRequestLayer({
         version,
         commands: SHARD_COMMANDS,
         layout: () => control.map,
+        whyNoLayout: () => (node.options.weight === 0 ? NOT_JOINED_WITHOUT_DATA : undefined),
         hashModulo: ports.keyHash.modulo,
         replicas,
         zoneReplicas,

@@ -3,6 +3,7 @@
  * releases its clients, and gossips that it has left. Shortly before `drainTimeoutMs` it gives up the votes that it
  * still has. The {@link DrainPolicy} decides how long it may exceed that timeout rather than take the last copy of some data with it.
  */
+
 import { CremaError } from "../../base/errors.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import { type Loss, lossText } from "../../cluster/loss.ts";
@@ -21,6 +22,7 @@ import {
   isWholeStop,
   otherMembers,
 } from "./whole-stop.ts";
+import { holdsNothing } from "./without-data.ts";
 
 export interface DrainingMember extends Member {
   readonly router: Pick<Router, "outstanding" | "locks" | "refusal">;
@@ -54,7 +56,7 @@ export class Drain {
   #isLeaveGossiped = false;
   #overtimeSinceMs: number | null = null;
   #noticeTimer: Timer | null = null;
-  /** The map no longer lists the node, and other members have confirmed its eventual records. */
+  /** The cluster no longer needs the node, and other members have confirmed its eventual records. */
   hasHandedOver = false;
 
   constructor(node: DrainingMember, policy: DrainPolicy) {
@@ -79,7 +81,9 @@ export class Drain {
   async run(releaseClients: (untilMs: number) => Promise<void>): Promise<void> {
     const node = this.#node;
     if (this.#budgetMs <= 0 && acceptsLoss(this.#policy)) return;
-    if (node.control.isListed && otherMembers(node).length > 0) {
+    // Its leave message is enough for the cluster to remove such a node.
+    const isEmpty = holdsNothing(node);
+    if (!isEmpty && node.control.isListed && otherMembers(node).length > 0) {
       // One early attempt moves the bulk, and leaves the last hand-over little to do.
       const earlyUntilMs = node.clock.nowMs() + this.#leftMs / 2;
       await node.eventual.beforeLeaving({
@@ -90,11 +94,11 @@ export class Drain {
       this.#giveUpVotesInTime();
       await this.#drain().finally(() => this.#noticeTimer?.cancel());
     }
-    await logLoss(node);
+    if (!isEmpty) await logLoss(node);
     await releaseClients(this.#deadlineMs);
     const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);
     this.hasHandedOver =
-      (await handOverEventual(node, { keepsDisk: false, untilMs })) && !node.control.isListed;
+      (await handOverEventual(node, { keepsDisk: false, untilMs })) && (isEmpty || !node.control.isListed);
     node.gossip.leave();
     await node.waitFor(() => this.#isLeaveGossiped, Math.max(0, Math.min(LEAVE_GOSSIP_MS, this.#leftMs)));
   }

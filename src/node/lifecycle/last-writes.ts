@@ -2,6 +2,7 @@
  * Delivers the last acknowledged writes of a stopping node to the change stream's consumers and to the backup. Members that stop together
  * wait for each other twice: until none accepts writes, and until all have delivered, since that needs majorities.
  */
+
 import type { AutomaticBackups } from "../../backup/automatic-backups.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
@@ -13,6 +14,7 @@ import type { Eventual } from "../../eventual/eventual.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import type { Router } from "../../routing/router.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import { holdsNothing } from "./without-data.ts";
 
 /** The result is the member's {@link STEPS step}, or null if it is not ending. */
 export const STOP_STEP_CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });
@@ -75,7 +77,8 @@ export class LastWrites {
   async backUp(): Promise<string | null> {
     const { automaticBackups, control, durable, eventual, log, options } = this.#node;
     // A node that the cluster has removed has handed everything over.
-    const isNeeded = options.backupTo !== "" && options.drainTimeoutMs > 0 && control.isListed;
+    const isNeeded =
+      options.backupTo !== "" && options.drainTimeoutMs > 0 && control.isListed && !holdsNothing(this.#node);
     if (isNeeded) eventual.seal();
     const request = durable && !this.#isFinal ? "flush" : "final";
     let failure = isNeeded ? await automaticBackups.flush(request, this.#deadlineMs) : null;

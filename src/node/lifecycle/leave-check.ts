@@ -1,6 +1,7 @@
 /**
  * Whether a node may be told to leave: not where that would lose data or a majority, unless the loss is accepted.
  */
+
 import { CremaError } from "../../base/errors.ts";
 import {
   type GroupId,
@@ -12,21 +13,24 @@ import {
 } from "../../base/ids.ts";
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
 import { wayBack } from "../../status/loss-advice.ts";
 import { goingWith } from "./going-together.ts";
 import { isWholeStop } from "./whole-stop.ts";
+import { holdsNothing } from "./without-data.ts";
 
 /**
  * Rejects with CREMA_LEAVE_REFUSED when `target` could not hand over what it holds. `node` is the one that is asked, and may be the
  * target itself.
  */
 export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
+  if (target === node.nodeId && holdsNothing(node)) return;
   const heirs = heirsOf(node, target);
   // What is on its disk stays there.
-  if (target === node.nodeId && node.durable && node.control.map?.members.length === goingWith(node).length)
+  if (target === node.nodeId && node.durable && holdersIn(node.control.map).length === goingWith(node).length)
     return;
   const loss = await lossOf(node, target, (situation) =>
     lossByLeaving(heirs.length > 0 ? situation : withoutLeaving(situation, node), heirs.length),
@@ -59,13 +63,13 @@ export function lossNow(node: Member): Promise<Loss | null> {
 /** What others hold who are leaving as well counts for nothing. */
 function withoutLeaving(situation: LossSituation, { control }: Member): LossSituation {
   const living = new Set(situation.living);
-  for (const { nodeId, state } of control.map?.members ?? []) if (state === "draining") living.delete(nodeId);
+  for (const { nodeId, state } of holdersIn(control.map)) if (state === "draining") living.delete(nodeId);
   return { ...situation, living };
 }
 
 /** Other members that live and stay: they can take over. */
 function heirsOf(node: Member, target: NodeId): readonly NodeId[] {
-  const members = node.control.map?.members ?? [];
+  const members = holdersIn(node.control.map);
   const going = goingWith(node, target);
   const staying = members.filter(({ nodeId, state }) => {
     if (going.includes(nodeId) || state === "draining") return false;

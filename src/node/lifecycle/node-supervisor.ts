@@ -89,6 +89,8 @@ export class NodeSupervisor {
   #adopt(node: ClusterNode): void {
     node.hooks.onGiveUp = (address) => this.succeed("this node's cluster is empty", [address]);
     node.hooks.onRemoved = (addresses) => this.succeed("the cluster has removed this node", addresses);
+    node.hooks.onOrphaned = (addresses) =>
+      this.restart("all members that held data are gone", nextOptions(node, addresses));
   }
 }
 

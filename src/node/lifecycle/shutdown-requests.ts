@@ -3,6 +3,7 @@
  * its current instance. A leave is refused if it would lose data, and then waits as long as it takes. A program that is
  * ending cannot wait, so stop and close have a timeout. To other members, terminate looks like a crash.
  */
+
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { LeaveOptions } from "../../contracts/admin-api.ts";
@@ -12,6 +13,7 @@ import { goingWith } from "./going-together.ts";
 import { refuseLoss, refuseLossAtEnd } from "./leave-check.ts";
 import type { Lifecycle } from "./lifecycle.ts";
 import type { CloseServers } from "./shutdown.ts";
+import { holdsNothing } from "./without-data.ts";
 
 export interface ShutdownRequestsDeps {
   /** Of the running node, which outlives its instances. */
@@ -58,7 +60,7 @@ export class ShutdownRequests {
     }
   }
 
-  /** A durable node stops and stays a member, unless it has `leaveOnStop`. A node in memory has nothing to come back with, so it leaves. */
+  /** A durable node stops and stays a member, unless it has `leaveOnStop`. A node in memory or without data has nothing to come back with, so it leaves. */
   stop(): Promise<void> {
     this.#acceptLoss("until-timeout");
     this.#procedure ??= this.#stop();
@@ -101,7 +103,7 @@ export class ShutdownRequests {
   #stop(): Promise<void> {
     const { lifecycle, current, closeServers } = this.#deps;
     const node = current();
-    const staysMember = node.durable && !node.options.leaveOnStop;
+    const staysMember = node.durable && !node.options.leaveOnStop && !holdsNothing(node);
     lifecycle.enter(staysMember ? "stopping" : "draining");
     return (staysMember ? node.stop(closeServers) : node.leave(closeServers)).finally(() =>
       lifecycle.close(),

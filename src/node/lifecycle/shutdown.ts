@@ -25,6 +25,7 @@ import type { Lifecycle } from "./lifecycle.ts";
 import type { NodeStanding } from "./standing.ts";
 import { handOverVotes } from "./vote-hand-over.ts";
 import { isWholeStop, otherMembers } from "./whole-stop.ts";
+import { holdsNothing } from "./without-data.ts";
 
 /** The operator who ordered a drain accepts the loss of data. */
 const METHOD_ACCEPT_LOSS = "node.accept-loss";
@@ -146,10 +147,8 @@ export class Shutdown {
   async #releaseClients(closeServers: CloseServers, untilMs: number): Promise<void> {
     const node = this.#node;
     const { options, router, worker, lifecycle } = node;
-    this.#lastWrites.begin(
-      isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node, this.#ending)),
-      untilMs,
-    );
+    const isLast = isWholeStop(node) || (lifecycle.state === "stopping" && !hasSuccessor(node, this.#ending));
+    this.#lastWrites.begin(isLast && !holdsNothing(node), untilMs);
     const released = router.locks.releaseAll();
     const endStreams = (): Promise<void> => released.then(() => this.#lastWrites.endStreams());
     await closeServers(endStreams);

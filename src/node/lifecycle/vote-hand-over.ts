@@ -7,9 +7,11 @@
  *
  * Every node enters `stopping` before it asks the others, so of two that stop together at least one sees the other.
  */
+
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
 import { askMembers } from "../../contracts/ask-members.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -84,7 +86,7 @@ async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promi
   const going = goingWith(node);
   const running = new Set(steps.keys());
   const staying = new Set<NodeId>();
-  for (const { nodeId, state } of node.control.map?.members ?? []) {
+  for (const { nodeId, state } of holdersIn(node.control.map)) {
     const heard = node.gossip.member(nodeId);
     if (typeof steps.get(nodeId) === "number") node.ending.add(nodeId);
     // An earlier release cannot be asked, and declines leadership while it stops.
@@ -134,7 +136,7 @@ function canMove(
   { running, staying }: Presence,
   sizes: readonly number[] | null,
 ): boolean {
-  const members = control.map?.members.filter(({ state }) => state !== "dead") ?? [];
+  const members = holdersIn(control.map).filter(({ state }) => state !== "dead");
   const voters = control.map?.systemVoters ?? [];
   const present = voters.filter((node) => node === self || running.has(node)).length;
   if (present * 2 < voters.length) return false;
@@ -153,7 +155,9 @@ async function markUnavailable(node: Member, { running }: Presence): Promise<voi
   try {
     if (findMember(map, self)?.state === "alive") await control.drain(self, REQUEST_TIMEOUT_MS);
     await Promise.all(
-      map.members.filter(isAbsent).map((member) => control.declareDead(member, REQUEST_TIMEOUT_MS)),
+      holdersIn(map)
+        .filter(isAbsent)
+        .map((member) => control.declareDead(member, REQUEST_TIMEOUT_MS)),
     );
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;

@@ -2,8 +2,10 @@
  * Whether a node that leaves can hand anything to anybody. Not in a cluster that stops as a whole, where everybody who lives is leaving and
  * nobody waits; nor where the others have died.
  */
+
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import type { Loss } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
@@ -42,10 +44,10 @@ export function canPrevent(node: Member, { lastCopies, halted }: Loss): boolean 
   return [...lastCopies, ...halted].some((group) => quorumLoss(node, group) === null);
 }
 
-/** The members that do not go together with `node`. */
+/** The members with data that do not go together with `node`. */
 export function otherMembers(node: Member): readonly MapMember[] {
   const going = goingWith(node);
-  return node.control.map?.members.filter(({ nodeId }) => !going.includes(nodeId)) ?? [];
+  return holdersIn(node.control.map).filter(({ nodeId }) => !going.includes(nodeId));
 }
 
 function stateOf(

@@ -5,11 +5,13 @@
  * A node that starts at a new address checks before it opens its state, and exits if it finds a clone. Clones that meet only later may
  * both hold acknowledged writes, so they keep their data and refuse requests until only one is left.
  */
+
 import { type Address, sameAddress } from "../../base/address.ts";
 import type { Random } from "../../base/random.ts";
 import { decodeMap } from "../../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import { isIpAddress } from "../../cluster/founding/seed-list.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
 import { SeedPoller } from "../../cluster/seeds/seed-poller.ts";
 import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../config/options.ts";
@@ -120,6 +122,6 @@ export class CloneWatch {
   }
 }
 
-function canServeAlone({ members }: ClusterMap): boolean {
-  return machineCount(members.filter(({ state }) => state !== "dead")) <= 2;
+function canServeAlone(map: ClusterMap): boolean {
+  return machineCount(holdersIn(map).filter(({ state }) => state !== "dead")) <= 2;
 }

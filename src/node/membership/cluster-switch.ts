@@ -5,6 +5,7 @@
 
 import { type Address, formatAddress } from "../../base/address.ts";
 import { CremaError } from "../../base/errors.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { lossText } from "../../cluster/loss.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -47,7 +48,7 @@ export function wasAlwaysAlone(node: Member): boolean {
 
 /** As {@link wasAlwaysAlone}, but the other workers of its machine do not count. */
 export function wasAlwaysOneMachine({ control: { map, isListed } }: Member): boolean {
-  return map !== null && machineCount(map.members) === 1 && map.removed.length === 0 && isListed;
+  return map !== null && machineCount(holdersIn(map)) === 1 && map.removed.length === 0 && isListed;
 }
 
 /** This node is the only member its cluster ever had, and nobody has written anything. */

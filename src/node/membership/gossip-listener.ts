@@ -26,7 +26,8 @@ export interface ListeningMember extends Member {
   readonly otherClusters: OtherClusters;
   readonly portWatch: PortWatch;
   readonly membership: Pick<Membership, "spokenTo" | "foreignClusterMet">;
-  readonly shutdown: Pick<Shutdown, "leaveGossiped">;
+  readonly shutdown: Pick<Shutdown, "leaveGossiped" | "isClusterStopping">;
+  readonly orphanWatch: { replacementSighted(): void };
 }
 
 type GossipMember = Extract<SwimEvent, { type: "member-died" }>["member"];
@@ -68,6 +69,7 @@ export function onGossipEvent(node: ListeningMember, hints: LeaderGossip, event:
       return;
     }
     case "foreign-cluster":
+      node.orphanWatch.replacementSighted();
       node.membership.foreignClusterMet({ ...event, dialled: null });
       return;
     case "cluster-heard":

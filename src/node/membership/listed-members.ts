@@ -2,9 +2,11 @@
  * Which members a trusted seed provider is known to list. Its silence about a machine is evidence only if it has listed that machine
  * before, and has not since omitted it for a whole period while it ran. @see docs/decisions/0015-forced-recovery.md
  */
+
 import { type Address, formatAddress } from "../../base/address.ts";
 import type { ClusterMap, MapMember } from "../../cluster/cluster-map.ts";
 import { isIpAddress } from "../../cluster/founding/seed-list.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { machineAddress, machineOf } from "../../cluster/machine-members.ts";
 import type { SeedPoller } from "../../cluster/seeds/seed-poller.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -59,7 +61,7 @@ export class ListedMembers {
 
   async #check(map: ClusterMap): Promise<void> {
     const { node, poller, notes } = this.#deps;
-    const machines = map.members.map((member) => ({ member, address: machineAddress(map, member) }));
+    const machines = holdersIn(map).map((member) => ({ member, address: machineAddress(map, member) }));
     const formsOf = await this.#resolve([...poller.addresses, ...machines.map(({ address }) => address)]);
     if (node.lifecycle.isClosed) return;
     const answer = new Set(poller.addresses.flatMap(formsOf));

@@ -1,6 +1,7 @@
 /**
  * How a node belongs to a cluster: its way in or back, what the map says of it, and what it remembers of that from life to life.
  */
+
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import type { BootNonce, ClusterId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
@@ -25,6 +26,7 @@ import type { Rpc } from "../../transport/rpc.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
 import type { NodeStanding } from "../lifecycle/standing.ts";
+import { holdsNothing } from "../lifecycle/without-data.ts";
 import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
 import { CloneWatch } from "./clone-watch.ts";
 import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
@@ -126,7 +128,7 @@ export class Membership {
       providerProblems: () => this.#joining.providerProblems,
     });
     this.#cloneWatch = new CloneWatch(parts);
-    this.#relocation = new Relocation({ identity, control, clock });
+    this.#relocation = new Relocation({ control, clock });
     this.#returning = new Returning({
       identity,
       control,
@@ -280,6 +282,7 @@ export class Membership {
   outcast(members: readonly Address[]): void {
     const { node } = this.#parts;
     if (node.standing.isRemoved || node.lifecycle.isClosed) return;
+    if (node.lifecycle.leavesForGood && holdsNothing(node)) return;
     node.standing.isRemoved = true;
     node.log("warn", "the cluster declared this node dead and removed it");
     node.outages.outcast();

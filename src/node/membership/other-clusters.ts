@@ -10,13 +10,16 @@
  * It stops answering at once, and says once what to do. An empty cluster is given up instead, and the node joins the other one.
  * `bootstrap: force` gives way to nobody. @see docs/decisions/0006-cluster-founding.md
  */
+
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import type { ClusterId, NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
 import { workersWith } from "../../cluster/machine-members.ts";
 import type { Member } from "../../contracts/member.ts";
+import type { Rpc } from "../../transport/rpc.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
+import { speaksForNoCluster } from "./orphan-watch.ts";
 
 /**
  * Two lone founders that meet must not both give up: each does so only at a later meeting, after a pause drawn at random, and
@@ -41,7 +44,7 @@ export interface Encounter {
 }
 
 export class OtherClusters {
-  readonly #node: Member;
+  readonly #node: Member & { readonly calls: Rpc };
   readonly #listening: Listening;
   readonly #pauseMs: number;
   readonly #onRefusal: (reason: string | null) => void;
@@ -57,6 +60,7 @@ export class OtherClusters {
   #hasCompany = false;
   /** Who owns the address of this node. */
   #owner: Encounter | null = null;
+  #isCheckingOwner = false;
   /** Who has the seed of this node. */
   #atSeed: Encounter | null = null;
   #ofOtherWorker: string | null = null;
@@ -67,7 +71,7 @@ export class OtherClusters {
 
   /** `onRefusal`: clients must be refused for this reason from now on, or served again (null). */
   constructor(
-    node: Member,
+    node: Member & { readonly calls: Rpc },
     listening: Listening,
     random: Random,
     onRefusal: (reason: string | null) => void,
@@ -139,7 +143,7 @@ export class OtherClusters {
     const isSeed = this.#seeds.some((seed) => sameAddress(seed, dialled ?? from));
     if (dialled !== null && isSeed && this.#told)
       this.#foreignSeeds.set(formatAddress(dialled), this.#node.clock.nowMs());
-    if (seeks !== null && wasAlwaysOneMachine(this.#node)) this.#owner ??= encounter;
+    if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node)) this.#claimedBy(encounter);
     if (isSeed) this.#atSeed ??= encounter;
     this.#look();
     return this.#mayJoin(isSeed) ? from : null;
@@ -160,6 +164,21 @@ export class OtherClusters {
     return null;
   }
 
+  /** The node refuses requests at once. It does nothing that is final before it knows that the other cluster still has data. */
+  #claimedBy(encounter: Encounter): void {
+    this.#owner = encounter;
+    this.#isCheckingOwner = true;
+    speaksForNoCluster(this.#node, encounter.from, encounter.clusterId)
+      .then((isVoid) => {
+        if (isVoid) this.#owner = null;
+      })
+      .catch((error: unknown) => this.#node.log("error", `failed to check a claim: ${String(error)}`))
+      .finally(() => {
+        this.#isCheckingOwner = false;
+        this.#look();
+      });
+  }
+
   #announce(clusterId: ClusterId, address: Address): void {
     const nowMs = this.#node.clock.nowMs();
     const lastMs = this.#metAtMs.get(clusterId);
@@ -174,7 +193,7 @@ export class OtherClusters {
   #mayJoin(isSeed: boolean): boolean {
     const { options, clock } = this.#node;
     if (!isLoneAndEmpty(this.#node)) return false;
-    if (this.#owner !== null) return true;
+    if (this.#owner !== null) return !this.#isCheckingOwner;
     if (options.seeds.length > 0 && !isSeed) return false;
     this.#firstMeetingMs ??= clock.nowMs();
     return clock.nowMs() - this.#firstMeetingMs >= this.#pauseMs;
@@ -189,7 +208,7 @@ export class OtherClusters {
 
   /** Another cluster answers for this node's fleet, and this node has stopped. */
   get givesWay(): boolean {
-    return this.#owner !== null || (this.#atSeed !== null && !this.#hasCompany);
+    return (this.#owner !== null && !this.#isCheckingOwner) || (this.#atSeed !== null && !this.#hasCompany);
   }
 
   #reason(): string | null {

@@ -5,12 +5,14 @@
  * Silence proves nothing, and a fleet that returns from a power loss must start by itself, so every wait is bounded. A successor that is
  * missed here is noticed at the first handshake with it. @see docs/decisions/0015-forced-recovery.md
  */
+
 import { type Address, formatAddress, sameAddress } from "../../base/address.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
 import { type ClusterMap, findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
 import { isIpAddress } from "../../cluster/founding/seed-list.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { machineAddress } from "../../cluster/machine-members.ts";
 import { isLater, isSuperseded, lostAddresses } from "../../cluster/recovery/timeline.ts";
 import { SeedPoller } from "../../cluster/seeds/seed-poller.ts";
@@ -75,7 +77,7 @@ export class SuccessorCheck {
   async run(): Promise<ClusterMap | null> {
     const { clock, lifecycle, log, waitFor } = this.#deps.node;
     const startMs = clock.nowMs();
-    for (const { address } of this.#stored.members.slice(0, ASKED_MAX)) this.add(address);
+    for (const { address } of holdersIn(this.#stored).slice(0, ASKED_MAX)) this.add(address);
     for (const address of lostAddresses(this.#stored)) this.add(address);
     const isOver = (): boolean => lifecycle.isClosed || this.#successor !== null || this.#isConclusive;
     if (!(await waitFor(isOver, SEEDS_AFTER_MS))) this.#listSeeds();
@@ -114,10 +116,10 @@ export class SuccessorCheck {
    * that it gave up may have recovered too.
    */
   get #isConclusive(): boolean {
-    const { members, recoveries } = this.#latest;
+    const { recoveries } = this.#latest;
     const hasAnswered = ({ nodeId }: MapMember): boolean =>
       nodeId === this.#deps.node.nodeId || this.#answered.has(nodeId);
-    return this.#isLed || (recoveries === undefined && members.every(hasAnswered));
+    return this.#isLed || (recoveries === undefined && holdersIn(this.#latest).every(hasAnswered));
   }
 
   /** Members of a successor look for this node at its address while it listens. */

@@ -2,6 +2,7 @@
  * The halted replicas of a node, what members ask each other about them, and the operator's way past an entry that no replica can apply.
  * @see docs/decisions/0042-quarantine.md
  */
+
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import {
@@ -16,6 +17,7 @@ import {
   shardId,
   shardOfGroup,
 } from "../../base/ids.ts";
+import { holdersIn } from "../../cluster/holders.ts";
 import { reportsOf } from "../../cluster/report-gathering.ts";
 import type { Member } from "../../contracts/member.ts";
 import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../contracts/quarantine.ts";
@@ -225,7 +227,7 @@ export class Quarantines {
   #living(): readonly NodeId[] {
     const { control, gossip, nodeId: self } = this.#node;
     const isGone = (node: NodeId) => ["dead", "left"].includes(gossip.member(node)?.state ?? "");
-    return (control.map?.members ?? [])
+    return holdersIn(control.map)
       .map((member) => member.nodeId)
       .filter((node) => node === self || !isGone(node));
   }

@@ -19,12 +19,18 @@ export class RoutingLayout {
   /** The layout version once the cluster has split or merged; 0 before. */
   version = 0;
   readonly #source: () => KnownLayout | null;
+  readonly #whyUnknown: () => string | undefined;
   readonly #maps: ShardMapCache;
   #known: KnownLayout | null = null;
   #map: ShardMap | null = null;
   #heard = 0;
 
-  constructor(source: () => KnownLayout | null, hashModulo: HashModulo) {
+  constructor(
+    source: () => KnownLayout | null,
+    hashModulo: HashModulo,
+    whyUnknown: () => string | undefined,
+  ) {
+    this.#whyUnknown = whyUnknown;
     this.#source = source;
     this.#maps = new ShardMapCache(hashModulo);
   }
@@ -32,7 +38,7 @@ export class RoutingLayout {
   /** Throws CREMA_NOT_READY until the cluster map is known. */
   get map(): ShardMap {
     const known = this.#source();
-    if (known === null) throw notReady();
+    if (known === null) throw notReady(this.#whyUnknown());
     if (known === this.#known && this.#map !== null) return this.#map;
     return this.#use(known, this.#map?.version ?? this.#newestVersion(known));
   }

@@ -16,6 +16,7 @@ import { LeaderCompleteness } from "./leader-completeness.ts";
 import { LogMatching } from "./log-matching.ts";
 import { MachinePlacement } from "./machine-placement.ts";
 import { Monotonic } from "./monotonic.ts";
+import { NoData } from "./no-data.ts";
 import { OneCluster } from "./one-cluster.ts";
 import { OneOwner } from "./one-owner.ts";
 import { OneVotePerTerm } from "./one-vote-per-term.ts";
@@ -66,6 +67,7 @@ export function allCheckers(
       new ReplicasEqualAtEnd(of("replicas-equal")),
       new GroupAlive(of("group-alive")),
       new WholeEntries(of("whole-entries")),
+      new NoData(of("no-data")),
     ];
   return [
     new ElectionSafety(of("election-safety")),
@@ -79,6 +81,7 @@ export function allCheckers(
     new KeysOnTheirShard(of("keys-on-their-shard")),
     new OneOwner(of("one-owner")),
     new MachinePlacement(of("machine-placement")),
+    new NoData(of("no-data")),
     new PresentLives(of("present-lives")),
     new SpokenVersions(of("spoken-versions")),
     ...(midway

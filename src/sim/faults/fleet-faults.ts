@@ -24,7 +24,7 @@ const join: Fault = {
   kind: "join",
   inject(tools) {
     const { fleet, random } = tools;
-    const room = tools.nodes + SURPLUS_MAX - fleet.lives.length;
+    const room = tools.nodes + SURPLUS_MAX - fleet.lives.filter(({ host }) => !host.isWithoutData).length;
     const count = Math.min(room, random.nextBetween(1, JOIN_AT_ONCE_MAX));
     if (count < 1 || fleet.members.length === 0) return null;
     const names = Array.from({ length: count }, () => {
@@ -36,9 +36,9 @@ const join: Fault = {
 };
 
 /** A member may go while enough members stay to hold every replica. */
-function mayShrink(tools: FaultTools): boolean {
+export function mayShrink(tools: FaultTools): boolean {
   const { fleet, nodes, replicationFactor } = tools;
-  return fleet.members.length > Math.max(Math.min(replicationFactor, nodes), nodes - 1);
+  return fleet.dataMembers.length > Math.max(Math.min(replicationFactor, nodes), nodes - 1);
 }
 
 function isMember(life: FleetLife): boolean {
@@ -46,7 +46,7 @@ function isMember(life: FleetLife): boolean {
 }
 
 /** The fleet is brought back to its usual number before long. */
-function replaceLater(tools: FaultTools): void {
+export function replaceLater(tools: FaultTools): void {
   tools.later(tools.random.nextFloat() * REPLACED_WITHIN_MS, () => {
     if (tools.fleet.staying >= tools.nodes) return;
     const machine = tools.fleet.addMachine();

@@ -44,6 +44,7 @@ import { orderlyEnds, twoMachines } from "./two-machines.ts";
 import { twoReleases } from "./two-releases.ts";
 import { voterDies } from "./voter-dies.ts";
 import { wholeFleetForgets, wholeFleetMoves } from "./whole-fleet-restarts.ts";
+import { dataMembersReplaced, membersWithoutData } from "./without-data.ts";
 import { workers } from "./workers.ts";
 import { wrongClocks } from "./wrong-clocks.ts";
 
@@ -105,4 +106,6 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   faultyBucket,
   eventualKeyspaces,
   workers,
+  membersWithoutData,
+  dataMembersReplaced,
 ]);

@@ -9,6 +9,7 @@ import { isRestoring, RESTORING, withObstacle } from "../../cluster/settings/res
 import type { Member, StandingView } from "../../contracts/member.ts";
 import { MEMBER_TROUBLES, type MemberTrouble, type MemberTroubleKind } from "../../contracts/status.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import { missingDataMembers } from "./data-members.ts";
 
 /** A member, and what may keep it from serving. */
 export interface ServingMember extends Member {
@@ -54,6 +55,8 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
   if (!node.control.isListed)
     return trouble("waiting", "the cluster does not list this node as a member yet");
+  const missing = missingDataMembers(node);
+  if (missing !== null) return trouble("waiting", missing);
   if (isRestoring(node.control.map))
     return trouble("waiting", withObstacle(node.router?.refusal ?? RESTORING, node.control.map));
   const { size } = repairStateOf(node.control.map.shared).closed;

@@ -6,9 +6,11 @@
  * stops in order. So at most one node is ever told to go at a time, as long as it is asked again when the last one is back; and
  * while it is away, nothing is lost that was acknowledged.
  */
+
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
+import { holdersIn, isWithoutData } from "../../cluster/holders.ts";
 import { machineCount, workersWith } from "../../cluster/machine-members.ts";
 import { isPair, withoutLost } from "../../cluster/rebalancing/electorate.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
@@ -30,8 +32,11 @@ export function unsafeToStop(
 ): string | null {
   // A stranger holds nothing. Whether it once did, its former groups would not count on it any more.
   if (findMember(map, node) === null) return null;
+  const isNamed = ({ voters, votersOutgoing, learners }: GroupReport): boolean =>
+    [voters, votersOutgoing, learners].some((nodes) => nodes.includes(node));
+  if (isWithoutData(map, node) && ![...reports.values()].some(isNamed)) return null;
   const stopping = workersWith(map, node);
-  if (machineCount(map.members.filter(({ state }) => state !== "dead")) <= 1)
+  if (machineCount(holdersIn(map).filter(({ state }) => state !== "dead")) <= 1)
     return "it is the only node: without it nothing is served";
   const problems: string[] = [];
   for (const group of shardsOf(map).allGroups) {

@@ -5,10 +5,12 @@
  *
  * The gate opens once and stays open. It also opens when nothing moves, as when memory is too short for another copy.
  */
+
 import { formatAddress } from "../../base/address.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { type ClusterMap, findMember, type MapMember } from "../../cluster/cluster-map.ts";
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
+import { holdersIn, isWithoutData } from "../../cluster/holders.ts";
 import { machineCount } from "../../cluster/machine-members.ts";
 import type { Member } from "../../contracts/member.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
@@ -41,6 +43,8 @@ export class StartGate {
   get reason(): string | null {
     const { control, nodeId } = this.#node;
     if (control.map?.members.length === 1 && control.map.members[0]?.nodeId === nodeId) this.#reason = null;
+    // A member without data replaces no other member.
+    if (isWithoutData(control.map, nodeId)) this.#reason = null;
     return this.#reason;
   }
 
@@ -68,12 +72,12 @@ export class StartGate {
     const node = this.#node;
     const open = shardsOf(map).allGroups.filter((group) => !this.#safe.has(group));
     const leaders = open.flatMap((group) => node.leaderOf(group) ?? []);
-    const asked = map.members.length > ASKED_MAX ? new Set(leaders) : undefined;
+    const asked = holdersIn(map).length > ASKED_MAX ? new Set(leaders) : undefined;
     const { reports, answered } = await node.control.askMembers(asked);
     if (node.lifecycle.isEnding) return;
     const responds = ({ nodeId }: MapMember): boolean =>
       nodeId === node.nodeId || (asked?.has(nodeId) === false ? this.#isAlive(nodeId) : answered.has(nodeId));
-    const counted = map.members.filter(({ state }) => state === "alive");
+    const counted = holdersIn(map).filter(({ state }) => state === "alive");
     const running = counted.filter(responds);
     const pending = open.filter((group) => !this.#isSafe(map, group, reports.get(group), running));
     for (const group of open) if (!pending.includes(group)) this.#safe.add(group);

@@ -108,6 +108,8 @@ function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Troub
       nameOf === undefined
         ? `${labels.of(nodeId)} at ${address}${hasName ? ` (${name})` : ""}`
         : `${nameOf(nodeId)}${hasName ? ` at ${address}` : ""}`;
+    // The cluster loses nothing with such a member, and removes it.
+    if (member.weight === 0 && (state === "dead" || state === "suspect")) return [];
     if (state === "dead") return { state, text: `${who} is dead` };
     if (state === "suspect") return { state, text: `${who} is not responding` };
     if (trouble === undefined || state === "left" || state === "draining") return [];

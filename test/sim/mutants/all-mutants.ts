@@ -33,6 +33,7 @@ import { SLOW_MUTANTS } from "./slow-mutants.ts";
 import { SPLIT_MUTANTS } from "./split-mutants.ts";
 import { SPLIT_STREAM_MUTANTS } from "./split-stream-mutants.ts";
 import { TRANSACTION_MUTANTS } from "./transaction-mutants.ts";
+import { WITHOUT_DATA_MUTANTS } from "./without-data-mutants.ts";
 import { WORKER_MUTANTS } from "./worker-mutants.ts";
 
 export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
@@ -63,6 +64,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...SPLIT_STREAM_MUTANTS,
   ...MERGE_MUTANTS,
   ...WORKER_MUTANTS,
+  ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,
   ...DRAIN_MUTANTS,
   ...SLOW_MUTANTS,

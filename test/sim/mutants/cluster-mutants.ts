@@ -45,8 +45,8 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/cluster/founding/proposer.ts",
-        find: "    return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2) + 1;",
-        replace: "    return Math.floor(Math.max(seeds.slotCount, options.bootstrapExpect) / 2);",
+        find: "    return Math.floor(Math.max(slots, options.bootstrapExpect) / 2) + 1;",
+        replace: "    return Math.floor(Math.max(slots, options.bootstrapExpect) / 2);",
       },
     ],
     world: "founding",

@@ -10,13 +10,13 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: PROPOSER,
-        find: "return Math.max(options.bootstrapExpect, Math.floor(seeds.slotCount / 2) + 1);",
-        replace: "return Math.floor(seeds.slotCount / 2) + 1;",
+        find: "return Math.max(options.bootstrapExpect, Math.floor(slots / 2) + 1);",
+        replace: "return Math.floor(slots / 2) + 1;",
       },
       {
         file: PROPOSER,
-        find: "return Math.max(this.#quorum, this.#parts.options.bootstrapExpect);",
-        replace: "return this.#quorum;",
+        find: "return Math.max(this.#quorum(nowMs), this.#parts.options.bootstrapExpect);",
+        replace: "return this.#quorum(nowMs);",
       },
     ],
     world: "disjoint-lists",

@@ -197,8 +197,8 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/node/membership/other-clusters.ts",
-        find: "    if (seeks !== null && wasAlwaysOneMachine(this.#node)) this.#owner ??= encounter;\n",
-        replace: "",
+        find: "if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node))",
+        replace: "if (seeks !== null && this.#owner !== null && wasAlwaysOneMachine(this.#node))",
       },
     ],
     world: "founders",

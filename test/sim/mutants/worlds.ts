@@ -420,6 +420,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   },
   /** Clients read large values through one machine, over slow ways. */
   workers: { patience: 1, scenario: "workers", options: {} },
+  "members-without-data": { patience: 1, scenario: "members-without-data", options: {} },
+  "data-members-replaced": { patience: 1, scenario: "data-members-replaced", options: {} },
   "slow-drains": { patience: 1, scenario: "slow-drains", options: {} },
   "last-copies-drain": { patience: 1, scenario: "last-copies-drain", options: {} },
   "growing-fleet": { patience: 1, scenario: "growing-fleet", options: {} },

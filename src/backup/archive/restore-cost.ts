@@ -1,6 +1,6 @@
 /**
  * Estimates how long a restore takes, so that a full backup replaces a chain before the chain costs much more than the data. The estimates
- * are in milliseconds of an ordinary core, and only their ratios matter. @see docs/decisions/0056-backups.md
+ * are in milliseconds of an ordinary core, and only their ratios matter. @see docs/decisions/0013-backups.md
  */
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
 import { bytesOf } from "../../store/value-table.ts";

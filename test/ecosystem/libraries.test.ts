@@ -46,9 +46,13 @@ for (const library of LIBRARIES) {
 
 test("docs/reference/libraries.md names what was tried, and what each needs", () => {
   const page = readFileSync(join(ROOT, "docs/reference/libraries.md"), "utf8");
-  const rows = [...page.matchAll(/^\| `([^`]+)` \|.*\| (.+) \|$/gm)].map(([, name, needs]) => ({
+  const cells = [...page.matchAll(/^\| [a-z ]+ \| (`.+) \|$/gm)].map(([, cell = ""]) => cell);
+  const names = cells.flatMap((cell) => cell.replaceAll("`", "").split(", "));
+  expect(names).toEqual(LIBRARIES.map(({ name }) => name));
+  const settings = [...page.matchAll(/^- `([^`]+)` needs (.+)\.$/gm)].map(([, name, needs]) => ({
     name,
     needs,
   }));
-  expect(rows).toEqual(LIBRARIES.map(({ name, needs }) => ({ name, needs })));
+  const expected = LIBRARIES.filter(({ needs }) => needs !== "nothing");
+  expect(settings).toEqual(expected.map(({ name, needs }) => ({ name, needs })));
 });

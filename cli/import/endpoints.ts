@@ -1,8 +1,10 @@
 /** Where `crema import` reads and writes: the URLs, credentials and certificates of Redis and of Crema's Redis ports. */
+
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { parseAddress } from "../../src/base/address.ts";
+import { type Address, parseAddress } from "../../src/base/address.ts";
 import { SINCE } from "../../src/base/cluster-version.ts";
+import type { MemberStatus } from "../../src/contracts/status.ts";
 import type { Endpoint } from "../../src/import/resp/endpoint.ts";
 import { binaryFromText } from "../../src/wire/binary-text.ts";
 import { passwordsIn } from "../../src/wire/credential-lines.ts";
@@ -67,12 +69,7 @@ export async function targetEndpoints(cluster: ClusterHttp, flags: Settings): Pr
   const endpoints = members
     .filter(({ respPort }) => respPort !== 0)
     .sort((left, right) => Number(right.self) - Number(left.self))
-    .map(({ self, address, respPort: port }) => ({
-      ...common,
-      host: parseAddress(self ? cluster.address : address)?.host ?? address,
-      port,
-      trust,
-    }));
+    .map((member) => ({ ...common, ...respAddressOf(member, cluster.address), trust }));
   if (endpoints.length === 0)
     throw new CommandFailed(
       "no member has a Redis port, which an import writes to; start one with --resp-port",
@@ -128,4 +125,14 @@ function explaining<Result>(what: string, read: () => Result): Result {
   } catch (error) {
     throw new UsageError(`${what} cannot be read: ${error instanceof Error ? error.message : error}`);
   }
+}
+
+/** `asked`: the HTTP address of the member that is `self`. Its host may be reachable where the advertised one is not. */
+function respAddressOf(member: MemberStatus, asked: string): Address {
+  const { self, address, respPort, boundRespPort, httpPort } = member;
+  const via = self ? parseAddress(asked) : null;
+  if (via !== null && boundRespPort === undefined) return { host: via.host, port: respPort };
+  // The request did not pass the port mapping.
+  if (via !== null && boundRespPort && via.port !== httpPort) return { host: via.host, port: boundRespPort };
+  return { host: parseAddress(address)?.host ?? address, port: respPort };
 }

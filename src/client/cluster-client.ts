@@ -5,7 +5,7 @@
 
 import { CacheApi } from "../api/cache-api.ts";
 import { MessageApi } from "../api/message-api.ts";
-import type { Address } from "../base/address.ts";
+import { type Address, isLoopbackHost, sameAddress } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
@@ -42,6 +42,7 @@ import type { Replicas } from "../replica/shard-service.ts";
 import { Forwarding } from "../routing/forwarding.ts";
 import { Router } from "../routing/router.ts";
 import type { Channel } from "../transport/channel.ts";
+import { FallbackConnection } from "../transport/fallback-connection.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
 import { Rpc } from "../transport/rpc.ts";
 import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
@@ -135,6 +136,7 @@ export class ClusterClient {
       calls: this.#calls,
       nodes: settings.nodes,
       providers: ports.seedProviders ?? [],
+      onAnswered: (node, address) => this.#noteLocalMember(ports.streams, node, address),
       onMap: (map, previous) => this.#follow(map, previous),
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
     });
@@ -286,6 +288,18 @@ export class ClusterClient {
     } catch {
       // Nobody leads the shard now: it forgets sessions that are not used when it needs their place.
     }
+  }
+
+  /** A member on this machine may be unreachable at the address that it advertises, behind a NAT. It is then dialled where it was named. */
+  #noteLocalMember(streams: Streams, node: NodeId, named: Address): void {
+    if (!isLoopbackHost(named.host)) return;
+    const { connectTimeoutMs } = this.links.options;
+    this.links.detour = ({ to, expected }) =>
+      expected !== node || sameAddress(to, named)
+        ? null
+        : new FallbackConnection(this.clock, streams.connect(to, connectTimeoutMs), () =>
+            streams.connect(named, connectTimeoutMs),
+          );
   }
 
   /** Of the members with data, those that are connected first, and among equals those in this client's zone. */

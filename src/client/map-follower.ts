@@ -6,6 +6,7 @@
 import { type Address, formatAddress } from "../base/address.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
+import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
@@ -46,6 +47,8 @@ export interface MapFollowerParts {
   readonly providers: readonly SeedProvider[];
   /** A newer map has come. */
   readonly onMap: (map: ClusterMap, previous: ClusterMap | null) => void;
+  /** The member `node` has answered at `address`, which the program named. */
+  readonly onAnswered?: (node: NodeId, address: Address) => void;
   /** The cluster of `previous` is gone, and that of `map` has taken its place. */
   readonly onSuccessor: (map: ClusterMap, previous: ClusterMap) => void;
 }
@@ -211,6 +214,7 @@ export class MapFollower {
         "CREMA_CLUSTER_MISMATCH",
         `${formatAddress(address)} is not in this client's cluster`,
       );
+    this.#parts.onAnswered?.(remote.node, address);
     this.#take(value);
   }
 

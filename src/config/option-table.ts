@@ -6,6 +6,7 @@
 
 import { SHARDS_MAX } from "../base/ids.ts";
 import { IDLE_MS_MAX, REPLICATION_FACTOR_MAX, SLOW_REQUESTS_KEPT_MAX } from "../base/limits.ts";
+import { ADVERTISED_PORT_OPTIONS } from "./advertised-ports.ts";
 import { BACKUP_OPTIONS } from "./backup-options.ts";
 import { EXPORT_OPTIONS } from "./export-options.ts";
 import {
@@ -124,6 +125,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "listening",
     meaning: "port for the HTTP API, health and metrics; 0 = any free port",
   }),
+  ...ADVERTISED_PORT_OPTIONS,
   /**
    * Host names that the HTTP server accepts besides the node's own; `*` = any. If empty, the host name is checked only for
    * requests from this machine, which protects against DNS rebinding from a local browser.

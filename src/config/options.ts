@@ -95,6 +95,13 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("option sentinelName needs sentinelPort");
   if (options.weight === 0 && options.bootstrap === "force")
     throw new TypeError("option bootstrap cannot be 'force' with weight 0: such a node founds no cluster");
+  for (const [advertised, listening] of [
+    ["advertiseRespPort", "respPort"],
+    ["advertiseSentinelPort", "sentinelPort"],
+    ["advertiseHttpPort", "httpPort"],
+  ] as const)
+    if (options[advertised] !== 0 && options[listening] === null)
+      throw new TypeError(`option ${advertised} needs ${listening}`);
   checkExportOptions(options);
   checkRecoveryOptions(options);
   return Object.freeze(options);

@@ -12,6 +12,8 @@ export const SHARED_WITH_REPLICAS = [
   "host",
   "respPort",
   "httpPort",
+  "advertiseRespPort",
+  "advertiseHttpPort",
   "httpNames",
   "insecure",
   "secretFile",

@@ -48,8 +48,10 @@ export interface MemberStatus {
   readonly weight: number;
   /** host:port of the cluster address. */
   readonly address: string;
-  /** 0 if the Redis port is closed. */
+  /** The advertised Redis port; 0 if it is closed. */
   readonly respPort: number;
+  /** Only of the responding node, and only if it advertises another Redis port: the one that it was told to listen on. */
+  readonly boundRespPort?: number;
   readonly httpPort: number;
   readonly self: boolean;
   /** Only of a worker of a node with `--workers`: the id that the workers of its machine share, and its number among them, from 1. */

@@ -4,6 +4,7 @@
 
 import { randomBytes } from "node:crypto";
 import { performance } from "node:perf_hooks";
+import { type Address, isWildcardHost } from "../base/address.ts";
 import { type CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
@@ -16,7 +17,9 @@ import { SYSTEM_MACHINE } from "../net/system-machine.ts";
 import type { UserTlsAcceptor } from "../net/user-tls.ts";
 import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
 import { optionsAfterDamage, optionsWithoutCluster } from "../node/lifecycle/node-supervisor.ts";
+import { advertisedAddress } from "../node/membership/own-address.ts";
 import type { JournalFile, LogStore, StoredPast } from "../ports/log-store.ts";
+import { OwnRoute } from "../transport/own-route.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import type { Promotion } from "./promotion.ts";
 import { VERSION } from "./version.ts";
@@ -83,6 +86,7 @@ async function open(
   resources.add(datagrams);
   resources.add(streams);
   whereabouts?.listensOn(streams);
+  const route = ownRoute(world, options, streams.local);
   const seed = randomBytes(8);
   const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
   return createClusterNode(
@@ -90,8 +94,8 @@ async function open(
       clock,
       turns: turns.watch,
       random,
-      streams,
-      datagrams,
+      streams: route?.streams(streams) ?? streams,
+      datagrams: route?.datagrams(datagrams) ?? datagrams,
       resolver,
       seedProviders: world.seedProviders,
       providedPort: world.providedPort,
@@ -117,6 +121,22 @@ async function open(
     options,
     log,
   );
+}
+
+/** null if the node listens at the address that it advertises. */
+function ownRoute({ clock, resolver, worker }: World, options: NodeOptions, bound: Address): OwnRoute | null {
+  if (options.advertise === null) return null;
+  const advertised = advertisedAddress(options, bound, null);
+  const hosts = isWildcardHost(bound.host) ? SYSTEM_MACHINE.addresses() : [bound];
+  if (advertised.port === bound.port && hosts.some(({ host }) => host === advertised.host)) return null;
+  // Workers on ports of the system's choice are not consecutive.
+  return new OwnRoute({
+    clock,
+    resolver,
+    advertised,
+    bound,
+    worker: options.port === 0 ? undefined : worker,
+  });
 }
 
 async function openUserTls({ serverCertificate }: World): Promise<UserTlsAcceptor | null> {

@@ -19,6 +19,7 @@ import { isRestoring, RESTORING } from "../cluster/settings/restore-state.ts";
 import type { SettingChange, SharedSettings } from "../cluster/settings/shared-settings.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
+import { portToAdvertise } from "../config/advertised-ports.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
 import { misplacedOption } from "../config/replica-options.ts";
@@ -353,14 +354,22 @@ export class RunningNode {
       durable: groups.durable,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),
-      sentinels: { refresh: (...own) => this.node.sentinels.refresh(...own) },
+      sentinels: {
+        refresh: (port, ...state) =>
+          this.node.sentinels.refresh(options.advertiseSentinelPort || port, ...state),
+      },
       isClusterStopping: () => this.node.shutdown.isClusterStopping,
     });
     this.#advertisePorts(node);
   }
 
   #advertisePorts(node: ClusterNode): void {
-    node.serversOpened(this.servers.respAddress?.port ?? 0, this.servers.httpAddress?.port ?? 0);
+    const { respAddress, httpAddress } = this.servers;
+    const { advertiseRespPort, advertiseHttpPort } = node.options;
+    node.serversOpened(
+      portToAdvertise(respAddress, advertiseRespPort),
+      portToAdvertise(httpAddress, advertiseHttpPort),
+    );
   }
 
   /** Waits for a cluster and its restore, through every life that this takes. */

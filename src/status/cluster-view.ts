@@ -187,6 +187,8 @@ export class ClusterView {
 
   #listedMember(member: MapMember): MemberStatus {
     const { nodeId, name, zone, weight, address, respPort, httpPort, worker } = member;
+    const { advertiseRespPort, respPort: boundRespPort } = this.#node.options;
+    const isMapped = nodeId === this.#node.nodeId && advertiseRespPort !== 0;
     return {
       nodeId,
       name,
@@ -195,6 +197,7 @@ export class ClusterView {
       weight,
       address: formatAddress(address),
       respPort,
+      ...(isMapped && boundRespPort !== null ? { boundRespPort } : {}),
       httpPort,
       self: nodeId === this.#node.nodeId,
       ...(worker === undefined ? {} : { worker }),

@@ -14,7 +14,7 @@ import type { DiscardedWrites } from "./cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "./cluster/upgrade.ts";
 import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
-import type { LogLevel, NodeEvent } from "./contracts/node-events.ts";
+import type { LogEntry, LogLevel, NodeEvent } from "./contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./contracts/status.ts";
@@ -34,6 +34,8 @@ export interface OpenHooks {
   readonly onEvent?: (event: NodeEvent) => void;
   /** Receives log lines. Default: nothing is logged. */
   readonly onLog?: (level: LogLevel, message: string) => void;
+  /** For structured logs: receives the lines of `onLog` and a description of each event, with the ids of the members that they name. */
+  readonly onLogEntry?: (entry: LogEntry) => void;
   /**
    * Called after `open` has resolved if the node cannot continue and has closed itself. CREMA_ID_CONFLICT means that
    * its data directory is a copy or an old state.

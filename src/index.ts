@@ -76,7 +76,7 @@ export type {
   ShardNotice,
   ShardSplit,
 } from "./contracts/change-feed.ts";
-export type { EventMachine, NodeEvent } from "./contracts/node-events.ts";
+export type { EventMachine, LogEntry, NodeEvent } from "./contracts/node-events.ts";
 export type { PlacementSuggestion } from "./contracts/placement-api.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";

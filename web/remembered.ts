@@ -34,13 +34,14 @@ export const namesIn = remembered((status) => {
   const names = new Map<string, string>();
   for (const [at, { id, workers }] of machines.entries()) {
     const given = plain[at] ?? "";
-    const name = plain.indexOf(given) === plain.lastIndexOf(given) ? given : `${given} (${labels.of(id)})`;
+    const name =
+      plain.indexOf(given) === plain.lastIndexOf(given) ? given : `${given} (${labels.shortId(id)})`;
     for (const { nodeId, worker } of workers)
       names.set(nodeId, workers.length > 1 ? `${name}/${worker?.number}` : name);
     names.set(id, name);
   }
   return {
-    of: (nodeId: string): string => names.get(nodeId) ?? `former member ${labels.of(nodeId)}`,
+    of: (nodeId: string): string => names.get(nodeId) ?? `former member ${labels.shortId(nodeId)}`,
     /** Replaces the node ids in `text`. `former`: names of nodes that may no longer be members. */
     within: (text: string, former: Readonly<Record<string, string>> = {}): string =>
       text.replace(/\b[0-9a-f]{16}\b/g, (id) => names.get(id) ?? former[id] ?? id),

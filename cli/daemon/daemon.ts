@@ -4,11 +4,11 @@
  */
 
 import { withoutArguments } from "../../src/config/seed-source.ts";
-import { CremaNode, describeEvent, formatAddress, type NodeEvent, type OpenHooks } from "../../src/index.ts";
+import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
 import { eventLevel } from "../event-level.ts";
 import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
-import { type Logger, openLog } from "./log.ts";
+import { entryFields, type Logger, openLog } from "./log.ts";
 import { MemoryWatch } from "./memory-watch.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
 import { runReplica } from "./replica-daemon.ts";
@@ -36,12 +36,12 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   if (replicaOf.length > 0) log.info(`starting as a read replica of ${listed}`);
   else log.info(seeds.length === 0 ? "starting without seeds" : `starting with seeds ${listed}`);
   const onEvent = (event: NodeEvent): void => {
-    log[eventLevel(event)]({ event: event.type }, describeEvent(event));
     // Told to leave through another door than a signal: once it has left, there is nothing to run for.
     if (event.type === "leaving") stop.request();
   };
-  const onLog: OpenHooks["onLog"] = (level, message) => log[level](message);
-  const hooks = { onEvent, onLog, onFatal };
+  const onLogEntry = (entry: LogEntry): void =>
+    log["event" in entry ? eventLevel(entry.event) : entry.level](entryFields(entry), entry.message);
+  const hooks = { onEvent, onLogEntry, onFatal };
   const opening =
     replicaOf.length > 0
       ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)

@@ -57,7 +57,7 @@ export async function* debugArchive(
   const machines = status.members.filter((member) => member.worker === undefined || firsts.includes(member));
   for await (const { member, files, missing } of inOrder(machines, AT_ONCE_MAX, examine)) {
     const { nodeId, name } = member;
-    const folder = `${fileName(name === "" ? member.address : name)}-${labels.of(machineIdOf(member))}`;
+    const folder = `${fileName(name === "" ? member.address : name)}-${labels.shortId(machineIdOf(member))}`;
     const gaps = missing.length === 0 ? [] : [textFile("missing.txt", missing)];
     for (const file of [...files, ...gaps]) yield entry({ ...file, path: `${folder}/${file.path}` });
     const node = { nodeId, name, address: member.address, folder, missing, answered: files.length > 0 };

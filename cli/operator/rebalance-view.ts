@@ -2,7 +2,7 @@
  * The rebalancing in lines of 100 columns: how it stands, what each node carries and should, and what is on its way.
  */
 import type { GroupMove, RebalanceStatus } from "../../src/index.ts";
-import { NodeLabels } from "../../src/status/node-labels.ts";
+import { type LabelledMember, NodeLabels } from "../../src/status/node-labels.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
 import { stateText } from "./move-text.ts";
@@ -10,11 +10,22 @@ import { stateText } from "./move-text.ts";
 /** Moves that are listed; the rest is counted. */
 const MOVES_LISTED_MAX = 32;
 
-export function rebalanceLines(status: RebalanceStatus, colours: Colours): readonly string[] {
-  const labels = new NodeLabels([
-    ...status.nodes.map(({ nodeId }) => nodeId),
-    ...status.moves.flatMap(({ leader, from, to }) => [...from, ...to, ...(leader === null ? [] : [leader])]),
-  ]);
+export function rebalanceLines(
+  status: RebalanceStatus,
+  colours: Colours,
+  members: readonly LabelledMember[] = [],
+): readonly string[] {
+  const labels = new NodeLabels(
+    [
+      ...status.nodes.map(({ nodeId }) => nodeId),
+      ...status.moves.flatMap(({ leader, from, to }) => [
+        ...from,
+        ...to,
+        ...(leader === null ? [] : [leader]),
+      ]),
+    ],
+    members,
+  );
   const lines = [
     headline(status, colours),
     counts(status, colours),

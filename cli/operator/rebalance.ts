@@ -14,9 +14,9 @@ export const rebalanceStatusCommand: OperatorCommand = {
   examples: [["$0 rebalance status --watch", "watch a new node receive its replicas"]],
   run: (given, context) =>
     show(given.flags, context, {
-      ask: (cluster) => cluster.rebalanceStatus(),
-      lines: rebalanceLines,
-      json: (status) => status,
+      ask: (cluster) => Promise.all([cluster.rebalanceStatus(), given.flags.json ? null : cluster.status()]),
+      lines: ([moves, status], colours) => rebalanceLines(moves, colours, status?.members),
+      json: ([moves]) => moves,
     }),
 };
 

@@ -17,10 +17,10 @@ export function recoveryLines(
       lost.length === 0 ? "All members are reachable" : `${count(lost.length, "member")} unreachable`;
     return [`${who}, and every group has its majority: there is nothing to recover.`];
   }
-  const labels = new NodeLabels([
-    ...members.map(({ nodeId }) => nodeId),
-    ...steps.flatMap(({ node, voters }) => [node, ...voters]),
-  ]);
+  const labels = new NodeLabels(
+    [...members.map(({ nodeId }) => nodeId), ...steps.flatMap(({ node, voters }) => [node, ...voters])],
+    members,
+  );
   const groups = count(steps.length, "group");
   return [
     `${lost.length} of ${members.length} members are unreachable:`,

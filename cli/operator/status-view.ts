@@ -77,7 +77,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     { title: "HOLDS", align: "right" },
   ] as const;
   const rows = machinesIn(status.members).map(({ id, first: member, workers }): readonly Cell[] => [
-    labels.of(id),
+    labels.shortId(id),
     member.name === "" || member.name === member.address ? "-" : member.name,
     { text: memberState(member), paint: statePaint(member, colours) },
     ...(hasWorkers ? [workersText(workers)] : []),

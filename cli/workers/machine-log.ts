@@ -1,17 +1,15 @@
 /** Events and warnings of workers go through their parent, which logs once what several of them report. */
-import type { Logger } from "../daemon/log.ts";
+import type { EntryFields, Logger } from "../daemon/log.ts";
 
 /** The workers of a machine notice the same thing within this time. */
 const TOGETHER_MS = 30_000;
 const SUBJECTS_MAX = 1_000;
 
 /** A worker's message to its parent. */
-export interface SharedLine {
+export interface SharedLine extends EntryFields {
   readonly type: "log";
   readonly level: "info" | "warn";
   readonly message: string;
-  /** The type of the event, if the line describes one. */
-  readonly event?: string;
   /** Equal for lines that report the same thing. */
   readonly subject: string;
 }
@@ -26,7 +24,7 @@ export class MachineLog {
     this.#log = log;
   }
 
-  write(worker: number, { level, message, event, subject }: SharedLine, nowMs: number): void {
+  write(worker: number, { level, message, event, nodes, subject }: SharedLine, nowMs: number): void {
     for (const [oldest, { atMs }] of this.#recent) {
       if (nowMs - atMs < TOGETHER_MS && this.#recent.size < SUBJECTS_MAX) break;
       this.#recent.delete(oldest);
@@ -38,6 +36,6 @@ export class MachineLog {
       this.#recent.delete(subject);
       this.#recent.set(subject, { atMs: nowMs, workers: new Set([worker]) });
     }
-    this.#log[isRepetition ? "debug" : level]({ worker, event }, message);
+    this.#log[isRepetition ? "debug" : level]({ worker, event, ...(nodes && { nodes }) }, message);
   }
 }

@@ -1,12 +1,12 @@
 /** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
-import { describeEvent, type NodeEvent } from "../../src/index.ts";
+import type { LogEntry } from "../../src/index.ts";
 import type { ToWorker } from "../../src/run/workers/messages.ts";
 import { RunningWorker } from "../../src/run/workers/running-worker.ts";
 import { type Order, WorkerLink } from "../../src/run/workers/worker-link.ts";
 import { eventSubject } from "../../src/status/events/event-subject.ts";
 import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { HeapGrowth } from "../daemon/heap-growth.ts";
-import { type Logger, openLog } from "../daemon/log.ts";
+import { entryFields, type Logger, openLog } from "../daemon/log.ts";
 import { MemoryWatch } from "../daemon/memory-watch.ts";
 import { STOP_SIGNALS } from "../daemon/stop-request.ts";
 import { eventLevel } from "../event-level.ts";
@@ -43,11 +43,7 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
     early.push(order);
   };
   const worker = await RunningWorker.open(link, {
-    onEvent: eventLogger(log, link.number),
-    onLog: (level, message) =>
-      level === "warn"
-        ? send({ type: "log", level, message, subject: message } satisfies SharedLine)
-        : log[level](message),
+    onLogEntry: entryLogger(log, link.number),
     onFatal,
   }).catch((error: unknown) => startFailed(log, error));
   new MemoryWatch(growth).watch(() => worker.metrics().gauges);
@@ -56,23 +52,32 @@ async function run(link: WorkerLink, log: Logger): Promise<void> {
   await worker.serve().catch((error: unknown) => startFailed(log, error));
 }
 
-function eventLogger(log: Logger, worker: number): (event: NodeEvent) => void {
+function entryLogger(log: Logger, worker: number): (entry: LogEntry) => void {
   let joinedAtMs = Number.POSITIVE_INFINITY;
-  return (event) => {
+  return (entry) => {
+    const { message } = entry;
+    const fields = entryFields(entry);
+    if ("level" in entry) {
+      const { level } = entry;
+      if (level === "warn")
+        send({ type: "log", level, message, ...fields, subject: message } satisfies SharedLine);
+      else log[level](fields, message);
+      return;
+    }
+    const { event } = entry;
     const { type } = event;
     if (type === "joined" || type === "founded") joinedAtMs = performance.now();
     // Without a cluster map, workers cannot be told from machines. The first worker has logged the members that a further one finds.
     const quietMs = type === "member-joined" && worker > 1 ? INTRODUCTIONS_MS : 0;
     const isEarly = type.startsWith("member-") && performance.now() < joinedAtMs + quietMs;
     const level = isEarly ? "debug" : eventLevel(event);
-    const message = describeEvent(event);
-    if (level === "debug") log.debug({ event: type }, message);
+    if (level === "debug") log.debug(fields, message);
     else
       send({
         type: "log",
         level,
         message,
-        event: type,
+        ...fields,
         subject: `${type} ${eventSubject(event)}`,
       } satisfies SharedLine);
   };

@@ -9,6 +9,7 @@ function advertisedPort<const Name extends string>(
     flag: `advertise-${name}-port`,
     group: "listening",
     meaning: `port that ${clients} are told, behind a port mapping`,
+    placeholder: "n",
     defaultText: `--${name}-port`,
   });
 }

@@ -188,3 +188,10 @@ export type NodeEvent =
 
 /** The severity of a log line. */
 export type LogLevel = "debug" | "info" | "warn" | "error";
+
+/** A log line, or the description of an event, in which members appear under their `name`. */
+export type LogEntry = {
+  readonly message: string;
+  /** By id, the names that have replaced an id in `message`. */
+  readonly nodes: Readonly<Record<string, string>>;
+} & ({ readonly level: LogLevel } | { readonly event: NodeEvent });

@@ -89,7 +89,7 @@ async function open(
   const route = ownRoute(world, options, streams.local);
   const seed = randomBytes(8);
   const random = new Random(seed.readUInt32BE(0), seed.readUInt32BE(4));
-  return createClusterNode(
+  const node = createClusterNode(
     {
       clock,
       turns: turns.watch,
@@ -121,6 +121,8 @@ async function open(
     options,
     log,
   );
+  world.names.node = node;
+  return node;
 }
 
 /** null if the node listens at the address that it advertises. */

@@ -363,6 +363,10 @@ export class RunningNode {
     this.#advertisePorts(node);
   }
 
+  #named(reason: string | null): string | null {
+    return reason === null ? null : this.#world.names.within(reason).message;
+  }
+
   #advertisePorts(node: ClusterNode): void {
     const { respAddress, httpAddress } = this.servers;
     const { advertiseRespPort, advertiseHttpPort } = node.options;
@@ -373,13 +377,13 @@ export class RunningNode {
   }
 
   /** Waits for a cluster and its restore, through every life that this takes. */
-  async #membership({ signal, onLog }: RunningNodeHooks): Promise<void> {
+  async #membership({ signal, onLog, onLogEntry }: RunningNodeHooks): Promise<void> {
     const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map);
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     let warned: string | null = null;
     for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {
       const reason = this.node.notReadyReason();
-      if (onLog === undefined && reason !== warned)
+      if ((onLog ?? onLogEntry) === undefined && reason !== warned)
         process.emitWarning(`CremaNode.open() has not finished: ${reason}`, { code: "CREMA_NOT_READY" });
       warned = reason;
       waitMs = OPEN_WARNING_REPEAT_MS;
@@ -419,9 +423,10 @@ export class RunningNode {
       placement: placementApi(current),
       position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
-      notReadyReason: () => this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null,
+      notReadyReason: () =>
+        this.#named(this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null),
       problems,
-      unsafeToStopReason: () => this.node.view.unsafeToStopReason(),
+      unsafeToStopReason: async () => this.#named(await this.node.view.unsafeToStopReason()),
       clusterStatus: async () => {
         const status = await this.node.view.status();
         const all = [...(status.problems ?? []), ...(worker?.machineState.problems ?? [])];

@@ -12,7 +12,7 @@ import {
   type GivenNodeOptions,
   type NodeOptions,
 } from "../config/options.ts";
-import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
+import type { LogEntry, LogLevel, NodeEvent } from "../contracts/node-events.ts";
 import { NodeEvents } from "../contracts/node-events.ts";
 import { openProviders } from "../discovery/open-providers.ts";
 import type { DataDirectory } from "../disk/data-directory.ts";
@@ -36,8 +36,10 @@ import { Listeners } from "../pubsub/listeners.ts";
 import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import { ServiceRegistry } from "../services/service-registry.ts";
+import { describeEvent } from "../status/events/event-text.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
+import { MemberNames } from "./member-names.ts";
 import type { NodeLog } from "./node-log.ts";
 import { openBackupStores } from "./open-backup-stores.ts";
 import { openReplica } from "./open-replica.ts";
@@ -49,6 +51,7 @@ import type { WorkerLink } from "./workers/worker-link.ts";
 export interface WorldHooks {
   readonly onEvent?: (event: NodeEvent) => void;
   readonly onLog?: (level: LogLevel, message: string) => void;
+  readonly onLogEntry?: (entry: LogEntry) => void;
   readonly onFatal?: (error: CremaError) => void;
   /** Where this node keeps eventual keyspaces whose `storage` is `disk`. Default: in `dataDir`, if there is one. */
   readonly eventualStorage?: EventualStorage;
@@ -77,6 +80,7 @@ export interface World {
   /** What the program serves to others. */
   readonly services: ServiceRegistry;
   readonly log: NodeLog;
+  readonly names: MemberNames;
   readonly recent: RecentPast;
   readonly onFatal: (error: CremaError) => void;
   readonly connections: ConnectionShares;
@@ -110,9 +114,13 @@ export async function openWorld(
 ): Promise<World> {
   const whereabouts = options.advertise === null ? new MachineWhereabouts(options.host) : null;
   const recent = new RecentPast();
+  const names = new MemberNames();
   const log = (level: LogLevel, message: string): void => {
     recent.line(level, message);
-    hooks.onLog?.(level, message);
+    if (hooks.onLog === undefined && hooks.onLogEntry === undefined) return;
+    const named = names.within(message);
+    hooks.onLog?.(level, named.message);
+    hooks.onLogEntry?.({ level, ...named });
   };
   const resolver = new DnsResolver({
     onFailure: (host, error) => log("debug", `cannot resolve ${host}: ${error.message}`),
@@ -156,6 +164,7 @@ export async function openWorld(
     replica,
     services: new ServiceRegistry(clock),
     log,
+    names,
     recent,
     onFatal: hooks.onFatal ?? (() => {}),
     connections: sharesOfProcess(DEFAULT_RESP_LIMITS.clientsMax, (message) => log("warn", message)),
@@ -169,6 +178,9 @@ export async function openWorld(
     turns,
   };
   world.events.add((event) => recent.event(event));
+  const { onLogEntry } = hooks;
+  if (onLogEntry !== undefined)
+    world.events.add((event) => onLogEntry({ event, ...names.within(describeEvent(event)) }));
   if (hooks.onEvent !== undefined) world.events.add(hooks.onEvent);
   return world;
 }

@@ -48,7 +48,7 @@ export class OwnRoute {
   streams(inner: Streams): Streams {
     const routed: Streams = {
       local: inner.local,
-      onConnection: () => {},
+      onConnection: (connection) => connection.destroy(),
       close: () => inner.close(),
       connect: (to, timeoutMs) => {
         const local = this.localAddressOf(to);

@@ -101,7 +101,7 @@ describe("crema", () => {
     answer = (_request, response) => void response.end(JSON.stringify(exampleStatus({ members })));
     const { code, output } = await run(["status", "--check"]);
     expect(code).toBe(1);
-    expect(output).toContain("warning: bbbb at 127.0.0.1:7947 (node-2): it waits\n");
+    expect(output).toContain("warning: node-2 at 127.0.0.1:7947: it waits\n");
     expect(seen).toHaveLength(2);
     expect((await run(["status"])).code).toBe(0);
     expect((await run(["members"])).output).toContain("disk stalled");
@@ -179,6 +179,7 @@ describe("crema", () => {
       "POST /rebalance/pause {}",
       "POST /rebalance/resume {}",
       "GET /rebalance",
+      "GET /status",
       "GET /rebalance",
     ]);
   });
@@ -249,6 +250,14 @@ describe("crema", () => {
     await run(["join", "10.0.0.9"]);
     expect(seen.at(-1)?.body).toBe('{"seeds":["10.0.0.9:7946"]}');
     await expect(run(["join", "a:b:c"])).rejects.toThrow("'a:b:c' is not host:port");
+  });
+
+  it("prints events with the names of members", async () => {
+    answer = ({ url }, response) => {
+      const event = { type: "leader-changed", group: 1, leader: NODE_B, term: 4 };
+      response.end(`${JSON.stringify(url === "/status" ? exampleStatus() : event)}\n`);
+    };
+    expect((await run(["events"])).output).toContain("shard 0 is led by node-2 in term 4");
   });
 
   it("prints events as lines and skips heartbeats", async () => {
@@ -382,8 +391,8 @@ describe("recover", () => {
     answerWith(plan);
     const { code, output } = await run(["recover"]);
     expect(code).toBe(0);
-    expect(output).toMatch(/system +aaaa bbbb +aaaa +aaaa +17/);
-    expect(output).toMatch(/shard 3 +bbbb +- +aaaa +no replica/);
+    expect(output).toMatch(/system +node-1 node-2 +node-1 +node-1 +17/);
+    expect(output).toMatch(/shard 3 +node-2 +- +node-1 +no replica/);
     expect(output).toContain("No replica is left of 1 shard");
     expect(output).toContain("Nothing was changed.");
     expect(seen.map(({ line }) => line).sort()).toEqual(["GET /admin/recover", "GET /status"]);

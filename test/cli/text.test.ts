@@ -121,4 +121,36 @@ describe("node labels", () => {
     expect(new NodeLabels(["aaaa0000ffff0000"]).of("aaaa0000ffff0000")).toBe("aaaa");
     expect(labels.all([])).toBe("-");
   });
+
+  const id = (digit: string) => digit.repeat(16);
+  const members = [
+    { nodeId: id("a"), name: "alpha", address: "a:1" },
+    { nodeId: id("b"), name: "twin", address: "b:1" },
+    { nodeId: id("c"), name: "twin", address: "c:1" },
+    { nodeId: id("d"), name: "d:1", address: "d:1" },
+    ...[1, 2].map((number) => ({
+      nodeId: id(`${number}`),
+      name: "big one",
+      address: `e:${number}`,
+      worker: { machine: id("e"), number },
+    })),
+  ];
+  const named = new NodeLabels(
+    members.map(({ nodeId }) => nodeId),
+    members,
+  );
+
+  it("are names, where members have them", () => {
+    expect(named.all([..."abcd"].map(id))).toBe("alpha twin(bbbb) twin(cccc) dddd");
+    expect(named.all([..."e2"].map(id))).toBe("big one, big one/2");
+    expect(named.shortId(id("2"))).toBe("eeee/2");
+  });
+
+  it("replace ids in a text, but not in a path or a command", () => {
+    const rest = `, ${id("d")} and ${id("f")}; see archive/${id("b")} and run 'crema leave ${id("b")}'`;
+    expect(named.within(`node ${id("a")}${rest}`)).toEqual({
+      message: `node alpha${rest}`,
+      nodes: { [id("a")]: "alpha" },
+    });
+  });
 });

@@ -69,10 +69,10 @@ describe("crema status", () => {
     const lines = statusLines(status, PLAIN);
     expect(lines.join("\n")).toBe(
       [
-        "cluster 5f0c000000000000 at version 2   map version 9   as seen by aaaa",
+        "cluster 5f0c000000000000 at version 2   map version 9   as seen by node-1",
         "1 of 3 members alive   3 of 4 shards led",
-        "warning: aaaa at 127.0.0.1:7946 (node-1): 2 MiB are left",
-        "warning: bbbb at 127.0.0.1:7947 (node-2) is not responding",
+        "warning: node-1 at 127.0.0.1:7946: 2 MiB are left",
+        "warning: node-2 at 127.0.0.1:7947 is not responding",
         "warning: cccc at 127.0.0.1:7948 is dead",
         "warning: system group: two copies",
         "warning: 1 of 4 shards: two copies",
@@ -83,12 +83,12 @@ describe("crema status", () => {
         "bbbb  node-2  suspect    0.1.0    127.0.0.1:7947   6381  7981      0      4",
         "cccc  -       dead       -        127.0.0.1:7948   6382     -      1      4",
         "",
-        " SHARD  LEADER  TERM  COMMIT  APPLY  VOTERS          LEARNERS  STATE",
-        "system  aaaa       2     117    117  aaaa bbbb cccc  -         two copies",
-        "     0  aaaa       2     117    117  aaaa bbbb cccc  -         two copies",
-        "     1  none       2     117    117  aaaa bbbb cccc  -         no quorum",
-        "     2  cccc       2     117    117  bbbb cccc       aaaa      moving",
-        "     3  aaaa       2     117    117  aaaa bbbb cccc  -         changing",
+        " SHARD  LEADER  TERM  COMMIT  APPLY  VOTERS              LEARNERS  STATE",
+        "system  node-1     2     117    117  node-1 node-2 cccc  -         two copies",
+        "     0  node-1     2     117    117  node-1 node-2 cccc  -         two copies",
+        "     1  none       2     117    117  node-1 node-2 cccc  -         no quorum",
+        "     2  cccc       2     117    117  node-2 cccc         node-1    moving",
+        "     3  node-1     2     117    117  node-1 node-2 cccc  -         changing",
       ].join("\n"),
     );
     for (const line of lines) expect(line.length).toBeLessThanOrEqual(80);

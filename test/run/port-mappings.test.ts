@@ -54,11 +54,10 @@ it("every member tells clients the advertised ports", async () => {
   const second = await open({ ...mapped(2), seeds: [first.clusterAddress] });
   const [client, sentinel] = await Promise.all([first.respAddress, first.sentinelAddress].map(redis));
   const portsIn = (instances) => instances.map((fields) => fields[fields.indexOf("port") + 1]);
-  await waitUntil(
-    "both sentinels",
-    10_000,
-    async () => (await sentinel.ask("SENTINEL", "replicas", "mymaster")).length,
-  );
+  await waitUntil("both members are ready", 20_000, async () => {
+    const [replica = []] = await sentinel.ask("SENTINEL", "replicas", "mymaster");
+    return replica[replica.indexOf("flags") + 1] === "slave";
+  });
 
   const [, primary] = await sentinel.ask("SENTINEL", "get-master-addr-by-name", "mymaster");
   expect([primary, ...portsIn(await sentinel.ask("SENTINEL", "replicas", "mymaster"))].sort()).toEqual([
@@ -106,6 +105,13 @@ it("a node does not found a second cluster if its advertised address leads to an
     socket.pipe(inner).pipe(socket);
   });
   const advertise = `127.0.0.1:${mapping.address().port}`;
-  const node = await open({ advertise, seeds: [advertise] });
-  expect(node.clusterId).toBe(other.clusterId);
+  const events: string[] = [];
+  const giveUp = new AbortController();
+  const hooks = { signal: giveUp.signal, onEvent: ({ type }) => events.push(type) };
+  // It is never admitted, because the cluster cannot reach it.
+  const opening = CremaNode.open({ port: 0, advertise, seeds: [advertise] }, hooks);
+  await waitUntil("it meets the other node", 10_000, () => events.includes("member-joined"));
+  giveUp.abort();
+  await expect(opening).rejects.toMatchObject({ code: "CREMA_ABORTED" });
+  expect(events).not.toContain("founded");
 });

@@ -78,11 +78,16 @@ export function troublesOf(status: ClusterStatus, nameOf?: NameOf): readonly Tro
 
 /** The same in sentences alone. */
 export function troublesIn(status: ClusterStatus): readonly string[] {
-  return troublesOf(status).map(({ text }) => text);
+  return sentences(status, troublesOf(status));
 }
 
 export function memberTroubles(status: ClusterStatus): readonly string[] {
-  return troubledMembers(status).map(({ text }) => text);
+  return sentences(status, troubledMembers(status));
+}
+
+function sentences(status: ClusterStatus, troubles: readonly Trouble[]): readonly string[] {
+  const labels = labelsOf(status);
+  return troubles.map(({ text }) => labels.within(text).message);
 }
 
 /** One sentence for each shard and log entry at which replicas are quarantined. */
@@ -106,7 +111,7 @@ function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Troub
     const hasName = name !== "" && name !== address;
     const who =
       nameOf === undefined
-        ? `${labels.of(nodeId)} at ${address}${hasName ? ` (${name})` : ""}`
+        ? `${labels.of(nodeId)} at ${address}`
         : `${nameOf(nodeId)}${hasName ? ` at ${address}` : ""}`;
     // The cluster loses nothing with such a member, and removes it.
     if (member.weight === 0 && (state === "dead" || state === "suspect")) return [];

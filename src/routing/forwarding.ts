@@ -36,7 +36,7 @@ import type { ListedRequest } from "./request-list.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
-import { admitZoneRead } from "./zone-reads.ts";
+import { admitZoneRead } from "./zone-read-admission.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */

@@ -5,9 +5,7 @@
  * Invariant: a reply is at least as new as the {@link ReadFloor} when the read began, and comes from the layout that the read was routed by.
  */
 import { SINCE } from "../base/cluster-version.ts";
-import { groupOfShard, logIndex, type NodeId, type ShardId } from "../base/ids.ts";
-import type { AttemptSink } from "../contracts/attempt.ts";
-import type { Replicas } from "../replica/shard-service.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../shard/reply.ts";
 import type { ReplySink } from "../shard/shard-api.ts";
 import type { Channel } from "../transport/channel.ts";
@@ -112,21 +110,3 @@ export class ZoneReads implements RequestOwner {
 
 /** An attempt reports to its owner, which completes the lane's request instead. */
 const UNUSED_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
-
-/**
- * The replica's side. Calls `answer` once the entry at `floor` is applied, or else refuses through `sink`. A replica without a leader
- * refuses, because it may be cut off from the writes.
- */
-export function admitZoneRead(
-  shards: Replicas,
-  { shard, floor, layoutVersion }: { shard: ShardId; floor: number; layoutVersion: number },
-  sink: AttemptSink,
-  answer: () => void,
-): void {
-  const group = shards.group(shard);
-  const hasLayout = layoutVersion === 0 || shards.machine(shard)?.cache.layoutVersion === layoutVersion;
-  if (group === undefined || group.raft.leader === null || group.raft.lastIndex < floor || !hasLayout)
-    sink.dropped("not-leader");
-  else if (shards.appliedIndex(shard) >= floor) answer();
-  else group.readAfter(logIndex(floor), { granted: answer, dropped: (why) => sink.dropped(why) });
-}

@@ -5,11 +5,11 @@
  * The advertised address is still tried first. If another process answers there by mistake, this node must meet it and not take itself
  * for its own seed.
  */
-import { type Address, isWildcardHost } from "../base/address.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Datagrams, Resolver, Streams } from "../ports/network.ts";
-import type { WorkerPlace } from "../ports/worker.ts";
-import { FallbackConnection } from "./fallback-connection.ts";
+import { type Address, isWildcardHost } from "../../base/address.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Datagrams, Resolver, Streams } from "../../ports/network.ts";
+import type { WorkerPlace } from "../../ports/worker.ts";
+import { FallbackConnection } from "../../transport/fallback-connection.ts";
 
 const RESOLVE_EVERY_MS = 10_000;
 

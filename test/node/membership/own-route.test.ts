@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { OwnRoute } from "../../src/transport/own-route.ts";
-import { VirtualCluster } from "../support/virtual-cluster.ts";
+import { OwnRoute } from "../../../src/node/membership/own-route.ts";
+import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const PUBLIC = "203.0.113.1";
 

@@ -44,7 +44,7 @@ export interface SessionDeps extends WriterDeps {
 const HEARTBEAT_MS = Object.freeze({ busy: 2_000, idle: 5_000 });
 /** The pause between two checks grows with the chain, since each lists all of it. */
 const CHECK_MS = Object.freeze({ min: 3_000, perSegment: 10, idle: 30_000 });
-const MEASURE_MS = 500;
+const MEASURE_MS = 250;
 /** A busy writer has fallen behind if it is late by this much, beyond its interval and the time of a full backup. */
 const BEHIND_MS = 5_000;
 /** Each segment records the holes of its chain, so their number is limited. */

@@ -23,7 +23,7 @@ import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
 import { costOf, SEGMENT_MS } from "./restore-cost.ts";
 import { lastBatch } from "./segments.ts";
-import { LARGE_BYTES, SEGMENT_BYTES_MAX, type Uploads } from "./uploads.ts";
+import { LARGE_BYTES, SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
 
 export interface WriterDeps {
   readonly node: BackupNode;
@@ -53,8 +53,6 @@ export class ChainWriter {
   asOfMs: number | null = null;
   /** The wall clock is no longer that of the chain's times, so a new chain should begin. */
   hasClockStepped = false;
-  /** Of a restore of the stored segments. @see restore-cost.ts */
-  costMs = 0;
   /** Counts the segments with changes, as opposed to those that only move the time on. */
   changes = 0;
   /** False if an earlier release has written to the chain, so that its timeline and cost are unknown. */
@@ -77,6 +75,9 @@ export class ChainWriter {
   #last: Segment | null = null;
   #frames: Uint8Array[] = [];
   #bytes = 0;
+  /** The costs of the stored segments, of the one that is being stored, and of the frames after it. */
+  #storedCostMs = 0;
+  #sentCostMs = 0;
   #framesCostMs = 0;
   /** The costs of all that this writer has read, which tell the data's share of a full backup. */
   readonly #read = { dataMs: 0, changesMs: 0 };
@@ -115,6 +116,11 @@ export class ChainWriter {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Of a restore, once all that was read is stored. @see restore-cost.ts */
+  get costMs(): number {
+    return this.#storedCostMs + this.#sentCostMs + this.#framesCostMs;
   }
 
   /** null while {@link asOfMs} is. */
@@ -171,7 +177,7 @@ export class ChainWriter {
     const progress = await readProgress(this.#store, this.chain, path);
     this.hasProgress = progress !== null;
     this.timeline = progress?.timeline ?? EMPTY_TIMELINE;
-    this.costMs = progress?.costMs ?? 0;
+    this.#storedCostMs = progress?.costMs ?? 0;
     this.#last = path.at(-1) ?? null;
     this.hasClockStepped = asOfMs > this.#node.clock.wallMs() + CLOCK_SKEW_MS;
     this.#open(position);
@@ -226,7 +232,7 @@ export class ChainWriter {
 
   #open(from: "snapshot" | Position): ChangeStream {
     this.#throwIfClosed();
-    this.#stream = this.#node.changes.open({ from, heartbeatMs: HEARTBEAT_MS, delayMs: BATCH_DELAY_MS });
+    this.#stream = this.#node.changes.open({ from, heartbeatMs: HEARTBEAT_MS, delayMs: BATCH_DELAY_MS, bytesMax: SEGMENT_BYTES_MIN });
     return this.#stream;
   }
 
@@ -306,12 +312,15 @@ export class ChainWriter {
     this.#throwIfClosed();
     const segment = segmentAfter(this.#last, this.name);
     const name = `${folderOf(this.chain)}/${segment.name}`;
-    const progress: ChainProgress = { timeline, costMs: Math.round(this.costMs + costMs) };
+    const progress: ChainProgress = { timeline, costMs: Math.round(this.#storedCostMs + costMs) };
     const note = this.hasProgress ? { note: JSON.stringify(progress) } : {};
     const bytes = Buffer.concat([...frames, encodeItem({ type: "end", name, ...note })]);
     this.isBusy = bytes.length >= LARGE_BYTES;
+    this.#sentCostMs = costMs;
+    const transferMs = await this.#uploads.put(name, bytes);
+    this.#sentCostMs = 0;
     // A restore downloads while it replays, so the slower of the two counts.
-    this.costMs += Math.max(costMs, await this.#uploads.put(name, bytes));
+    this.#storedCostMs += Math.max(costMs, transferMs);
     if (this.#hasNews) this.changes++;
     this.#last = segment;
     this.#asOfBefore.set(segment.sequence, this.asOfMs).delete(segment.sequence - TIMED_SEGMENTS_MAX);

@@ -13,8 +13,8 @@ const ARGUMENT_MS = 0.001;
 const BYTES_PER_MS = 64 * 1024;
 /** Of a request, among many that run at once. */
 export const SEGMENT_MS = 2;
-/** Any restore takes about this long, since it starts a cluster. */
-const START_MS = 1_000;
+/** Any restore takes at least this long, since it starts a cluster. */
+const START_MS = 600;
 /** A chain may cost this many times as much as a full backup. */
 const GROWTH_MAX = 2;
 /** Below this cost, a chain is not compared with the data. */

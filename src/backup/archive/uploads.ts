@@ -4,6 +4,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 
 /** The time of a smaller upload is latency. */
 export const LARGE_BYTES = 64 * 1024;
+export const SEGMENT_BYTES_MIN = 2 * LARGE_BYTES;
 export const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 /** An upload cannot be withdrawn when a full backup replaces its chain, so it should not hold the store for longer. */
 const TRANSFER_MS_AIM = 2_000;
@@ -31,7 +32,7 @@ export class Uploads {
     }
     const transferMs = Math.max(0, tookMs - this.#latencyMs);
     const aim = (bytes.length * TRANSFER_MS_AIM) / transferMs;
-    this.segmentBytes = Math.min(SEGMENT_BYTES_MAX, Math.max(2 * LARGE_BYTES, aim));
+    this.segmentBytes = Math.min(SEGMENT_BYTES_MAX, Math.max(SEGMENT_BYTES_MIN, aim));
     return transferMs;
   }
 }

@@ -3,6 +3,7 @@
  */
 
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
+import { busyBackup } from "./backups/busy-backup.ts";
 import { faultyBucket } from "./backups/faulty-bucket.ts";
 import { fleetFromBucket } from "./backups/fleet-from-bucket.ts";
 import { shardRefill } from "./backups/shard-refill.ts";
@@ -104,6 +105,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   shardRefill,
   fleetFromBucket,
   faultyBucket,
+  busyBackup,
   eventualKeyspaces,
   workers,
   membersWithoutData,

@@ -21,6 +21,7 @@ const NO_CHECKERS = [
   "observer",
   "per-replica",
   "quorum-overlap",
+  "restorable-times",
 ];
 
 test("there is one checker per file, called like it, and each reports under its name", () => {

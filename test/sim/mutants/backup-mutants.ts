@@ -106,4 +106,82 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     world: "faulty-bucket",
     caughtBy: ["backup-age"],
   },
+  {
+    name: "chain-outgrows-data",
+    what: "Full backups start by time only, so a restore replays every overwrite.",
+    edits: [
+      {
+        file: "src/backup/archive/restore-cost.ts",
+        find: "chainMs > START_MS + GROWTH_MAX * this.ms",
+        replace: "chainMs < 0",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "full-backup-waits-for-backlog",
+    what: "A full backup waits until the chain that has fallen behind is up to date, which never happens with a slow bucket.",
+    edits: [
+      {
+        file: "src/backup/archive/archive-session.ts",
+        find: "isBusy && lagMs >",
+        replace: "isBusy && 0 * lagMs >",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "full-backup-is-not-spooled",
+    what: "A full backup is read only as fast as the bucket takes it, so it never catches up with the changes.",
+    edits: [
+      {
+        file: "src/backup/archive/chain-writer.ts",
+        find: "if (this.#spooled === null) return this.#put(frames, draft);",
+        replace: "if (this.#spooled === null || frames.length > 0) return this.#put(frames, draft);",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["scenario"],
+  },
+  {
+    name: "timeline-hides-holes",
+    what: "The time in which a shard's changes were lost is listed as restorable.",
+    edits: [
+      {
+        file: "src/backup/history/timeline.ts",
+        find: "spans = isDivisible(before.isConsistent, batch)",
+        replace: "spans = spans.length > 0",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["restorable-times"],
+  },
+  {
+    name: "restore-ignores-timeline",
+    what: "A restore to a time in a hole, or after the end, delivers an older state.",
+    edits: [
+      {
+        file: "src/backup/archive/archive-reader.ts",
+        find: "if (isFinal || spans.some(",
+        replace: "if (isFinal || atMs > 0 || spans.some(",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["restorable-times"],
+  },
+  {
+    name: "successor-does-not-look-again",
+    what: "A replacement serves the state that it read before its predecessor stopped.",
+    edits: [
+      {
+        file: "src/backup/founding-restore.ts",
+        find: "if (await this.#isOutdated(state)) return false;",
+        replace: "await this.#isOutdated(state);",
+      },
+    ],
+    world: "busy-backup",
+    caughtBy: ["scenario"],
+  },
 ]);

@@ -17,6 +17,7 @@ const CHECKERS = readdirSync("src/sim/checkers").map((file) => file.replace(/\.t
 /** What finds things without being a checker of its own. */
 const OTHER_FINDERS = [
   "backup-age",
+  "restorable-times",
   "one-history",
   "linearizability",
   "liveness",

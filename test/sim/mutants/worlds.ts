@@ -216,6 +216,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Hash fields expire while clocks jump and leaders change. */
   "field-expiry": { patience: 8, scenario: "field-expiry", options: {} },
   /** Several nodes die at once under `--auto-recover`. */
+  "busy-backup": { patience: 1, scenario: "busy-backup", options: {} },
   "faulty-bucket": { patience: 1, scenario: "faulty-bucket", options: {} },
   "fleet-from-bucket": { patience: 1, scenario: "fleet-from-bucket", options: {} },
   "auto-recovery": { patience: 1, scenario: "auto-recovery", options: {} },

@@ -1,0 +1,224 @@
+/** A cache that overwrites its keys all the time, with a bucket that is slow or away, and a replacement that starts before it ends. */
+import { Buffer } from "node:buffer";
+import { findArchivedState } from "../../../backup/archive/archive-reader.ts";
+import { CremaError } from "../../../base/errors.ts";
+import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { isRestoring } from "../../../cluster/settings/restore-state.ts";
+import { RestorableTimes } from "../../checkers/restorable-times.ts";
+import type { BootOptions } from "../../fleet-options.ts";
+import type { FleetLife } from "../../machine.ts";
+import { memberProgram } from "../../program.ts";
+import { VirtualBucket } from "../../virtual-bucket.ts";
+import type { Scenario } from "../scenario.ts";
+import { ScenarioOver, type ScenarioWorld } from "../scenario-world.ts";
+
+const KEYS = ["page:0", "page:1", "page:2", "page:3"];
+const VALUE_BYTES = 8_192;
+const WRITE_EVERY_MS = 200;
+const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
+const LIMIT_MS = 60_000;
+/** With a bucket that takes a quarter of the changes. */
+const AGE_MS_MAX = 28_000;
+/** A restore of the latest state replays the writes of this long at most. */
+const REPLAYED_MS_MAX = 9_000;
+
+export const busyBackup: Scenario = {
+  name: "busy-backup",
+  meaning:
+    "keys are overwritten faster than the bucket takes them, and fleets overlap: backups stay recent and small, and listed times restore",
+  storage: "memory",
+  shards: [1, 2, 4],
+  oneCluster: false,
+  async run(world) {
+    const bucket = new VirtualBucket(world.fleet.clock, world.random.fork());
+    const options = { backupTo: "bucket", restoreFrom: "bucket", changeBacklogBytes: 512 * 1024 };
+    world.fleet.bucket = bucket;
+    await world.found(3, () => options);
+    const run = new BusyRun(world, bucket);
+    await run.catchUp();
+    for (const phase of world.random.shuffle([
+      () => run.keepUp(),
+      () => run.overload(),
+      () => run.outage(),
+    ])) {
+      await run.checked(phase);
+    }
+    await run.replace(options);
+    world.workload.start();
+    await world.pass(1_000);
+  },
+};
+
+class BusyRun {
+  readonly #world: ScenarioWorld;
+  readonly #bucket: VirtualBucket;
+  readonly #lives: readonly FleetLife[];
+  readonly #checker: RestorableTimes;
+  readonly #wallOffsetMs: number;
+  /** It does not compress. */
+  readonly #noise: string;
+  #writes = 0;
+
+  constructor(world: ScenarioWorld, bucket: VirtualBucket) {
+    this.#world = world;
+    this.#bucket = bucket;
+    this.#lives = [...world.fleet.lives];
+    const { node, process } = this.#writer;
+    this.#checker = new RestorableTimes(bucket, node.changes.hashModulo);
+    this.#wallOffsetMs = process.wallMs() - world.nowMs;
+    const random = world.random.fork();
+    this.#noise = Buffer.from(Array.from({ length: 16 * VALUE_BYTES }, () => random.nextBelow(256))).toString(
+      "base64",
+    );
+    for (const key of KEYS) this.#write(key);
+  }
+
+  async catchUp(): Promise<void> {
+    this.#bucket.uploadBytesPerMs = Number.POSITIVE_INFINITY;
+    this.#bucket.failureRate = 0;
+    await this.#world.until("the backup catches up", LIMIT_MS, () =>
+      this.#writer.node.automaticBackups.ageMs < 1_000 ? null : "it is old",
+    );
+  }
+
+  /** Runs `phase`, and then restores its moments. */
+  async checked(phase: () => Promise<void>): Promise<void> {
+    const sinceMs = this.#wallMs;
+    await phase();
+    await this.catchUp();
+    await this.#checkTimes(sinceMs);
+  }
+
+  /** The bucket is just fast enough, so frequent full backups leave no hole. */
+  async keepUp(): Promise<void> {
+    const world = this.#world;
+    await world.pass(1_000);
+    await this.#checkTimes(this.#wallMs);
+    const { holes } = this.#checker;
+    this.#bucket.uploadBytesPerMs = 3 * CHANGED_BYTES_PER_MS;
+    await world.pass(13_000);
+    const state = await findArchivedState(this.#bucket.snapshot());
+    let commits = 0;
+    for await (const item of state?.history() ?? [])
+      if (item.type === "batch") commits += item.batch.events.filter(({ type }) => type === "commit").length;
+    const replayedMs = (commits / KEYS.length) * WRITE_EVERY_MS;
+    world.measure("ms of writes that a restore replays", replayedMs);
+    world.demand(
+      replayedMs < REPLAYED_MS_MAX,
+      "a full backup replaces changes that outgrow the data",
+      () => `${commits} writes`,
+    );
+    await this.#checkTimes(this.#wallMs);
+    world.demand(this.#checker.holes === holes, "full backups overlap while the bucket keeps up");
+  }
+
+  async overload(): Promise<void> {
+    const world = this.#world;
+    this.#bucket.uploadBytesPerMs = CHANGED_BYTES_PER_MS / 4;
+    for (const untilMs = world.nowMs + 40_000; world.nowMs < untilMs; await world.pass(250)) {
+      const { ageMs } = this.#writer.node.automaticBackups;
+      world.measure("ms of age with a slow bucket", ageMs);
+      world.demand(
+        ageMs < AGE_MS_MAX,
+        "the backup stays recent while the data can be uploaded",
+        () => `${ageMs} ms old`,
+      );
+    }
+  }
+
+  /** More is written meanwhile than the backlog holds. The writer may change, too. */
+  async outage(): Promise<void> {
+    const world = this.#world;
+    this.#bucket.failureRate = 1;
+    await world.pass(4_000);
+    if (world.pick([true, false])) world.fleet.pause(this.#writer, 3_000);
+    await world.pass(4_000);
+  }
+
+  /** The fleet stops or dies while its replacement downloads the backup. */
+  async replace(options: BootOptions): Promise<void> {
+    const world = this.#world;
+    const { fleet } = world;
+    const sinceMs = this.#wallMs;
+    const isGraceful = world.pick([true, false]);
+    this.#bucket.downloadDelayMs = 5_000;
+    const { node } = fleet.boot(fleet.addMachine(), [], options);
+    await world.until("the replacement restores", LIMIT_MS, () =>
+      isRestoring(node.control.map) ? null : "no",
+    );
+    await world.pass(3_500);
+    const storedAtMs = isGraceful
+      ? Number.POSITIVE_INFINITY
+      : this.#wallMs - this.#writer.node.automaticBackups.ageMs;
+    this.#bucket.downloadDelayMs = 0;
+    if (isGraceful)
+      await world.settled(
+        Promise.all(this.#lives.map((life) => world.leave(life))),
+        "the fleet stops",
+        LIMIT_MS,
+      );
+    else for (const life of this.#lives) world.lose(life);
+    await world.until("the replacement serves", LIMIT_MS, () => node.notReadyReason());
+    const { cache } = memberProgram(fleet.lives[0] as FleetLife);
+    const reads = Promise.all(KEYS.map((key) => cache.consistentGet(key)));
+    await world.settled(reads, "the replacement answers", LIMIT_MS);
+    const numbers = (await reads).map((value) => Number.parseInt(value ?? "0", 10));
+    for (const [at, found] of numbers.entries()) {
+      const least = this.#checker.acknowledgedBefore(KEYS[at] as string, storedAtMs);
+      world.demand(
+        found >= least,
+        "a replacement has the last backup of its predecessor",
+        () => `write ${found} of ${least}`,
+      );
+    }
+    this.#checker.restored(new Map(KEYS.map((key, at) => [key, numbers[at] ?? 0])), this.#wallMs);
+    await world.until("the replacement takes the location over", LIMIT_MS, () => {
+      const status = node.automaticBackups.lastStatus;
+      return status?.problem ?? (status?.ageMs == null ? "no backup yet" : null);
+    });
+    await this.#checkTimes(sinceMs);
+  }
+
+  get #wallMs(): number {
+    return this.#world.nowMs + this.#wallOffsetMs;
+  }
+
+  /** The system leader, or any node during an election. */
+  get #writer(): FleetLife {
+    const running = this.#lives.filter(({ process }) => process.running);
+    return (running.find(({ node }) => node.groups.get(SYSTEM_GROUP)?.isLeader) ?? running[0]) as FleetLife;
+  }
+
+  async #checkTimes(sinceMs: number): Promise<void> {
+    const { judge } = this.#world;
+    const violation = await this.#checker.violation(sinceMs, this.#wallMs);
+    if (violation === null) return;
+    judge.fail(
+      this.#checker.name,
+      "a restore has the values of its time, or is refused",
+      violation,
+      judge.everybody(),
+    );
+    throw new ScenarioOver(violation);
+  }
+
+  #write(key: string): void {
+    const world = this.#world;
+    const running = this.#lives.filter(({ process }) => process.running);
+    if (running.length === 0) return;
+    const startedAtMs = world.nowMs;
+    const number = this.#checker.started(key, this.#wallMs);
+    const offset = (this.#writes++ % 20) * VALUE_BYTES;
+    memberProgram(world.pick(running))
+      .cache.put(key, `${number} ${this.#noise.slice(offset, offset + VALUE_BYTES)}`)
+      .then(
+        () => this.#checker.acknowledged(key, number, this.#wallMs),
+        (error: unknown) => {
+          if (!(error instanceof CremaError)) throw error;
+        },
+      )
+      .then(() =>
+        world.later(Math.max(1, startedAtMs + WRITE_EVERY_MS - world.nowMs), () => this.#write(key)),
+      );
+  }
+}

@@ -3,6 +3,8 @@ import { randomBytes } from "node:crypto";
 import { readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
+import { openLocation } from "../../src/buckets/open-location.ts";
 import { CremaClient } from "../../src/crema-client.ts";
 import { CremaNode, CremaReplica } from "../../src/index.ts";
 import { crema, testFolder } from "../integration/durability/backup-process.ts";
@@ -124,6 +126,43 @@ it("a changed byte leads to a new full backup, and verification finds it and a l
   await rm((await segments()).at(-1));
   const errors = expect.stringMatching(/is damaged.*the end of .* is missing/s);
   expect(await run(restored, "backup", "verify", folder)).toMatchObject({ code: 1, errors });
+});
+
+it("the time between two clusters is restored, unless the end of the first one's backup is lost", async () => {
+  const options = await location();
+  const { restoreFrom } = options;
+  await life(options, "first");
+  const restoreAt = new Date().toISOString();
+  expect(await life({ restoreFrom, restoreAt })).toBe("first");
+  const second = await open(options);
+  await second.put("key", "second");
+  await second.stop();
+  const node = await open({ restoreFrom, restoreAt });
+  expect(await node.get("key")).toBe("first");
+
+  const names = await readdir(restoreFrom, { recursive: true });
+  const last = names
+    .filter((name) => /^chains[/\\]000001.+[/\\]\d{9}-/.test(name))
+    .sort()
+    .at(-1);
+  await rm(join(restoreFrom, last));
+  const errors = expect.stringMatching(/the end of chains.000001.* is missing/);
+  expect(await run(node, "backup", "verify", restoreFrom)).toMatchObject({ code: 1, errors });
+  await expect(findArchivedState(openLocation(restoreFrom, "", []), Date.parse(restoreAt))).rejects.toThrow(
+    /is missing/,
+  );
+});
+
+it("a full backup replaces one that holds much more than the data", async () => {
+  const options = await location();
+  const node = await open({ ...options, backupIntervalMs: 100 });
+  const fulls = async () => (await readdir(join(options.backupTo, "heads"))).length;
+  await backedUp(node);
+  for (let at = 0; at < 64; at++) await node.put(`key:${at}`, "x".repeat(2 ** 20));
+  expect(await run(node, "backup", "now")).toMatchObject({ code: 0 });
+  const before = await fulls();
+  await node.clear();
+  await until("a full backup follows", async () => (await fulls()) > before);
 });
 
 it("a new first key alone restores what follows, and a missing key file never leads to plain backups", async () => {

@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { EventSelection, findRestorePoint } from "../../src/backup/history/restore-point.ts";
+import { holesBetween } from "../../src/backup/history/timeline.ts";
 
 /** One commit that deletes `key` in shard 0. */
 function batch(key, timeMs, isConsistent, before = []) {
@@ -25,6 +26,16 @@ it("a history that ends inside a transaction is restored up to its last consiste
 
 it("a history without a consistent batch has no restore point", async () => {
   expect(await pointOf(batch("half", 1, false, [BEGIN]))).toBeNull();
+});
+
+it("a second snapshot leaves a hole until the history is consistent again", async () => {
+  const again = { ...BEGIN, reason: "compacted", timeMs: 50 };
+  const { timeline } = await findRestorePoint(async function* () {
+    yield* [batch("a", 10, true, [BEGIN]), batch("a", 20, true), batch("a", 60, false, [again])];
+    yield* [batch("a", 70, true), batch("a", 80, true), batch("a", 90, true, [again])];
+  });
+  expect(timeline.spans.join(" ")).toBe("10,20 70,80 90,90");
+  expect(holesBetween([...timeline.spans, [15, 30], [75, 89]])).toEqual([[30, 70]]);
 });
 
 it("a child stops with its parent, even if its leader's clock is behind", () => {

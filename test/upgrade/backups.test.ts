@@ -4,6 +4,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
+import { restoredState } from "../../src/backup/history/restored-state.ts";
+import { openLocation } from "../../src/buckets/open-location.ts";
+import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { ROOT } from "../architecture/imports.ts";
 import {
   cremaOf,
@@ -51,6 +55,43 @@ it.for(["0.3.0", "0.4.0"])(
       if (lives === 2)
         expect((await cremaOf(ROOT, node, "backup", "verify", folder)).output).toContain("valid: 3 backups");
     }
+  },
+);
+
+it.for(["0.3.0", "0.4.0"])(
+  "nodes of %s and of this release continue each other's backup, and each moment is restored",
+  async (name, context) => {
+    const old = oldRelease(context, name);
+    const [folder, disk] = [await testFolder(), await testFolder()];
+    const flags = { shards: "2", "backup-to": folder, "backup-interval": "100ms", "data-dir": disk };
+    const moments: number[] = [];
+    for (const release of [old, ROOT, old]) {
+      const node = new TestCluster().launch(flags, [], [], release);
+      await node.untilReady();
+      const redis = redisAt(node);
+      const isStored = async (atMs: number) => {
+        await redis.incr("ticks");
+        return ((await findArchivedState(openLocation(folder, "", [])))?.point.asOfMs ?? 0) > atMs + 200;
+      };
+      const startedAtMs = Date.now();
+      await expect.poll(() => isStored(startedAtMs), { timeout: 30_000 }).toBe(true);
+      await redis.incr("lives");
+      const atMs = Date.now() + 100;
+      moments.push(atMs);
+      await expect.poll(() => isStored(atMs), { timeout: 30_000 }).toBe(true);
+      expect(await node.terminate()).toMatchObject({ code: 0 });
+    }
+    const target = new TestCluster().launch({ "restore-from": folder }, [], [], old);
+    await target.untilReady();
+    expect(await redisAt(target).get("lives")).toBe("3");
+    const { modulo } = await loadKeyHash();
+    for (const [lives, atMs] of moments.entries()) {
+      const { history, point } = await findArchivedState(openLocation(folder, "", []), atMs);
+      const entries = [];
+      for await (const piece of restoredState(history, point, modulo)) entries.push(...(piece.entries ?? []));
+      expect(entries).toContainEqual({ key: "lives", value: String(lives + 1), remainingMs: null });
+    }
+    expect(await cremaOf(ROOT, target, "backup", "verify", folder)).toMatchObject({ code: 0 });
   },
 );
 

@@ -44,7 +44,8 @@ export interface SessionDeps extends WriterDeps {
 const HEARTBEAT_MS = Object.freeze({ busy: 2_000, idle: 5_000 });
 /** The pause between two checks grows with the chain, since each lists all of it. */
 const CHECK_MS = Object.freeze({ min: 3_000, perSegment: 10, idle: 30_000 });
-const MEASURE_MS = 250;
+/** Replicas may report a change late, so the last measurement is repeated once. */
+const MEASURE_MS = Object.freeze({ changed: 250, again: 2_000 });
 /** A busy writer has fallen behind if it is late by this much, beyond its interval and the time of a full backup. */
 const BEHIND_MS = 5_000;
 /** Each segment records the holes of its chain, so their number is limited. */
@@ -141,7 +142,9 @@ export class ArchiveSession {
       "renewing the claim",
       (pausedMs) =>
         pausedMs >= HEARTBEAT_MS.busy &&
-        (ownership.hasNewTail || node.clock.nowMs() - renewedAtMs >= HEARTBEAT_MS.idle),
+        (ownership.hasNewTail ||
+          node.lifecycle.isEnding ||
+          node.clock.nowMs() - renewedAtMs >= HEARTBEAT_MS.idle),
       async () => {
         const startedAtMs = node.clock.nowMs();
         await ownership.renew();
@@ -172,15 +175,19 @@ export class ArchiveSession {
   #keepMeasuring(): void {
     const { dataCost } = this.#deps;
     const totalMs = (): number => [...this.#writers].reduce((sum, { costMs }) => sum + costMs, 0);
-    let measuredMs = 0;
+    let measured = { totalMs: 0, isRepeated: true };
     void this.#repeat(
       "measuring the data",
-      (pausedMs) => pausedMs >= MEASURE_MS && totalMs() > SMALL_MS && totalMs() !== measuredMs,
+      (pausedMs) =>
+        totalMs() > SMALL_MS &&
+        (totalMs() === measured.totalMs
+          ? !measured.isRepeated && pausedMs >= MEASURE_MS.again
+          : pausedMs >= MEASURE_MS.changed),
       async () => {
         const writer = this.#current?.writer;
         const [costMs, sumMs] = [writer?.costMs ?? 0, totalMs()];
         if (!(await dataCost.measure())) return;
-        measuredMs = writer === undefined ? 0 : sumMs;
+        measured = { totalMs: writer === undefined ? 0 : sumMs, isRepeated: sumMs === measured.totalMs };
         this.#outgrown = dataCost.isOutgrownBy(costMs) ? (writer ?? null) : null;
       },
     );

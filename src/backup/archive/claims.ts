@@ -29,6 +29,8 @@ export interface Claim {
   readonly heartbeat: number;
   /** The cluster has stopped for good, so its successor need not wait. */
   readonly isReleased: boolean;
+  /** The writing node is stopping, and the cluster may be. Absent before release 0.5.0. */
+  readonly isEnding?: boolean;
   /** The cluster's `--restore-from`, if that is another location. */
   readonly origin: string | null;
   /** The clusters that this one descends from by restores, latest first. */

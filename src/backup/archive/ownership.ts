@@ -136,6 +136,7 @@ export class Ownership {
         ...held.claim,
         heartbeat,
         isReleased: releases,
+        isEnding: this.#node.lifecycle.isEnding,
         tail: this.tail,
         headAges: this.#retention.headAges,
       };
@@ -181,6 +182,7 @@ export class Ownership {
       writer: writerAfter(writers, this.#term),
       heartbeat: 0,
       isReleased: false,
+      isEnding: this.#node.lifecycle.isEnding,
       origin: view.claim?.cluster === cluster ? view.claim.origin : this.#lineage(view).origin,
       ancestors: ancestorsOf(control.map),
       tail: this.#inheritedTail(view),

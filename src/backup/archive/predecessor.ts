@@ -4,7 +4,7 @@ import { markOf, viewLocation } from "./claims.ts";
 import { LEASE_MS } from "./succession.ts";
 
 const POLL_MS = 500;
-/** An owner that is stopping writes its last objects within this time. One that writes later is running. */
+/** An owner that is stopping says so in its claim within this time. */
 const STOPPING_MS = 2_500;
 
 export function locationName(location: string): string {
@@ -29,11 +29,10 @@ export async function hasEndedSince(
   for (let watchedMs = 0; ; watchedMs += POLL_MS) {
     const view = await viewLocation(store, "recent");
     const present = await markOf(store, view);
-    if (present === mark) return false;
-    if (view.claim?.isReleased === true) return true;
+    const { isReleased = false, isEnding = false } = view.claim ?? {};
     if (present !== last.mark) last = { mark: present, atMs: watchedMs };
-    if (last.atMs >= STOPPING_MS) return false;
-    if (watchedMs - last.atMs >= LEASE_MS) return true;
+    if (isReleased || watchedMs - last.atMs >= LEASE_MS) return present !== mark;
+    if (!isEnding && (present === mark || last.atMs >= STOPPING_MS)) return false;
     await pause(POLL_MS);
   }
 }

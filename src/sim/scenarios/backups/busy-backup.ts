@@ -13,12 +13,13 @@ import type { Scenario } from "../scenario.ts";
 import { ScenarioOver, type ScenarioWorld } from "../scenario-world.ts";
 
 const KEYS = ["page:0", "page:1", "page:2", "page:3"];
+const USER = "former";
 const VALUE_BYTES = 8_192;
 const WRITE_EVERY_MS = 200;
 const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
 const LIMIT_MS = 60_000;
 /** With a bucket that takes a quarter of the changes. */
-const AGE_MS_MAX = 28_000;
+const AGE_MS_MAX = 18_000;
 /** A restore of the latest state replays the writes of this long at most. */
 const REPLAYED_MS_MAX = 9_000;
 
@@ -115,7 +116,7 @@ class BusyRun {
   async overload(): Promise<void> {
     const world = this.#world;
     this.#bucket.uploadBytesPerMs = CHANGED_BYTES_PER_MS / 4;
-    for (const untilMs = world.nowMs + 40_000; world.nowMs < untilMs; await world.pass(250)) {
+    for (const untilMs = world.nowMs + 30_000; world.nowMs < untilMs; await world.pass(250)) {
       const { ageMs } = this.#writer.node.automaticBackups;
       world.measure("ms of age with a slow bucket", ageMs);
       world.demand(
@@ -141,12 +142,16 @@ class BusyRun {
     const { fleet } = world;
     const sinceMs = this.#wallMs;
     const isGraceful = world.pick([true, false]);
+    await this.#setUser("on nopass");
+    await world.pass(1_500);
     this.#bucket.downloadDelayMs = 5_000;
     const { node } = fleet.boot(fleet.addMachine(), [], options);
     await world.until("the replacement restores", LIMIT_MS, () =>
       isRestoring(node.control.map) ? null : "no",
     );
-    await world.pass(3_500);
+    await world.pass(1_500);
+    await this.#setUser(null);
+    await world.pass(2_000);
     const storedAtMs = isGraceful
       ? Number.POSITIVE_INFINITY
       : this.#wallMs - this.#writer.node.automaticBackups.ageMs;
@@ -159,6 +164,10 @@ class BusyRun {
       );
     else for (const life of this.#lives) world.lose(life);
     await world.until("the replacement serves", LIMIT_MS, () => node.notReadyReason());
+    world.demand(
+      node.control.map?.shared?.user.has(USER) === false,
+      "a user that was deleted during the restore stays deleted",
+    );
     const { cache } = memberProgram(fleet.lives[0] as FleetLife);
     const reads = Promise.all(KEYS.map((key) => cache.consistentGet(key)));
     await world.settled(reads, "the replacement answers", LIMIT_MS);
@@ -187,6 +196,15 @@ class BusyRun {
   get #writer(): FleetLife {
     const running = this.#lives.filter(({ process }) => process.running);
     return (running.find(({ node }) => node.groups.get(SYSTEM_GROUP)?.isLeader) ?? running[0]) as FleetLife;
+  }
+
+  async #setUser(value: string | null): Promise<void> {
+    const changed = this.#writer.node.control.settings.change(
+      () => [{ kind: "user", name: USER, value }],
+      LIMIT_MS,
+    );
+    await this.#world.settled(changed, "a user is changed", LIMIT_MS);
+    await changed;
   }
 
   async #checkTimes(sinceMs: number): Promise<void> {

@@ -32,7 +32,12 @@ export { CremaError, type CremaErrorCode } from "./base/errors.ts";
 export type { WatchChange } from "./changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 export type { GivenClientOptions } from "./client/client-options.ts";
-export type { RejoinedEvent } from "./client/rejoining-client.ts";
+export type {
+  ClientEvents,
+  ConnectedEvent,
+  DisconnectedEvent,
+  RejoinedEvent,
+} from "./client/rejoining-client.ts";
 export type { SeedProvider, SeedRequest } from "./cluster/seeds/seed-provider.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
 export type {

@@ -193,7 +193,9 @@ export abstract class CremaCache {
    * Fails with CREMA_WATCH_LAGGED rather than miss a change.
    */
   watch(prefix: string, options?: WatchOptions): Watch {
-    return this.#source().watches.watch(prefix, options);
+    const { cache, watches } = this.#source();
+    const open = (): Watch => watches.watch(prefix, options);
+    return cache.connecting?.defer(options?.signal, open) ?? open();
   }
 
   /**
@@ -202,7 +204,9 @@ export abstract class CremaCache {
    * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
    */
   changes(options?: ChangeOptions): ChangeFeed {
-    return this.#source().changes.feed(options, () => this.#source().changes);
+    const { cache, changes } = this.#source();
+    const open = (): ChangeFeed => changes.feed(options, () => this.#source().changes);
+    return cache.connecting?.deferFeed(options?.signal, open) ?? open();
   }
 
   /**
@@ -212,6 +216,8 @@ export abstract class CremaCache {
   async position(options: CallOptions = {}): Promise<string> {
     checkOptions(options, CALL_OPTIONS);
     const { changes, cache } = this.#source();
+    if (cache.connecting !== null)
+      return cache.connecting.run(options, (timeoutMs) => this.position({ ...options, timeoutMs }));
     return changes.position({
       ...options,
       timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,

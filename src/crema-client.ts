@@ -6,7 +6,7 @@
 import type { CacheValue } from "./api/cache-values.ts";
 import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { GivenClientOptions } from "./client/client-options.ts";
-import type { RejoinedEvent, RejoiningClient } from "./client/rejoining-client.ts";
+import type { ClientEvents, RejoiningClient } from "./client/rejoining-client.ts";
 import { CremaCache } from "./crema-cache.ts";
 import type { EventualKeyspace } from "./eventual-api/eventual-keyspace.ts";
 import type { Keyspaces } from "./eventual-api/keyspaces.ts";
@@ -39,14 +39,29 @@ export class CremaClient extends CremaCache {
   }
 
   /**
-   * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches and subscriptions have ended, and
-   * versions that it returned earlier are meaningless. Returns a function that removes `listener`.
+   * Returns a client at once, also while the cluster is down. The client keeps trying to connect until it is closed, and emits
+   * `connected` and `disconnected`. Until it has connected, a call waits for up to its timeout, and then rejects with CREMA_UNREACHABLE.
+   *
+   * Rejects with `TypeError` or `RangeError` for invalid options, and with CREMA_ABORTED, CREMA_SECRET_INVALID or
+   * CREMA_CERTIFICATE_INVALID.
    */
-  on(type: "rejoined", listener: (event: RejoinedEvent) => void): () => void {
-    if (type !== "rejoined")
-      throw new TypeError(`unknown client event '${type}': only 'rejoined' is supported`);
-    if (typeof listener !== "function") throw new TypeError("a listener must be a function");
-    return this.#client.onRejoined(listener);
+  static async create(options: GivenClientOptions): Promise<CremaClient> {
+    const { createClient } = await import("./run/open-client.ts");
+    return new CremaClient(await createClient(options));
+  }
+
+  /** Whether a member with data responded when the client last asked. It does not say whether every shard has a majority. */
+  get isConnected(): boolean {
+    return this.#client.isConnected;
+  }
+
+  /**
+   * Adds a listener, and returns a function that removes it. `connected` and `disconnected` report changes of {@link isConnected}.
+   * `rejoined`: the cluster was replaced by a new one, and the client now uses that. Its locks are lost, its watches and subscriptions have ended, and
+   * versions that it returned earlier are meaningless.
+   */
+  on<Type extends keyof ClientEvents>(type: Type, listener: (event: ClientEvents[Type]) => void): () => void {
+    return this.#client.on(type, listener);
   }
 
   /**
@@ -54,7 +69,7 @@ export class CremaClient extends CremaCache {
    * CREMA_NOT_READY before cluster version 4.
    */
   publish(channel: string, message: CacheValue): Promise<number> {
-    return this.#client.current.messageApi.publish(channel, message);
+    return this.#client.publish(channel, message);
   }
 
   /**
@@ -62,7 +77,7 @@ export class CremaClient extends CremaCache {
    * messages that were published in between. Iteration fails with CREMA_NOT_ALLOWED if the user may not subscribe.
    */
   subscribe(channels: string | readonly string[], options: SubscribeOptions = {}): Subscription {
-    return this.#client.current.messageApi.subscribe(channels, options);
+    return this.#client.subscribe(channels, options);
   }
 
   /**

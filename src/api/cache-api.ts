@@ -18,6 +18,7 @@ import {
   TRANSACTION_OPTIONS,
   type TransactionOptions,
 } from "../contracts/call-options.ts";
+import type { Connecting } from "../contracts/connecting.ts";
 import { askEveryShard } from "../contracts/every-shard.ts";
 import { faultError, promisedReply, promisedResult } from "../contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../contracts/request-api.ts";
@@ -84,13 +85,15 @@ export class CacheApi {
   /** Of a call that names none. */
   readonly requestTimeoutMs: number;
   readonly defaultTtlMs: number;
+  /** Set while a client has never reached its cluster. Calls wait through it. */
+  connecting: Connecting | null = null;
 
   constructor(
     shardApi: EmbeddedApi,
     defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
   ) {
     this.#shardApi = shardApi;
-    this.collections = new CollectionCommands(shardApi, defaults.requestTimeoutMs);
+    this.collections = new CollectionCommands(shardApi, defaults.requestTimeoutMs, () => this.connecting);
     this.requestTimeoutMs = defaults.requestTimeoutMs;
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
@@ -268,6 +271,10 @@ export class CacheApi {
     options: TransactionOptions,
   ): Promise<ResultsOf<Operations> | null> {
     const timeoutMs = this.#timeoutMs(options, TRANSACTION_OPTIONS);
+    if (this.connecting !== null)
+      return this.connecting.run(options, (leftMs) =>
+        this.transactionWith(operations, further, { ...options, timeoutMs: leftMs }),
+      );
     const steps = operations.map((operation) =>
       stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
     );
@@ -307,6 +314,8 @@ export class CacheApi {
 
   /** Removes every key of the cluster but those in other databases of Redis clients than 0, shard by shard (not atomic over shards). Answers how many there were. */
   async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.clear({ ...options, timeoutMs }));
     const command = clearing(this.#shardApi, 0);
     const removed = await allWrites(
       this.#shardApi.shardMap.ids.map((shard) =>
@@ -321,6 +330,8 @@ export class CacheApi {
 
   /** Keys of the whole cluster, in database 0. */
   async entryCount(options: CallOptions = NO_OPTIONS): Promise<number> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.entryCount({ ...options, timeoutMs }));
     const counts = await this.#everyShard(
       (shard, sink) =>
         this.#shardApi.read(shard, { type: "count" }, "linearizable", this.#timeoutMs(options), sink),
@@ -330,6 +341,8 @@ export class CacheApi {
   }
 
   async stats(options: CallOptions = NO_OPTIONS): Promise<CacheStats> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.stats({ ...options, timeoutMs }));
     const replies = await this.#everyShard(
       (shard, sink) =>
         this.#shardApi.read(shard, { type: "stats" }, "linearizable", this.#timeoutMs(options), sink),
@@ -365,6 +378,10 @@ export class CacheApi {
     resultOf: (reply: Reply) => Result,
     known: object = CALL_OPTIONS,
   ): Promise<Result> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) =>
+        this.#write(key, command, { ...options, timeoutMs }, resultOf, known),
+      );
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options, known);
     return promisedResult(
@@ -387,6 +404,10 @@ export class CacheApi {
   }
 
   #read(key: string, query: Query, consistency: Consistency, options: CallOptions): Promise<Reply> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) =>
+        this.#read(key, query, consistency, { ...options, timeoutMs }),
+      );
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options);
     return promisedReply(
@@ -402,6 +423,7 @@ export class CacheApi {
 
   /** What this node's replica answers, if it has one: there is nothing to wait for, and nothing that a signal could abort. */
   #peek(key: string): Reply | undefined {
+    if (this.connecting !== null) return undefined;
     const binaryKey = binaryFromText(key);
     const shard = this.#shardOf(binaryKey);
     const reply = this.#shardApi.readHere(shard, { type: "get", key: binaryKey });

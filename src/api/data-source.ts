@@ -21,7 +21,7 @@ export interface DataSource {
 
 /** What keeping values near needs. */
 export interface WatchedSource {
-  readonly cache: Pick<CacheApi, "lookUp" | "lookUpHere" | "writeListeners">;
+  readonly cache: Pick<CacheApi, "connecting" | "lookUp" | "lookUpHere" | "writeListeners">;
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   readonly router: Pick<RequestApi, "read" | "shardMap" | "shardOf">;
   readonly watches: Pick<Watches, "flowTo">;

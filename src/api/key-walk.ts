@@ -28,7 +28,8 @@ function globOf(prefix: string): string {
   return `${binaryFromText(prefix).replaceAll(/[\\*?[\]]/g, "\\$&")}*`;
 }
 
-async function* keysMatching({ router }: DataSource, pattern: string): AsyncGenerator<string, void> {
+async function* keysMatching({ cache, router }: DataSource, pattern: string): AsyncGenerator<string, void> {
+  if (cache.connecting !== null) await cache.connecting.run({}, () => {});
   let map = router.shardMap;
   let position = 0;
   for (let shard: ShardId | null = map.first; shard !== null; ) {

@@ -67,9 +67,11 @@ export class RateLimit {
    */
   async take(count = 1, options: CallOptions = {}): Promise<RateLimitResult> {
     const { limit, perMs, algorithm, burst } = this.#limit;
-    const { router } = this.#source();
+    const { cache, router } = this.#source();
     checkNumber("count", count);
     if (count > burst) throw new RangeError(`the rate limit '${this.name}' can never allow ${count} at once`);
+    if (cache.connecting !== null)
+      return cache.connecting.run(options, (timeoutMs) => this.take(count, { ...options, timeoutMs }));
     if (!router.allows(SINCE.rateLimits)) throw needsUpgrade();
     const key = binaryFromText(`rate:${this.name}`);
     const command = {

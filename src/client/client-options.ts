@@ -21,7 +21,7 @@ const SHARED = [
 
 type SharedOptions = Pick<NodeOptions, (typeof SHARED)[number]>;
 
-/** Options of {@link CremaClient.connect}. The inherited ones work as for nodes. @see docs/reference/options.md */
+/** Options of {@link CremaClient.connect} and {@link CremaClient.create}. The inherited ones work as for nodes. @see docs/reference/options.md */
 export interface GivenClientOptions extends Partial<SharedOptions> {
   /**
    * Cluster addresses (`host:port`) of one or more nodes, or providers of them, as in a node's `seeds`. The other nodes
@@ -43,7 +43,7 @@ export interface GivenClientOptions extends Partial<SharedOptions> {
   readonly zone?: string | undefined;
   /** How long `connect` tries to reach a node, in milliseconds. Default 10,000. */
   readonly connectTimeoutMs?: number;
-  /** Aborts `connect`. */
+  /** Aborts `connect`. After `create`, it closes a client that has not connected yet. */
   readonly signal?: AbortSignalLike;
 }
 

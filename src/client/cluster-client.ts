@@ -47,8 +47,9 @@ import { PeerLinks } from "../transport/peer-links.ts";
 import { Rpc } from "../transport/rpc.ts";
 import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-types.ts";
 import type { Identity, Proof } from "../wire/handshake-codec.ts";
-import { MapFollower } from "./map-follower.ts";
+import { isRefusal, MapFollower } from "./map-follower.ts";
 import { RemoteMessages } from "./remote-messages.ts";
+import { WaitingCalls } from "./waiting-calls.ts";
 import { ZoneFinder } from "./zone-finder.ts";
 
 /** Nobody dials a client. */
@@ -102,6 +103,10 @@ export class ClusterClient {
   readonly #resources = new CloseStack();
   /** Called when another cluster has replaced this one. This object cannot use it; see `RejoiningClient`. */
   onSuccessor: (map: ClusterMap, previous: ClusterMap) => void = () => {};
+  /** @see MapFollowerParts.onReachability */
+  onReachability: (error: CremaError | null) => void = () => {};
+  /** Set from {@link connectInBackground} until the first map. */
+  #waiting: WaitingCalls | null = null;
 
   constructor(ports: ClientPorts, settings: ClientSettings) {
     const { clock, random, keyHash } = ports;
@@ -137,8 +142,18 @@ export class ClusterClient {
       nodes: settings.nodes,
       providers: ports.seedProviders ?? [],
       onAnswered: (node, address) => this.#noteLocalMember(ports.streams, node, address),
-      onMap: (map, previous) => this.#follow(map, previous),
+      onMap: (map, previous) => {
+        this.#follow(map, previous);
+        const waiting = this.#waiting;
+        this.#waiting = null;
+        this.cache.connecting = null;
+        waiting?.release();
+      },
       onSuccessor: (map, previous) => this.onSuccessor(map, previous),
+      onReachability: (error) => {
+        if (error !== null) this.#waiting?.attemptFailed(error, isRefusal(error));
+        this.onReachability(error);
+      },
     });
     this.#connections.add(this.#follower);
     this.#namedZone = settings.zone;
@@ -238,6 +253,13 @@ export class ClusterClient {
     return this.#follower.begin(timeoutMs, isAborted);
   }
 
+  /** Keeps trying to connect until the client is closed. Calls wait meanwhile. */
+  connectInBackground(): void {
+    this.#waiting = new WaitingCalls(this.clock, this.cache.requestTimeoutMs);
+    this.cache.connecting = this.#waiting;
+    this.#follower.seek();
+  }
+
   /** Connects with a map that is already known. */
   adopt(map: ClusterMap): void {
     this.#follower.adopt(map);
@@ -273,6 +295,7 @@ export class ClusterClient {
 
   /** Releases locks and sessions while the links are still open. */
   async #signOff(): Promise<void> {
+    this.#waiting?.close();
     await this.router.locks.releaseAll();
     this.#follower.close();
     this.watches.finish();

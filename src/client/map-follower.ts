@@ -3,6 +3,7 @@
  * member that the client speaks to anyway, or at once when something does not fit. Who was named is asked again when no member answers: all of
  * them may have been replaced meanwhile. If a node of another cluster answers instead, the follower looks for a successor of its cluster.
  */
+
 import { type Address, formatAddress } from "../base/address.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
@@ -10,6 +11,7 @@ import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { decodeMap } from "../cluster/cluster-codec.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
+import { holdersIn, isWithoutData } from "../cluster/holders.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { descendsFrom, isLater, timelineOf } from "../cluster/recovery/timeline.ts";
 import { SeedPoller } from "../cluster/seeds/seed-poller.ts";
@@ -28,6 +30,9 @@ const PAUSE_MS = 250;
 /** How often `begin` looks whether a provider has listed an address. */
 const FIRST_LIST_MS = 20;
 const CALL_TIMEOUT_MS = 2_000;
+const NOT_JOINED = "it has not joined a cluster yet";
+/** Addresses that the report of an outage names. */
+const NAMED_MAX = 5;
 /** What trying again cannot mend. */
 const FINAL: ReadonlySet<CremaErrorCode> = new Set([
   "CREMA_PROTOCOL",
@@ -51,6 +56,8 @@ export interface MapFollowerParts {
   readonly onAnswered?: (node: NodeId, address: Address) => void;
   /** The cluster of `previous` is gone, and that of `map` has taken its place. */
   readonly onSuccessor: (map: ClusterMap, previous: ClusterMap) => void;
+  /** A member with data has responded (null), or none does, for the reason `error`. It repeats. */
+  readonly onReachability: (error: CremaError | null) => void;
 }
 
 export class MapFollower {
@@ -66,6 +73,8 @@ export class MapFollower {
   #failingSinceMs = 0;
   /** A node of another cluster was met since the own cluster last answered. */
   #hasMetForeign = false;
+  #isProbing = false;
+  #respondedAtMs = Number.NEGATIVE_INFINITY;
   #closed = false;
 
   constructor(parts: MapFollowerParts) {
@@ -100,7 +109,7 @@ export class MapFollower {
         try {
           await this.#askAddress(address, Math.min(CALL_TIMEOUT_MS, leftMs));
           if (this.#map !== null) break;
-          reasons.set(formatAddress(address), "it has not joined a cluster yet");
+          reasons.set(formatAddress(address), NOT_JOINED);
         } catch (error) {
           if (!(error instanceof CremaError) || FINAL.has(error.code)) throw error;
           reasons.set(formatAddress(address), error.message);
@@ -110,7 +119,15 @@ export class MapFollower {
       if (this.#map === null) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
     this.#poller.setPace("off");
+    this.#report(null);
     this.#later(REFRESH_MS);
+  }
+
+  /** As {@link begin}, but tries until the follower is closed, and reports every failed round. */
+  seek(): void {
+    this.#failingSinceMs = this.#parts.clock.nowMs();
+    this.#poller.setPace("fast");
+    this.#later(0);
   }
 
   /** Something does not fit the map: there may be a newer one. */
@@ -123,6 +140,7 @@ export class MapFollower {
   adopt(map: ClusterMap): void {
     this.#map = map;
     this.#parts.onMap(map, null);
+    this.#report(null);
     this.#later(PAUSE_MS);
   }
 
@@ -142,7 +160,63 @@ export class MapFollower {
   #later(delayMs: number): void {
     if (this.#closed) return;
     this.#timer?.cancel();
-    this.#timer = this.#parts.clock.setTimer(delayMs, () => void this.#refresh());
+    this.#timer = this.#parts.clock.setTimer(
+      delayMs,
+      () => void (this.#map === null ? this.#seekRound() : this.#refresh()),
+    );
+  }
+
+  async #seekRound(): Promise<void> {
+    const failures = new Map<string, CremaError>();
+    for (const address of this.#parts.random.shuffle([...this.#named])) {
+      const error = await failureOf(this.#askAddress(address, CALL_TIMEOUT_MS));
+      if (this.#closed) return;
+      if (this.#map !== null) {
+        this.#failures = 0;
+        this.#poller.setPace("off");
+        this.#later(REFRESH_MS);
+        // A member without data may be all that is left of the cluster.
+        if (this.#map.members.length > holdersIn(this.#map).length) await this.#probeMembers();
+        else this.#report(null);
+        return;
+      }
+      failures.set(formatAddress(address), error ?? new CremaError("CREMA_NOT_READY", NOT_JOINED));
+    }
+    const { isComplete, problems } = this.#poller;
+    if (
+      failures.size === 0 &&
+      !isComplete &&
+      this.#parts.clock.nowMs() - this.#failingSinceMs < CALL_TIMEOUT_MS
+    ) {
+      this.#later(FIRST_LIST_MS);
+      return;
+    }
+    this.#report(outage(failures, problems));
+    this.#later(PAUSE_MS * Math.min(++this.#failures, 8));
+  }
+
+  /** Failed fetches may all have gone to dead members, so an outage is reported only after many were asked at once. */
+  async #probeMembers(): Promise<void> {
+    const { calls, clock, random } = this.#parts;
+    const beganMs = clock.nowMs();
+    const members = random.shuffle([...holdersIn(this.#map)]).slice(0, PROBED_MEMBERS_MAX);
+    const failures = new Map<string, CremaError>();
+    const probes = members.map(async ({ nodeId, address }) => {
+      const error = await failureOf(
+        calls.call(nodeId, METHOD_FETCH, this.#known, { timeoutMs: CALL_TIMEOUT_MS }),
+      );
+      if (error === null) this.#report(null);
+      else failures.set(formatAddress(address), error);
+    });
+    this.#isProbing = true;
+    await Promise.all(probes);
+    this.#isProbing = false;
+    if (failures.size === members.length && this.#respondedAtMs < beganMs) this.#report(outage(failures, []));
+  }
+
+  #report(error: CremaError | null): void {
+    if (error === null) this.#respondedAtMs = this.#parts.clock.nowMs();
+    if (!this.#closed) this.#parts.onReachability(error);
   }
 
   async #refresh(): Promise<void> {
@@ -152,8 +226,10 @@ export class MapFollower {
     if (await succeeds(this.#askSomebody())) {
       this.#failures = 0;
       this.#hasMetForeign = false;
+      this.#report(null);
     } else {
       this.#failures++;
+      if (this.#failures > 1 && !this.#isProbing && !this.#closed) void this.#probeMembers();
       if (this.#hasMetForeign) await succeeds(this.#seekSuccessor());
     }
     // A single failure is usually a single member.
@@ -188,18 +264,21 @@ export class MapFollower {
   async #askSomebody(): Promise<void> {
     const { links, calls, random } = this.#parts;
     const nodes = this.#named;
-    const members = this.#map?.members ?? [];
+    const members = holdersIn(this.#map);
     const spokenTo = members.filter(({ nodeId }) => links.isUp(nodeId));
     const asked = spokenTo.length > 0 && this.#failures < 2 ? spokenTo : members;
     const member = asked[random.nextBelow(Math.max(1, asked.length))];
     const named = nodes[random.nextBelow(Math.max(1, nodes.length))];
-    if (named !== undefined && (member === undefined || this.#failures % 2 === 1))
-      await this.#askAddress(named, CALL_TIMEOUT_MS);
-    else if (member !== undefined)
+    if (named !== undefined && (member === undefined || this.#failures % 2 === 1)) {
+      const responder = await this.#askAddress(named, CALL_TIMEOUT_MS);
+      if (isWithoutData(this.#map, responder))
+        throw new CremaError("CREMA_UNREACHABLE", "only a member without data has responded");
+    } else if (member !== undefined)
       this.#take(await calls.call(member.nodeId, METHOD_FETCH, this.#known, { timeoutMs: CALL_TIMEOUT_MS }));
   }
 
-  async #askAddress(address: Address, timeoutMs: number): Promise<void> {
+  /** Resolves with the node that has responded. */
+  async #askAddress(address: Address, timeoutMs: number): Promise<NodeId> {
     const options = { timeoutMs };
     const { value, speaks, remote } = await this.#parts.calls.callAddress(
       address,
@@ -216,6 +295,7 @@ export class MapFollower {
       );
     this.#parts.onAnswered?.(remote.node, address);
     this.#take(value);
+    return remote.node;
   }
 
   get #named(): readonly Address[] {
@@ -246,13 +326,37 @@ export class MapFollower {
 
 /** Whether `work` ends without a `CremaError`. */
 async function succeeds(work: Promise<void>): Promise<boolean> {
+  return (await failureOf(work)) === null;
+}
+
+async function failureOf(work: Promise<unknown>): Promise<CremaError | null> {
   try {
     await work;
-    return true;
+    return null;
   } catch (error) {
     if (!(error instanceof CremaError)) throw error;
-    return false;
+    return error;
   }
+}
+
+/** Whether the nodes refuse the client, so that waiting for them does not help. */
+export function isRefusal({ code }: CremaError): boolean {
+  return FINAL.has(code);
+}
+
+/** A refusal among `failures`, which are by address, says more than the silence of the others. */
+function outage(failures: ReadonlyMap<string, CremaError>, problems: readonly string[]): CremaError {
+  const named = [...failures].slice(0, NAMED_MAX).map(([address, { message }]) => `${address}: ${message}`);
+  const reasons = [...named, ...problems].join("; ") || "the seed providers list no node";
+  // A node that rejects the secret ends the TLS handshake, which the transport reports like any failure to connect.
+  const mistrust = [...failures.values()].find(({ message }) =>
+    /: (it has a different secret|its certificate is not trusted)/.test(message),
+  );
+  return (
+    [...failures.values()].find(isRefusal) ??
+    (mistrust && new CremaError("CREMA_SECRET_MISMATCH", mistrust.message, { cause: mistrust })) ??
+    new CremaError("CREMA_UNREACHABLE", `no member of the cluster responds. ${reasons}`, { retryable: true })
+  );
 }
 
 function tooOld(who: string): CremaError {

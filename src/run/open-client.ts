@@ -4,6 +4,7 @@
 
 import { randomBytes } from "node:crypto";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
+import { CremaError } from "../base/errors.ts";
 import { Random } from "../base/random.ts";
 import {
   type ClientOptions,
@@ -26,6 +27,18 @@ export async function openClient(given: GivenClientOptions): Promise<RejoiningCl
     const ports = await openClientPorts(given.nodes, options, onFailure.add(new CloseStack()));
     const client = onFailure.add(new RejoiningClient(ports, options));
     await client.current.connect(options.connectTimeoutMs, () => given.signal?.aborted === true);
+    return client;
+  });
+}
+
+/** Resolves without waiting for the cluster. */
+export async function createClient(given: GivenClientOptions): Promise<RejoiningClient> {
+  const options = resolveClientOptions(given);
+  return openOrClose(async (onFailure) => {
+    const ports = await openClientPorts(given.nodes, options, onFailure.add(new CloseStack()));
+    if (given.signal?.aborted === true) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
+    const client = onFailure.add(new RejoiningClient(ports, options));
+    client.connectInBackground(given.signal);
     return client;
   });
 }

@@ -179,7 +179,7 @@ describe("crema-node settings", () => {
     ["--shards 0", "--shards: '0' is not an integer 1 .. 4096, or auto"],
     ["--shards 1.5", "--shards: '1.5' is not an integer 1 .. 4096, or auto"],
     ["--replication-factor 8", "--replication-factor: '8' is not an integer 1 .. 7"],
-    ["--weight 0", "--weight: '0' is not a number 0.1 .. 100"],
+    ["--weight 0.05", "--weight: '0.05' is neither 0 nor a number 0.1 .. 100"],
     ["--drain-timeout soon", "--drain-timeout: 'soon' is not a duration 0 .. 1h, like 250ms, 25s or 10m"],
     [
       "--max-memory 512",

@@ -36,7 +36,7 @@ async function opened(named) {
   );
   await cluster.settle(client.current.connect(5_000));
   const events = [];
-  client.onRejoined((event) => events.push(event));
+  client.on("rejoined", (event) => events.push(event));
   const cache = new Cache(client);
   await cluster.settle(cache.put("users:a", "old"));
   return { cluster, client, cache, events, hasRejoined: () => events.length > 0 };

@@ -1,8 +1,10 @@
 /**
  * A client and two real nodes that share a secret, over sockets.
  */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
-import { CremaClient, type GivenClientOptions } from "../../src/client-index.ts";
+import { CremaClient, type DisconnectedEvent, type GivenClientOptions } from "../../src/client-index.ts";
 import { newKey, SecretFile } from "../support/secret-file.ts";
 import { TestCluster } from "./harness.ts";
 
@@ -27,6 +29,12 @@ it("works with the secret of the cluster only, and outlives the node that it was
     },
   );
 
+  const refused = await CremaClient.create({ nodes, secret: newKey() });
+  onTestFinished(() => refused.close());
+  const { error } = await new Promise<DisconnectedEvent>((resolve) => refused.on("disconnected", resolve));
+  expect(error).toMatchObject({ code: "CREMA_SECRET_MISMATCH" });
+  await expect(refused.get("key", { timeoutMs: 60_000 })).rejects.toMatchObject({ code: error.code });
+
   const client = await connect({ nodes, secretFile: secret.path });
   for (let n = 0; n < 20; n++) await client.put(`key:${n}`, String(n));
   await first.kill();
@@ -34,6 +42,19 @@ it("works with the secret of the cluster only, and outlives the node that it was
 
   const other = await connect({ nodes: [second.ready.cluster], secretFile: secret.path });
   expect(await other.consistentGet("key:7")).toBe("107");
+});
+
+it("lets its process end after close(), although it has never connected", async () => {
+  const program = `
+    import { CremaClient } from "crema-node/client";
+    const client = await CremaClient.create({ nodes: ["127.0.0.1:1"] });
+    const put = client.put("key", "value", { timeoutMs: 3_600_000 }).catch(({ code }) => code);
+    client.elect("scheduler");
+    await new Promise((resolve) => client.on("disconnected", resolve));
+    await client.close();
+    console.log(await put, process.getActiveResourcesInfo().includes("Timeout"));`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
+  expect(stdout).toBe("CREMA_CLOSED false\n");
 });
 
 it("says which option is wrong", async () => {

@@ -26,7 +26,7 @@ describe("member metadata", () => {
     ["a fractional HTTP port", { httpPort: 1.5 }],
     ["a control character in its name", { name: "a\nb" }],
     ["half a surrogate pair in its zone", { zone: "\ud800" }],
-    ["weight 0", { weight: 0 }],
+    ["a negative weight", { weight: -1 }],
     ["weight NaN", { weight: Number.NaN }],
     ["protocol versions out of order", { protocolMin: 2, protocolMax: 1 }],
   ])("with %s is refused", (_what, change) => {

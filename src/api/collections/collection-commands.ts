@@ -8,6 +8,7 @@ import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
 import { SHARD_COMMANDS } from "../../commands/command-table.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
+import type { Connecting } from "../../contracts/connecting.ts";
 import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import { keyError } from "../../replica/request-limits.ts";
@@ -25,8 +26,10 @@ export type { Reply };
 export class CollectionCommands {
   readonly #shardApi: RequestApi;
   readonly #defaultTimeoutMs: number;
+  readonly #connecting: () => Connecting | null;
 
-  constructor(shardApi: RequestApi, defaultTimeoutMs: number) {
+  constructor(shardApi: RequestApi, defaultTimeoutMs: number, connecting: () => Connecting | null) {
+    this.#connecting = connecting;
     this.#shardApi = shardApi;
     this.#defaultTimeoutMs = defaultTimeoutMs;
   }
@@ -37,6 +40,9 @@ export class CollectionCommands {
    */
   async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
     checkOptions(options, CALL_OPTIONS);
+    const connecting = this.#connecting();
+    if (connecting !== null)
+      return connecting.run(options, (timeoutMs) => this.ask(words, { ...options, timeoutMs }, mayWait));
     const { spec, shard, call } = this.#prepare(words);
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const waitsMs = spec.waits?.forMs(call.args) ?? null;
@@ -53,6 +59,9 @@ export class CollectionCommands {
     commands: readonly (readonly CacheValue[])[],
     options: CallOptions,
   ): Promise<readonly Reply[]> {
+    const connecting = this.#connecting();
+    if (connecting !== null)
+      return connecting.run(options, (timeoutMs) => this.writeAll(commands, { ...options, timeoutMs }));
     const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
     const steps = commands.map((words) => {
       const { shard, call } = this.#prepare(words);

@@ -126,6 +126,9 @@ export class ComputedValues {
   }
 
   async #look<Value>(call: ComputedCall<Value>, place: Place<Value>): Promise<Look<Value>> {
+    const { connecting } = call.requests.source.cache;
+    const { unreachableAfterMs: timeoutMs, signal } = call.terms;
+    if (connecting !== null) await connecting.run({ timeoutMs, signal }, () => {});
     const near = place.near ? await lookNear(call, place.near, place.name) : null;
     if (near !== null) return near;
     const flight = this.#flights.get(place.key);

@@ -102,6 +102,12 @@ export class Lock {
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
     const ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
     if (!(timeoutMs >= 0)) throw new RangeError(`timeoutMs must be >= 0, got ${timeoutMs}`);
+    const { connecting } = source.cache;
+    // An attempt does not wait for the lock, but waits for the connection like any request.
+    if (connecting !== null)
+      return connecting.run({ timeoutMs: timeoutMs === 0 ? undefined : timeoutMs, signal }, (leftMs) =>
+        Lock.#acquire(source, terms, { ...options, timeoutMs: Math.min(timeoutMs, leftMs) }),
+      );
     const wait = new LockWait(source, terms.name, timeoutMs, signal);
     return wait.settle(
       take(source, terms, ttlMs, wait),

@@ -133,6 +133,7 @@ export class NearCache<Value> {
     const entries = this.#entries;
     if (entries === null) return undefined;
     const source = this.#source();
+    if (source.cache.connecting) return undefined;
     const at = this.#prefix + key;
     const binary = binaryFromText(at);
     const shard = this.#follow(source).shard(source.router.shardOf(binary));
@@ -149,8 +150,12 @@ export class NearCache<Value> {
     const entries = this.#entries ?? (await this.#load());
     const here = options === undefined ? this.lookHere(key) : undefined;
     if (here !== undefined) return here;
-    this.#misses++;
     const source = this.#source();
+    if (source.cache.connecting)
+      return source.cache.connecting.run(options ?? {}, (timeoutMs) =>
+        this.read(key, options && { ...options, timeoutMs }),
+      );
+    this.#misses++;
     const feed = this.#follow(source);
     const at = this.#prefix + key;
     const binary = binaryFromText(at);

@@ -197,6 +197,7 @@ function readValue(data: unknown): FoundingValue {
   if (new Set(identities.map((voter) => voter.nodeId)).size !== identities.length) {
     throw new WireError("duplicate founding voter", 0);
   }
+  if (identities.some(({ weight }) => weight === 0)) throw new WireError("a founding voter has weight 0", 0);
   return {
     clusterId: readClusterId(id),
     founder: readNodeId(founder),

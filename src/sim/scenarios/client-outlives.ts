@@ -35,7 +35,7 @@ export const clientOutlivesCluster: Scenario = {
     const { cache, client } = program;
     await answer(world, program.source.connect(ANSWER_LIMIT_MS));
     const events: RejoinedEvent[] = [];
-    client.onRejoined((event) => events.push(event));
+    client.on("rejoined", (event) => events.push(event));
     const lock = await answer(world, cache.lock("held", { ttlMs: 600_000 }));
     const watch = cache.watch("unwritten:");
     const watched = watch.next().catch((error: unknown) => error);

@@ -9,6 +9,7 @@ const SOMEBODY = "00000000000000aa" as NodeId;
 function memberOf(shardCount: number, leaderless: ReadonlySet<number>) {
   let asked = 0;
   const node = {
+    options: { weight: 1 },
     lifecycle: { isClosed: false, isEnding: false },
     standing: { diskFull: null, isRemoved: false, storeFailure: null },
     splitWatch: { excuses: () => false },

@@ -1,0 +1,92 @@
+/** The calls of a client that was created before it could reach its cluster. None of them has been sent. */
+
+import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { CremaError } from "../base/errors.ts";
+import type { ChangeFeed } from "../contracts/change-feed.ts";
+import type { Connecting, StartedIterator, WaitLimits } from "../contracts/connecting.ts";
+import type { Clock } from "../ports/clock.ts";
+import { overloadError } from "../routing/pending-request.ts";
+import { OUTSTANDING_MAX } from "../routing/router.ts";
+import { DeferredFeed, DeferredIterator } from "./deferred-iterators.ts";
+
+/** The longest timer of Node.js. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
+
+export class WaitingCalls implements Connecting {
+  readonly #clock: Clock;
+  readonly #requestTimeoutMs: number;
+  /** Each ends one wait: with an error, or with null by running its call. */
+  readonly #waiting = new Set<(error: CremaError | null) => void>();
+  #reason = "no node has responded";
+  #refusal: CremaError | null = null;
+  #isClosed = false;
+
+  constructor(clock: Clock, requestTimeoutMs: number) {
+    this.#clock = clock;
+    this.#requestTimeoutMs = requestTimeoutMs;
+  }
+
+  run<Result>(
+    { timeoutMs = this.#requestTimeoutMs, signal }: WaitLimits,
+    call: (timeoutMs: number) => Result | Promise<Result>,
+  ): Promise<Result> {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted === true) throw aborted();
+      if (this.#refusal !== null) throw this.#refusal;
+      if (this.#waiting.size >= OUTSTANDING_MAX) throw overloadError(OUTSTANDING_MAX);
+      const end = (error: CremaError | null): void => {
+        this.#waiting.delete(end);
+        timer?.cancel();
+        signal?.removeEventListener("abort", onAbort);
+        if (error !== null) reject(error);
+        else resolve(new Promise((run) => run(call(Math.max(1, deadlineMs - this.#clock.nowMs())))));
+      };
+      const onAbort = (): void => end(aborted());
+      const onTimeout = (): void =>
+        end(
+          new CremaError("CREMA_UNREACHABLE", `the client has not connected yet: ${this.#reason}`, {
+            retryable: true,
+          }),
+        );
+      const timer = timeoutMs > TIMER_MS_MAX ? null : this.#clock.setTimer(timeoutMs, onTimeout);
+      signal?.addEventListener("abort", onAbort);
+      this.#waiting.add(end);
+    });
+  }
+
+  defer<Item>(signal: AbortSignalLike | undefined, open: () => StartedIterator<Item>): StartedIterator<Item> {
+    return new DeferredIterator(this, signal, open);
+  }
+
+  deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed {
+    return new DeferredFeed(this, signal, open);
+  }
+
+  /** An attempt to connect has failed. `isFinal`: waiting will not help, so calls fail with `error` until the next attempt says otherwise. */
+  attemptFailed(error: CremaError, isFinal: boolean): void {
+    if (this.#isClosed) return;
+    this.#reason = error.message;
+    this.#refusal = isFinal ? error : null;
+    if (isFinal) this.#endAll(error);
+  }
+
+  /** Runs the waiting calls. */
+  release(): void {
+    this.#endAll(null);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#refusal = new CremaError("CREMA_CLOSED", "the client is closed");
+    this.#endAll(this.#refusal);
+  }
+
+  #endAll(error: CremaError | null): void {
+    for (const end of [...this.#waiting]) end(error);
+  }
+}
+
+function aborted(): CremaError {
+  return new CremaError("CREMA_ABORTED", "the call was aborted before the client had connected");
+}

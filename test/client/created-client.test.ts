@@ -37,16 +37,12 @@ test("every kind of call waits for the first connection, and writes keep their o
   const { cluster, client, cache, events } = created();
   await import("lru-cache");
   const near = cache.namespace("users", { near: {} });
-  const iterators = [
-    cache.watch("late"),
-    client.subscribe("news", {}),
-    cache.changes({ prefixes: ["late"] }),
-  ];
+  const iterators = [cache.watch("late"), client.subscribe("news", {}), cache.changes()];
   const election = cache.elect("scheduler");
   const calls = Promise.all([
     cache.put("k", "1"),
     cache.increment("k"),
-    cache.get("k"),
+    cache.consistentGet("k"),
     cache.transaction([{ type: "increment", key: "t" }]),
     cache.list("jobs").push("a"),
     near.get("a"),

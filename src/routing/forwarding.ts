@@ -248,8 +248,9 @@ export class Forwarding {
     const failure = FAILURES[status - 1];
     if (failure === undefined) throw new WireError("unknown response status", reader.offset);
     if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
-    if (request instanceof RequestBatch) request.dropAt(number - request.firstNumber, failure);
-    else request.dropped(failure);
+    if (request instanceof RequestBatch)
+      request.dropAt(number - request.firstNumber, failure, channel.remote.node);
+    else request.dropped(failure, channel.remote.node);
   }
 
   /** Sends one answer, a large one when its turn has come. */

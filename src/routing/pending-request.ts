@@ -5,7 +5,7 @@
 
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import type { ShardId } from "../base/ids.ts";
+import type { NodeId, ShardId } from "../base/ids.ts";
 import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import type { LogOp } from "../shard/log-op.ts";
@@ -39,7 +39,8 @@ export interface RoutedRequest {
 export interface RequestOwner {
   /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
   onReply(request: PendingRequest, reply: Reply, index: number): void;
-  onAttemptFailed(request: PendingRequest, why: AttemptFailure): void;
+  /** `by`: the node that has refused it, if another one has. */
+  onAttemptFailed(request: PendingRequest, why: AttemptFailure, by?: NodeId): void;
 }
 
 export class PendingRequest implements AttemptSink {
@@ -61,6 +62,8 @@ export class PendingRequest implements AttemptSink {
   inFlight = 0;
   /** Attempts after which the command may have been appended somewhere: those in flight and those that ended `unknown`. */
   uncertain = 0;
+  /** Why the leader refused it while another attempt was still in flight. Only the lane sets it. */
+  refusal: AttemptFailure | null = null;
   finished = false;
   /** It keeps its order over a split, and follows its keys. False for a step of a transaction, which fails with CREMA_MISPLACED instead. */
   isOrdered = true;
@@ -146,6 +149,7 @@ export class PendingRequest implements AttemptSink {
   /** An attempt has been handed out in `round` of its lane. */
   beginAttempt(round: number): void {
     this.round = round;
+    this.refusal = null;
     this.inFlight++;
     this.uncertain++;
     this.#sink.onAttempt?.({ session: this.session, sequence: this.sequence });
@@ -156,10 +160,10 @@ export class PendingRequest implements AttemptSink {
     this.#owner.onReply(this, reply, index);
   }
 
-  dropped(why: AttemptFailure): void {
+  dropped(why: AttemptFailure, by?: NodeId): void {
     this.inFlight--;
     if (why !== "unknown") this.uncertain--;
-    this.#owner.onAttemptFailed(this, why);
+    this.#owner.onAttemptFailed(this, why, by);
   }
 }
 

@@ -228,7 +228,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     for (const request of this.localReads.takeLate()) this.#dispatch(request);
     const leader = this.#target;
     if (this.#stalled) this.#tryAgain();
-    else if (this.#pending.size > 0 && leader !== null)
+    else if (this.#pending.size > 0 && leader !== null && !this.replicaReads.holdsOldest)
       this.#search.onSilence(leader, this.#pending.first?.command ?? null, () => this.#askBeside(leader));
   }
 
@@ -269,13 +269,17 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#dispatch(request);
   }
 
-  onAttemptFailed(request: PendingRequest, why: AttemptFailure): void {
+  onAttemptFailed(request: PendingRequest, failure: AttemptFailure, by = this.#node.self): void {
     if (request.finished) return;
+    const why = failure === "not-leader" ? (request.refusal ?? failure) : failure;
     if (why === "too-large") {
       this.#finish(request, null, replySizeError(request.kind === "write"));
       return;
     }
-    if (request.inFlight > 0) return;
+    if (request.inFlight > 0) {
+      if (by === this.#target && failure !== "unknown") request.refusal = failure;
+      return;
+    }
     if (why === "quarantined" && this.#pending.size > 0) {
       const refused = request === this.#opening ? this.unanswered() : [request];
       for (const each of refused)
@@ -412,7 +416,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#batches.dissolve();
     const request = this.#opening ?? this.#pending.first;
     const asked = this.#search.nextReplica(leader);
-    if (request === null || asked === undefined) return;
+    // A request that the leader has refused is judged when its last attempt ends. On slow links further attempts would prevent that.
+    if (request === null || asked === undefined || request.refusal !== null) return;
     // Outside the round, which the replica fences with its first refusal. The oldest request overtakes nothing.
     this.#send(request, asked, { encode: (each, to) => this.encode(each, to) });
     this.#target = leader;

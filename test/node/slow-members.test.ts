@@ -100,3 +100,14 @@ test("a fleet with a member of release 0.4.0 marks no member, and keeps its lead
   ).toEqual([]);
   expect(led(slow)).toBeGreaterThan(0);
 });
+
+test("with round trips of 120 ms, reads are answered and a full shard refuses writes clearly", async () => {
+  const { fleet, machines } = await balancedFleet(3, { shards: 1, maxEntries: 2, evictionPolicy: "none" });
+  for (const key of ["a", "b"]) await fleet.result(machines[0].life.node.cache.put(key, key));
+  for (const { address } of machines) fleet.network.slowDown(address, 30);
+  for (const { life } of machines) {
+    expect(await fleet.result(life.node.cache.consistentGet("a"), 300)).toBe("a");
+    const refused = life.node.cache.put("c", "c").catch((error) => error);
+    expect(await fleet.result(refused, 1_000)).toMatchObject({ code: "CREMA_CAPACITY", ambiguous: false });
+  }
+});

@@ -199,8 +199,8 @@ export class RequestBatch implements BatchSink {
     this.#owner.onBatchedReply(this, this.#sequences[position] as number, sink, reply, index);
   }
 
-  dropAt(position: number, why: AttemptFailure): void {
-    this.#takeRequest(position).dropped(why);
+  dropAt(position: number, why: AttemptFailure, by?: NodeId): void {
+    this.#takeRequest(position).dropped(why, by);
   }
 
   /** Returns a pending request for each request without an outcome, in order. Later outcomes of the attempt go to these. */

@@ -62,6 +62,12 @@ export class ReplicaReads implements ReadSink {
     this.#sendToLeader = sendToLeader;
   }
 
+  /** Whether the oldest request of the lane waits here. The leader has not received it then, and its silence means nothing. */
+  get holdsOldest(): boolean {
+    const oldest = this.#waiting[0];
+    return oldest !== undefined && this.#pending.beginsWith(oldest.batch);
+  }
+
   /** Takes a sealed batch of reads and requests its confirmation. Returns false, with no effect, if it has to be sent to `leader`. */
   take(batch: RequestBatch, leader: NodeId): boolean {
     const { self, shards, version } = this.#node;

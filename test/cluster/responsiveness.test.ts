@@ -42,29 +42,37 @@ test.each([
 describe("the meter", () => {
   const measured = (periods, sample) => {
     const meter = new DelayMeter();
-    meter.endPeriod([idOf(1), idOf(2)]);
+    meter.endPeriod(2_000, [idOf(1), idOf(2)]);
     for (let period = 0; period < periods; period++) {
       sample(meter, period);
-      meter.endPeriod([idOf(1), idOf(2)]);
+      meter.endPeriod(2_000, [idOf(1), idOf(2)]);
     }
-    return meter.delays(HORIZONS.short, HORIZONS.short.occurrences);
+    return meter.present(HORIZONS.short);
   };
 
   test("counts the requests that would have arrived during a stall", () => {
     const found = measured(3, (meter) => {
-      for (let tick = 0; tick < 12; tick++) meter.timerFired(100, 0);
-      meter.timerFired(100, 700);
+      for (let tick = 0; tick < 12; tick++) meter.timerFired(0);
+      meter.timerFired(700);
     });
-    expect(found["event-loop"]).toBe(140);
+    expect(found["event-loop"]).toBe(122.5);
   });
 
   test("ignores a single pause, and one slow peer of two", () => {
     const found = measured(10, (meter, period) => {
-      meter.timerFired(100, period === 5 ? 5_000 : 0);
+      meter.timerFired(period === 9 ? 5_000 : 0);
       meter.pongReceived(idOf(1), 1);
       meter.pongReceived(idOf(2), 400);
     });
-    expect(found).toEqual(delays(0, null, 1));
+    expect(found).toEqual(delays(0, 0, 1));
+  });
+
+  test("ignores delays that have ended, and the odd slow write", () => {
+    const found = measured(10, (meter, period) => {
+      meter.timerFired(period < 5 ? 700 : 0);
+      for (let write = 0; write < 10; write++) meter.writeConfirmed(write === 0 ? 61 : 1);
+    });
+    expect(found).toEqual(delays(0, 7, 0));
   });
 });
 
@@ -75,10 +83,10 @@ test("the hold doubles with each relapse up to ten minutes, and is forgiven afte
     const beganMs = nowMs;
     holdBack.foundSlow("disk", true, nowMs);
     holdBack.foundSlow("disk", true, nowMs);
-    expect(holdBack.stateAt(nowMs + 9_999)).toEqual({ cause: "disk", isRecovering: false });
-    expect(holdBack.stateAt(nowMs + 10_000)).toEqual({ cause: "disk", isRecovering: true });
+    expect(holdBack.stateAt(nowMs + 7_999)).toEqual({ cause: "disk", isRecovering: false });
+    expect(holdBack.stateAt(nowMs + 8_000)).toEqual({ cause: "disk", isRecovering: true });
     while (holdBack.stateAt(nowMs) !== undefined) nowMs += 1_000;
-    return (nowMs - beganMs) / 1_000 - 10;
+    return (nowMs - beganMs) / 1_000 - 8;
   };
   expect(Array.from({ length: 9 }, heldSeconds)).toEqual([5, 10, 20, 40, 80, 160, 320, 600, 600]);
   nowMs += 1_800_000;

@@ -10,6 +10,9 @@ export const HORIZONS = Object.freeze({
 
 export type Horizon = (typeof HORIZONS)[keyof typeof HORIZONS];
 
+/** An idle link is pinged only every other period. */
+const RECENT_PERIODS = 3;
+
 interface Period {
   /** How long a request that arrives at a random moment waits for this source. */
   readonly meanMs: number;
@@ -19,29 +22,37 @@ interface Period {
 export class DelayHistory {
   /** Oldest first; null for a period without samples. */
   readonly #periods: (Period | null)[] = [];
-  #weightedMs = 0;
-  #weight = 0;
+  #count = 0;
+  #sumMs = 0;
+  #sumOfSquares = 0;
   #longestMs = 0;
 
-  /** Adds a sample. One that stands for a stretch of time gives the mean delay in it, and its length as `weight`. */
-  add(delayMs: number, meanMs = delayMs, weight = 1): void {
-    this.#weightedMs += meanMs * weight;
-    this.#weight += weight;
+  add(delayMs: number): void {
+    this.#count++;
+    this.#sumMs += delayMs;
+    this.#sumOfSquares += delayMs ** 2;
     this.#longestMs = Math.max(this.#longestMs, delayMs);
   }
 
-  endPeriod(): void {
-    const meanMs = this.#weightedMs / this.#weight;
-    this.#periods.push(this.#weight > 0 ? { meanMs, longestMs: this.#longestMs } : null);
+  /** A stall yields one sample, but delays all requests that arrive during it, by half of its length on average. */
+  endPeriod(periodMs: number): void {
+    const longestMs = this.#longestMs;
+    const stalledMs = Math.min(longestMs, this.#sumOfSquares / (2 * periodMs));
+    const meanMs = Math.max(this.#sumMs / this.#count, stalledMs);
+    this.#periods.push(this.#count > 0 ? { meanMs, longestMs } : null);
     if (this.#periods.length > HORIZONS.long.periods) this.#periods.shift();
-    this.#weightedMs = 0;
-    this.#weight = 0;
+    this.#count = 0;
+    this.#sumMs = 0;
+    this.#sumOfSquares = 0;
     this.#longestMs = 0;
   }
 
-  /** The delay of the last complete period; 0 if it has no samples. */
-  latestMs({ statistic }: Horizon): number {
-    return this.#periods.at(-1)?.[statistic] ?? 0;
+  /** The delay that recurs within the horizon, as far as it has also occurred just now. */
+  presentMs(horizon: Horizon): number {
+    const recent = this.#periods.slice(-RECENT_PERIODS).map((period) => period?.[horizon.statistic] ?? 0);
+    const recentMs = Math.max(0, ...recent);
+    if (recentMs < horizon.floorMs) return recentMs;
+    return Math.min(recentMs, this.recurringMs(horizon, horizon.occurrences) ?? 0);
   }
 
   /** The delay that was reached in at least `occurrences` periods of the horizon; null if fewer have samples. */

@@ -8,14 +8,12 @@ export class DelayMeter {
   readonly #disk = new DelayHistory();
   #links = new Map<NodeId, DelayHistory>();
 
-  /** A timer of `intervalMs` has fired `lateMs` late. The mean includes the timers that would have been due meanwhile. */
-  timerFired(intervalMs: number, lateMs: number): void {
-    this.#eventLoop.add(lateMs, lateMs / 2, intervalMs + lateMs);
+  timerFired(lateMs: number): void {
+    this.#eventLoop.add(lateMs);
   }
 
-  /** Writes are timed one after the other, so a slow one stands for more requests than a fast one. */
   writeConfirmed(tookMs: number): void {
-    this.#disk.add(tookMs, tookMs, tookMs);
+    this.#disk.add(tookMs);
   }
 
   pongReceived(peer: NodeId, roundTripMs: number): void {
@@ -23,26 +21,27 @@ export class DelayMeter {
   }
 
   /** Ends a period. From now on the links to `peers` are measured. */
-  endPeriod(peers: readonly NodeId[]): void {
+  endPeriod(periodMs: number, peers: readonly NodeId[]): void {
     this.#links = new Map(peers.map((peer) => [peer, this.#links.get(peer) ?? new DelayHistory()]));
-    for (const history of [this.#eventLoop, this.#disk, ...this.#links.values()]) history.endPeriod();
+    for (const history of [this.#eventLoop, this.#disk, ...this.#links.values()]) history.endPeriod(periodMs);
   }
 
-  /** Whether the last period had a delay that may make this node slow. */
-  hasNewDelay(horizon: Horizon): boolean {
-    const histories = [this.#eventLoop, this.#disk, ...this.#links.values()];
-    return histories.some((history) => history.latestMs(horizon) >= horizon.floorMs);
+  /** The delays by which this node judges itself. */
+  present(horizon: Horizon): Delays {
+    return this.#delays((history) => history.presentMs(horizon));
   }
 
-  /**
-   * The delays that occurred in at least `occurrences` periods. A leader needs only its nearest majority, so the link delay is the
-   * lower median over the peers: one slow peer does not raise it.
-   */
-  delays(horizon: Horizon, occurrences: number): Delays {
-    const links = [...this.#links.values()].map((link) => link.recurringMs(horizon, occurrences));
+  /** The delays that occurred in at least `occurrences` periods. */
+  recurring(horizon: Horizon, occurrences: number): Delays {
+    return this.#delays((history) => history.recurringMs(horizon, occurrences));
+  }
+
+  /** A leader needs only its nearest majority, so the link delay is the lower median over the peers: one slow peer does not raise it. */
+  #delays(read: (history: DelayHistory) => number | null): Delays {
+    const links = [...this.#links.values()].map(read);
     return {
-      "event-loop": this.#eventLoop.recurringMs(horizon, occurrences),
-      disk: this.#disk.recurringMs(horizon, occurrences),
+      "event-loop": read(this.#eventLoop),
+      disk: read(this.#disk),
       link: links.every((link) => link === null) ? null : lowerMedian(links.map((link) => link ?? 0)),
     };
   }

@@ -1,8 +1,8 @@
 /** How long a member stays without leaderships after it was found slow. The time doubles whenever it is slow again after leading. */
 import type { SlowCause, Slowness } from "../cluster-map.ts";
 
-/** A member counts as slow for this long after the last verdict. */
-const SLOW_MS = 10_000;
+/** A member counts as slow for this long after the last verdict, which comes two seconds after its last slow one. */
+const SLOW_MS = 8_000;
 const HOLD_MIN_MS = 5_000;
 const HOLD_MAX_MS = 600_000;
 /** After leading this long without a relapse, the next hold is the shortest again. */

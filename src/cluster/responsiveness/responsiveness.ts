@@ -46,21 +46,22 @@ export class Responsiveness {
   #reason = "";
   #tickedAtMs: number | null = null;
   #pingedAtMs = 0;
-  #periodBeganMs = 0;
+  #periodBeganMs: number;
 
   constructor(deps: ResponsivenessDeps) {
     this.#deps = deps;
     this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
+    this.#periodBeganMs = this.#warmAtMs;
     // One occurrence fewer than the caller uses: when all become slow together, the first to notice must not stand out.
     deps.calls.handle(METHOD, (params) => {
       const horizon = params === "long" ? HORIZONS.long : HORIZONS.short;
-      return this.meter.delays(horizon, horizon.occurrences - 1);
+      return this.meter.recurring(horizon, horizon.occurrences - 1);
     });
   }
 
-  /** The delays by which this node is judged now. */
+  /** For metrics. */
   get delays(): Delays {
-    return this.meter.delays(HORIZONS.short, HORIZONS.short.occurrences);
+    return this.meter.recurring(HORIZONS.short, HORIZONS.short.occurrences);
   }
 
   /** To be called by a timer of `intervalMs`. */
@@ -70,24 +71,25 @@ export class Responsiveness {
     const previousMs = this.#tickedAtMs;
     this.#tickedAtMs = nowMs;
     if (previousMs === null || nowMs < this.#warmAtMs || !version.allows(SINCE.slowMembers)) return;
-    this.meter.timerFired(intervalMs, Math.max(0, nowMs - previousMs - intervalMs));
+    this.meter.timerFired(Math.max(0, nowMs - previousMs - intervalMs));
     if (nowMs - this.#pingedAtMs >= PING_INTERVAL_MS) {
       this.#pingedAtMs = nowMs;
       // The links of sleeping groups are pinged anyway, because they are idle.
       for (const peer of groups.coReplicas("awake")) if (links.isUp(peer)) links.ask(peer);
     }
-    if (nowMs - this.#periodBeganMs < PERIOD_MS) return;
+    const periodMs = nowMs - this.#periodBeganMs;
+    if (periodMs < PERIOD_MS) return;
     this.#periodBeganMs = nowMs;
     const peers = groups.coReplicas();
-    this.meter.endPeriod(peers);
+    this.meter.endPeriod(periodMs, peers);
     for (const name of ["short", "long"] as const) this.#compare(name, peers).catch(this.#deps.onError);
     this.#publish();
   }
 
   async #compare(name: keyof typeof HORIZONS, peers: readonly NodeId[]): Promise<void> {
     const horizon = HORIZONS[name];
-    if (this.#comparing.has(horizon) || !this.meter.hasNewDelay(horizon)) return;
-    const own = this.meter.delays(horizon, horizon.occurrences);
+    if (this.#comparing.has(horizon)) return;
+    const own = this.meter.present(horizon);
     if (SLOW_CAUSES.every((cause) => (own[cause] ?? 0) < horizon.floorMs)) return;
     this.#comparing.add(horizon);
     const asked = peers.filter((peer) => this.#deps.links.isUp(peer)).slice(0, PEERS_ASKED_MAX);

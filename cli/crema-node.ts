@@ -2,10 +2,9 @@
 /**
  * The server: one node of a crema cluster, in one process or as the parent of workers. `crema-node --help` tells the rest.
  */
-import { configText } from "./daemon/config-output.ts";
 import { resolveDaemonSettings } from "./daemon/settings.ts";
 import { lastWords } from "./last-words.ts";
-import { escapeLines, escapeOutput } from "./terminal/escaping.ts";
+import { escapeOutput } from "./terminal/escaping.ts";
 import { UsageError } from "./usage-error.ts";
 import { planWorkers } from "./workers/worker-plan.ts";
 
@@ -16,7 +15,7 @@ try {
     environment: process.env,
     onTerminal: process.stdout.isTTY === true,
   });
-  if (settings.printFormat !== null) process.stdout.write(escapeLines(configText(settings)));
+  if (settings.printFormat !== null) (await import("./daemon/print-config.ts")).printConfig(settings);
   else {
     const plan = await planWorkers(settings);
     // Each loads only what it runs: the parent needs no node.

@@ -15,7 +15,12 @@ const ADVICE: readonly (readonly [message: RegExp, advice: string])[] = [
 /** The top-level fields of `text`. Throws an `Error` that names line, column and cause. */
 export function readTomlFields(text: string): readonly ConfigField[] {
   const lines = text.split("\n");
-  return Object.entries(parse(text)).map(([name, value]) => ({ name, value, line: lineOf(name, lines) }));
+  return Object.entries(parse(text)).map(([name, value]) => {
+    const line = lineOf(name, lines);
+    // A date or time is passed on as it was written, since the parser turns an impossible day into another.
+    const written = value instanceof Date ? /=\s*([^#]*)/.exec(lines[(line ?? 0) - 1] ?? "")?.[1] : undefined;
+    return { name, value: written?.trim() ?? value, line };
+  });
 }
 
 export function tomlText(fields: Readonly<Record<string, unknown>>): string {

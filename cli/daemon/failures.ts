@@ -1,5 +1,6 @@
 /** How a process of `crema-node` ends when it cannot go on. */
 import { CremaError, type CremaErrorCode } from "../../src/base/errors.ts";
+import { UnusableSetting } from "../../src/config/unusable-setting.ts";
 import type { Logger } from "./log.ts";
 
 /** Another start with the same settings ends the same way. */
@@ -27,7 +28,9 @@ export function exitOnFailures(log: Logger): (error: CremaError) => never {
 export function startFailed(log: Logger, error: unknown): never {
   const reason = error instanceof Error ? error.message : String(error);
   log.fatal(errorFields(error), `crema-node cannot start: ${reason}`);
-  process.exit(error instanceof CremaError && SETTINGS_AT_FAULT.has(error.code) ? 2 : 1);
+  const isSetting =
+    error instanceof UnusableSetting || (error instanceof CremaError && SETTINGS_AT_FAULT.has(error.code));
+  process.exit(isSetting ? 2 : 1);
 }
 
 export function errorFields(error: unknown): Readonly<Record<string, unknown>> {

@@ -3,14 +3,16 @@
  * The command line wins over the environment, the environment over the file, the file over the defaults.
  */
 
+import { checkRestoreTime } from "../../src/config/backup-options.ts";
 import { NODE_OPTIONS } from "../../src/config/option-table.ts";
 import {
   DEFAULT_HTTP_PORT,
   DEFAULT_NODE_OPTIONS,
   DEFAULT_RESP_PORT,
   type NodeOptions,
+  resolveNodeOptions,
 } from "../../src/config/options.ts";
-import { misplacedOption } from "../../src/config/replica-options.ts";
+import { misplacedOption, resolveReplicaOptions } from "../../src/config/replica-options.ts";
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";
@@ -47,15 +49,43 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
   const configPath = commandLine.config ?? environment.values.config;
   const file = configPath === undefined ? {} : readConfigFile(configPath);
   const values: FlagValues = { ...file, ...environment.values, ...commandLine };
+  const node = nodeOptions(values);
+  checkAsNodeWould(node);
+  const isEmpty = configPath !== undefined && Object.keys(file).length === 0;
   return {
-    node: nodeOptions(values),
+    node,
     workers: values.workers ?? 1,
     logLevel: values["log-level"] ?? "info",
     logFormat: values["log-format"] ?? (sources.onTerminal ? "pretty" : "json"),
     exitWithParent: values["exit-with-parent"] ?? false,
-    warnings: environment.warnings,
+    warnings: [
+      ...environment.warnings,
+      ...(isEmpty ? [`the configuration file ${configPath} has no settings`] : []),
+    ],
     printFormat: values["print-config"] ?? null,
   };
+}
+
+/** So that `--print-config` refuses what a start would, and both exit with 2. Files that options name are read only by a start. */
+function checkAsNodeWould(node: Partial<NodeOptions>): void {
+  try {
+    const { replicaOf } = node;
+    const options =
+      replicaOf === undefined ? resolveNodeOptions(node) : resolveReplicaOptions({ ...node, replicaOf });
+    checkRestoreTime(options, Date.now());
+  } catch (error) {
+    if (!(error instanceof TypeError || error instanceof RangeError)) throw error;
+    throw new UsageError(withFlagNames(error.message));
+  }
+}
+
+/** Turns "option tlsCert needs" into "--tls-cert needs". */
+function withFlagNames(message: string): string {
+  const flags = new Map(Object.entries(NODE_OPTIONS).map(([name, { flag }]) => [name, flag]));
+  return message.replace(/'[^']*'|\boptions? (\w+)|\b[a-z]+[A-Z]\w*/g, (text, named: string | undefined) => {
+    const flag = flags.get(named ?? text);
+    return flag == null ? text : `--${flag}`;
+  });
 }
 
 function nodeOptions(values: FlagValues): Partial<NodeOptions> {

@@ -17,7 +17,12 @@ COPY examples ./examples
 COPY packaging ./packaging
 COPY web ./web
 COPY test/conformance ./test/conformance
-RUN npm run build && npm prune --omit=dev --ignore-scripts
+RUN npm run build
+# Keep the AWS SDK, at its locked version, for s3:// backups and aws: seeds.
+RUN for name in @aws-sdk/client-s3 @aws-sdk/client-ec2; do \
+      npm pkg set "dependencies.$name=*" && npm pkg delete "devDependencies.$name" "peerDependencies.$name" || exit 1; \
+    done
+RUN npm prune --omit=dev --ignore-scripts
 
 FROM node:26-slim
 ENV NODE_ENV=production

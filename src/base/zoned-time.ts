@@ -1,6 +1,9 @@
-/** Milliseconds since 1970 for an ISO 8601 time that names its zone; NaN for any other text. */
+const ZONED_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d))$/;
+
+/** Milliseconds since 1970 for an RFC 3339 time, whose seconds are optional; NaN for any other text. */
 export function parseZonedTime(text: string): number {
-  return /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/.test(text)
-    ? new Date(text).getTime()
-    : Number.NaN;
+  const [, date = "", time] = ZONED_TIME.exec(text.toUpperCase()) ?? [];
+  // `Date` would take 30 February for a day in March.
+  const exists = new Date(date).getUTCDate() === Number(date.slice(-2));
+  return exists ? new Date(`${date}T${time}`).getTime() : Number.NaN;
 }

@@ -1,4 +1,6 @@
 /** The options of automatic backups, which are part of `NODE_OPTIONS`. */
+import { parseZonedTime } from "../base/zoned-time.ts";
+import { parseBackupLocation } from "./backup-location.ts";
 import { duration, file, integer, text } from "./option-kinds.ts";
 
 const HOUR_MS = 3_600_000;
@@ -77,3 +79,28 @@ export const BACKUP_OPTIONS = Object.freeze({
     meaning: "how far back automatic backups can be restored",
   }),
 });
+
+interface BackupChoices {
+  readonly backupTo: string;
+  readonly restoreFrom: string;
+  readonly restoreAt: string;
+  readonly restoreGeneration: number;
+  readonly backupEndpoint: string;
+}
+
+/** Throws `TypeError`. */
+export function checkBackupOptions(options: BackupChoices): void {
+  const { backupTo, restoreFrom, restoreAt, restoreGeneration, backupEndpoint } = options;
+  if (restoreFrom === "" && (restoreAt !== "" || restoreGeneration !== 0))
+    throw new TypeError("--restore-at and --restore-generation need --restore-from");
+  for (const location of [backupTo, restoreFrom])
+    if (location !== "") parseBackupLocation(location, backupEndpoint);
+}
+
+/** Throws `TypeError` unless `restoreAt` is empty or a time up to `wallMs`. */
+export function checkRestoreTime({ restoreAt }: Pick<BackupChoices, "restoreAt">, wallMs: number): void {
+  if (restoreAt !== "" && !(parseZonedTime(restoreAt) <= wallMs))
+    throw new TypeError(
+      `--restore-at: '${restoreAt}' is not a past time with a zone, such as 2025-01-31T09:15:00Z`,
+    );
+}

@@ -10,6 +10,7 @@ import {
   parseAddress,
 } from "../base/address.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import { checkBackupOptions } from "./backup-options.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
@@ -102,6 +103,7 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   ] as const)
     if (options[advertised] !== 0 && options[listening] === null)
       throw new TypeError(`option ${advertised} needs ${listening}`);
+  checkBackupOptions(options);
   checkExportOptions(options);
   checkRecoveryOptions(options);
   return Object.freeze(options);

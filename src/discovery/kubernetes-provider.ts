@@ -11,6 +11,7 @@ import { join } from "node:path";
 import type { Address } from "../base/address.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
 import type { KubernetesSource } from "../config/seed-source.ts";
+import { UnusableSetting } from "../config/unusable-setting.ts";
 
 const ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 /** A pod's description has several kilobytes, and a page is parsed in one turn. */
@@ -18,8 +19,10 @@ const PAGE_SIZE = 100;
 const PAGE_BYTES_MAX = 32 * 1024 * 1024;
 /** The name of the container port that overrides the default port. */
 const PORT_NAME = "cluster";
+const PODS_NAMED_MAX = 10;
 
 interface Pod {
+  readonly metadata?: { readonly name?: string; readonly deletionTimestamp?: string };
   readonly spec?: {
     readonly containers?: readonly {
       readonly ports?: readonly { readonly name?: string; readonly containerPort: number }[];
@@ -38,7 +41,7 @@ interface Page {
 
 export function kubernetesProvider(name: string, source: KubernetesSource): SeedProvider {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: apiPort = "443" } = process.env;
-  if (!host) throw new TypeError("k8s: seeds work only in a pod: KUBERNETES_SERVICE_HOST is not set");
+  if (!host) throw new UnusableSetting("k8s: seeds work only in a pod: KUBERNETES_SERVICE_HOST is not set");
   const read = async (file: string): Promise<string> => {
     try {
       return (await readFile(join(source.account ?? ACCOUNT, file), "utf8")).trim();
@@ -49,8 +52,10 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
       );
     }
   };
+  let advice: string | null = null;
   return {
     name,
+    advice: () => advice,
     async list({ port, signal }) {
       // Read anew each time, because Kubernetes rotates the token.
       const [token, ca, namespace] = await Promise.all([
@@ -65,6 +70,7 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
         limit: String(PAGE_SIZE),
       });
       const addresses: Address[] = [];
+      const terminating: string[] = [];
       do {
         const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?${query}`;
         const page = await fetchPage({
@@ -77,7 +83,8 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
           agent: false,
           signal,
         });
-        for (const { spec, status } of page.items ?? []) {
+        for (const { metadata, spec, status } of page.items ?? []) {
+          if (metadata?.deletionTimestamp && metadata.name) terminating.push(metadata.name);
           const named = spec?.containers
             ?.flatMap(({ ports = [] }) => ports)
             .find((each) => each.name === PORT_NAME);
@@ -86,9 +93,17 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
         }
         query.set("continue", page.metadata?.continue ?? "");
       } while (query.get("continue") !== "");
+      advice = adviceOn(terminating, namespace);
       return addresses;
     },
   };
+}
+
+/** Kubernetes lists the pod of a dead machine as running until the pod is deleted by force, or its Node is. */
+function adviceOn(terminating: readonly string[], namespace: string): string | null {
+  if (terminating.length === 0) return null;
+  const command = `kubectl delete pod --force --namespace ${namespace} ${terminating.slice(0, PODS_NAMED_MAX).join(" ")}`;
+  return `terminating pods count as seeds: if their machines are off for good, run '${command}'`;
 }
 
 async function fetchPage(options: RequestOptions): Promise<Page> {

@@ -1,5 +1,6 @@
 /** Loads a package that only one feature needs, in a way that the bundlers of programs neither follow nor complain about. */
 import { createRequire } from "node:module";
+import { UnusableSetting } from "../config/unusable-setting.ts";
 
 /** Throws a `TypeError` that says what to install. */
 export function loadPackage<Package>(name: string, users: string): Package {
@@ -7,7 +8,7 @@ export function loadPackage<Package>(name: string, users: string): Package {
   try {
     path = createRequire(import.meta.url).resolve(name);
   } catch (cause) {
-    throw new TypeError(
+    throw new UnusableSetting(
       `${users} need the package ${name}: install it beside crema-node, and do not bundle crema-node`,
       { cause },
     );

@@ -1,23 +1,20 @@
 /** Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set. */
 import type { CloseStack } from "../base/close-stack.ts";
-import { parseZonedTime } from "../base/zoned-time.ts";
+import { checkRestoreTime } from "../config/backup-options.ts";
 import type { NodeOptions } from "../config/options.ts";
+import { UnusableSetting } from "../config/unusable-setting.ts";
 import type { BackupStores } from "../ports/object-store.ts";
 import { loadAtStart } from "./accepted-files.ts";
 import type { NodeLog } from "./node-log.ts";
 
-/** Rejects with `TypeError` for an invalid location, endpoint, key file or choice of backup. */
+/** Rejects with `TypeError` for an unusable key file, a missing SDK or a time in the future. */
 export async function openBackupStores(
-  { backupTo, restoreFrom, backupEndpoint, backupKeyFile, restoreAt, restoreGeneration }: NodeOptions,
+  options: NodeOptions,
   log: NodeLog,
   resources: CloseStack,
 ): Promise<BackupStores> {
-  if (restoreFrom === "" && (restoreAt !== "" || restoreGeneration !== 0))
-    throw new TypeError("--restore-at and --restore-generation need --restore-from");
-  if (restoreAt !== "" && !(parseZonedTime(restoreAt) <= Date.now()))
-    throw new TypeError(
-      `--restore-at: '${restoreAt}' is not a past time with a zone, such as 2025-01-31T09:15:00Z`,
-    );
+  const { backupTo, restoreFrom, backupEndpoint, backupKeyFile } = options;
+  checkRestoreTime(options, Date.now());
   if (backupTo === "" && restoreFrom === "") return { backupTo: null, restoreFrom: null };
   const { openLocation } = await import("../buckets/open-location.ts");
   const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);
@@ -42,6 +39,6 @@ async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> 
       return ring.keys.map(({ backup }) => backup);
     });
   } catch (cause) {
-    throw new TypeError(`the key file ${path} cannot be used: ${(cause as Error).message}`, { cause });
+    throw new UnusableSetting(`the key file ${path} cannot be used: ${(cause as Error).message}`, { cause });
   }
 }

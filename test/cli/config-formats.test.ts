@@ -155,3 +155,20 @@ test("--print-config is still a switch that prints JSON", () => {
   expect(settings(["--print-config=false"], { CREMA_PRINT_CONFIG: "1" }).printFormat).toBe(null);
   expect(() => settings(["--print-config", "xml"])).toThrow("not one of json, toml, yaml");
 });
+
+test.each(["toml", "yaml"])("a file in %s without settings gives a warning", (format) => {
+  for (const content of ["", "# nothing\n"])
+    expect(fromFile(`empty.${format}`, content).warnings).toEqual([
+      expect.stringContaining("has no settings"),
+    ]);
+  expect(fromFile(`crema.${format}`, TEXTS[format]).warnings).toEqual([]);
+});
+
+test("restore-at takes TOML's own date-time, if it has a zone and its day exists", () => {
+  const file = (time) => `restore-from = "/backups"\nrestore-at = ${time} # before the flush\n`;
+  for (const time of ["2025-01-31T09:15:00Z", "2025-01-31 10:15:00.5+01:00"])
+    expect(fromFile("crema.toml", file(time)).node.restoreAt).toBe(time);
+  for (const time of ["2025-01-31T09:15:00", "2025-01-31"])
+    expect(refusal("crema.toml", file(time))).toContain("with a zone");
+  refusal("crema.toml", file("2025-02-30T09:15:00Z"));
+});

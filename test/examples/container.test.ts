@@ -2,17 +2,30 @@
  * The image and the fleet of three, as far as they can be tried without an engine: the Dockerfile is carried out, step by step, in
  * folders of this machine, with the node modules that are here in place of `npm ci`.
  */
-import { execFile } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from "node:fs";
+import { execFile, spawn } from "node:child_process";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { createInterface } from "node:readline";
 import { promisify } from "node:util";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { parseDurationMs } from "../../cli/duration.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
+import { startBucket } from "../support/mock-bucket.ts";
 import { memoryNeededBy, readEnvironmentFile, settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
+
+const run = promisify(execFile);
 
 /** One instruction, its continued lines joined. */
 interface Instruction {
@@ -63,7 +76,7 @@ describe("the Dockerfile", () => {
     expect(sources.filter((source) => ignored.includes(source.split("/")[0] ?? ""))).toEqual([]);
   });
 
-  it("makes an image whose commands run, from nothing but what it copies", async () => {
+  it("makes an image whose commands run and back up to S3, from nothing but what it copies", async () => {
     const root = realpathSync(mkdtempSync(join(tmpdir(), "crema-image-")));
     onTestFinished(() => rmSync(root, { recursive: true, force: true }));
     const built = join(root, "build");
@@ -76,11 +89,26 @@ describe("the Dockerfile", () => {
     }
     symlinkSync(realpathSync(`${ROOT}node_modules`), join(built, "node_modules"));
     const runs = build.filter(({ word }) => word === "RUN").map(({ rest }) => rest);
-    expect(runs).toEqual([
+    const [install, compile, keepSdk, prune, ...others] = runs;
+    expect([install, prune, others]).toEqual([
       "npm ci --ignore-scripts",
-      "npm run build && npm prune --omit=dev --ignore-scripts",
+      "npm prune --omit=dev --ignore-scripts",
+      [],
     ]);
-    await promisify(execFile)("npm", ["run", "--silent", "build"], { cwd: built });
+    await run("sh", ["-c", `${compile} && ${keepSdk}`], { cwd: built });
+    // npm decides what remains, and only that is linked.
+    rmSync(join(built, "node_modules"));
+    await run("sh", ["-c", `${prune} --package-lock-only --offline --no-audit`], { cwd: built });
+    const { packages } = JSON.parse(readFileSync(join(built, "package-lock.json"), "utf8"));
+    const kept = Object.keys(packages).filter(
+      (path) => path !== "" && !packages[path].dev && existsSync(join(ROOT, path)),
+    );
+    expect(kept).toContain("node_modules/@aws-sdk/client-ec2");
+    expect(kept).not.toContain("node_modules/vitest");
+    for (const path of kept.filter((each) => !each.includes("/node_modules/"))) {
+      mkdirSync(dirname(join(built, path)), { recursive: true });
+      symlinkSync(join(ROOT, path), join(built, path));
+    }
 
     const home = image.find(({ word }) => word === "WORKDIR")?.rest ?? "";
     const installed = join(root, home);
@@ -88,7 +116,7 @@ describe("the Dockerfile", () => {
       expect(from).toBe("build");
       const [source = ""] = sources;
       mkdirSync(dirname(join(installed, target)), { recursive: true });
-      // Node modules stay what they are, a link.
+      // Node modules stay links.
       cpSync(join(root, source), join(installed, target), { recursive: true, verbatimSymlinks: true });
     }
     const links = [...(image.find(({ word }) => word === "RUN")?.rest ?? "").matchAll(/ln -s (\S+) (\S+)/g)];
@@ -99,9 +127,30 @@ describe("the Dockerfile", () => {
     }
     for (const command of [jsonOf("ENTRYPOINT")[0], jsonOf("HEALTHCHECK")[0]]) {
       const path = join(root, "usr/local/bin", command ?? "");
-      const { stdout } = await promisify(execFile)(process.execPath, [path, "--version"]);
+      const { stdout } = await run(process.execPath, [path, "--version"]);
       expect(stdout.trim()).toBe(JSON.parse(readSource("package.json")).version);
     }
+
+    const bucket = await startBucket();
+    const program = join(root, "usr/local/bin", jsonOf("ENTRYPOINT")[0] ?? "");
+    const flags = "--port 0 --no-resp --no-http --shards 1 --backup-to s3://bucket".split(" ");
+    const env = {
+      HOME: root,
+      AWS_ENDPOINT_URL: bucket.url,
+      AWS_ACCESS_KEY_ID: "dummy",
+      AWS_SECRET_ACCESS_KEY: "dummy",
+      AWS_EC2_METADATA_DISABLED: "true",
+    };
+    // With that flag, packages find their own dependencies only in the image.
+    const node = spawn(process.execPath, ["--preserve-symlinks", program, ...flags], { env });
+    onTestFinished(() => void node.kill("SIGKILL"));
+    let log = "";
+    for await (const line of createInterface(node.stdout)) {
+      log += line;
+      if (/full backup|failed/.test(line)) break;
+    }
+    expect(log).toContain("completed the full backup");
+    expect([...bucket.objects.keys()]).toContainEqual(expect.stringMatching(/^heads\//));
   });
 
   it("checks its health by a command of crema, in less time than the engine allows it", async () => {

@@ -159,7 +159,12 @@ export class Joining {
   get waitingFor(): string {
     const isFirst =
       this.isSeeking && this.#parts.identity().weight === 0 && !this.#waitingFor.includes(NO_DATA_MEMBER);
-    return [...(isFirst ? [NO_DATA_MEMBER] : []), this.#waitingFor, ...this.providerProblems].join("; ");
+    return [
+      ...(isFirst ? [NO_DATA_MEMBER] : []),
+      this.#waitingFor,
+      ...this.providerProblems,
+      ...(this.#poller?.advice ?? []),
+    ].join("; ");
   }
 
   /** null: this node has no seed providers. */

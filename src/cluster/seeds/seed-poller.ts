@@ -90,6 +90,11 @@ export class SeedPoller {
     });
   }
 
+  /** @see SeedProvider.advice */
+  get advice(): readonly string[] {
+    return this.#polled.flatMap(({ provider }) => provider.advice?.() ?? []);
+  }
+
   /** Every address that a provider has listed in the last `periodMs`; null unless all have answered throughout. Needs the fast pace. */
   listedWithin(periodMs: number): readonly Address[] | null {
     const lists = this.#polled.map(({ history }) => history.listedWithin(periodMs, this.#deps.clock.nowMs()));

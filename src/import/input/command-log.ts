@@ -8,6 +8,8 @@ import { BULK_BYTES_MAX } from "../resp/reply-parser.ts";
 
 const LINE_BYTES_MAX = 1024;
 const NUMBER = /^\d{1,10}$/;
+/** A header that ends with something other than CRLF. */
+const OTHER_LINE_END = /^([*$]\d+|#[^\r\n]*)(\n|\r[^\n])/;
 
 /** The parser of one file. */
 export class CommandLog {
@@ -55,14 +57,15 @@ export class CommandLog {
     if (!(this.#missingArgs > 0 ? "$" : "*#").includes(type))
       throw this.#damaged(`unexpected ${quoted(type)}`);
     const lineEnd = text.indexOf("\r\n", this.#at);
+    if (lineEnd < 0 || type === "#") this.#checkLineEnd();
     if ((lineEnd < 0 ? text.length - 1 : lineEnd) - this.#at > LINE_BYTES_MAX)
-      throw this.#damaged("a line does not end");
+      throw this.#damagedLine("a line does not end");
     if (lineEnd < 0) return false;
     const digits = text.slice(this.#at + 1, lineEnd);
     const length = Number(digits);
     let end = lineEnd + 2;
     if (type !== "#" && (!NUMBER.test(digits) || length > BULK_BYTES_MAX || (type === "*" && length === 0)))
-      throw this.#damaged("invalid length");
+      throw this.#damagedLine("invalid length");
     if (type === "*") this.#missingArgs = length;
     else if (type === "$") {
       end += length + 2;
@@ -87,6 +90,18 @@ export class CommandLog {
       this.#isInTransaction = name === "MULTI";
     }
     return args;
+  }
+
+  #checkLineEnd(): void {
+    if (OTHER_LINE_END.test(this.#text.slice(this.#at, this.#at + LINE_BYTES_MAX)))
+      throw new UnreadableInput(
+        `its line ends are not CRLF at byte ${this.#droppedBytes + this.#at}: an editor, Git or a transfer in text mode has converted them. Copy the original again as a binary file`,
+      );
+  }
+
+  #damagedLine(reason: string): UnreadableInput {
+    this.#checkLineEnd();
+    return this.#damaged(reason);
   }
 
   #damaged(reason: string): UnreadableInput {

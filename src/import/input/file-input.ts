@@ -6,6 +6,7 @@ import { createReadStream, existsSync } from "node:fs";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { addAbortSignal, type Readable } from "node:stream";
+import { isIncidentalFile } from "../../base/incidental-files.ts";
 import { UnreadableRdb } from "../../rdb/rdb-records.ts";
 import type { Census } from "../census.ts";
 import { ImportFailed, UnreadableInput } from "../failures.ts";
@@ -17,7 +18,7 @@ import { filesInManifest } from "./manifest.ts";
 export interface FileOptions {
   readonly stdin: Readable;
   readonly signal: AbortSignal;
-  /** Whether a truncated last command, and a part of an append-only directory, are accepted. */
+  /** Whether a truncated or zeroed end, and a part of an append-only directory, are accepted. */
   readonly acceptsPartial: boolean;
 }
 
@@ -101,7 +102,7 @@ async function manifestOf(path: string): Promise<string | null> {
   }
   const names = await readdir(path);
   const [manifest, ...others] = names.filter(
-    (name) => name.endsWith(".manifest") && !name.startsWith("temp-"),
+    (name) => name.endsWith(".manifest") && !name.startsWith("temp-") && !isIncidentalFile(name),
   );
   if (others.length > 0) throw new UnreadableInput("it has several manifests; name one of them");
   if (manifest !== undefined) return join(path, manifest);

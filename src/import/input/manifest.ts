@@ -11,15 +11,22 @@ const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", a
  * are binary. Throws `UnreadableInput`.
  */
 export function filesInManifest(text: string): readonly string[] {
+  if (/^(\xff\xfe|\xfe\xff)/.test(text)) throw new UnreadableInput("it is in UTF-16: save it as UTF-8");
   const [base, increments]: [string[], string[]] = [[], []];
   let lastSequence = 0;
-  for (const [at, line] of text.split("\n").entries()) {
-    if (line.startsWith("#") || line.trim() === "") continue;
+  for (const [at, line] of text
+    .replace(/^\xef\xbb\xbf/, "")
+    .split(/\r\n?|\n/)
+    .entries()) {
+    if (/^\s*(#|$)/.test(line)) continue;
     const damaged = (reason: string) => new UnreadableInput(`it is damaged in line ${at + 1}: ${reason}`);
     if (line.length > LINE_BYTES_MAX) throw damaged("the line is too long");
     const words = [...line.matchAll(WORD)].map(([word, inQuotes]) =>
       inQuotes === undefined ? word : unescaped(inQuotes),
     );
+    // Otherwise all but the first of several joined lines would be dropped.
+    if (words.filter((word, index) => index % 2 === 0 && word === "file").length > 1)
+      throw damaged("it names several files");
     const field = (name: string): string =>
       words.find((_, index) => index % 2 === 1 && words[index - 1] === name) ?? "";
     const [file, sequence, type] = [field("file"), Number(field("seq")), field("type")];

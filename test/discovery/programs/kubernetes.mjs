@@ -7,6 +7,7 @@ import { createServer, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { parseAllDocuments } from "yaml";
+import { CremaNode } from "../../../lib/index.js";
 import { folder, formsOneCluster, listed, start, until, usesRealServers } from "./isolated.mjs";
 
 const file = (name) => join(folder, name);
@@ -24,6 +25,7 @@ const pod = (name, app, phase, podIP, ports = []) => ({
 });
 const PODS = [
   ...[1, 2, 3].map((at) => pod(`crema-${at}`, "crema", "Running", `10.8.0.${at}`)),
+  pod("dead", "blocked", "Running", "10.8.2.1"),
   pod("pending", "crema", "Pending", undefined),
   pod("failed", "crema", "Failed", "10.8.0.4"),
   ...Array.from({ length: 120 }, (_, at) =>
@@ -71,12 +73,16 @@ async function startApiServer() {
     await admin("POST", `${core}/pods`, rest);
     await admin("PATCH", `${core}/pods/${rest.metadata.name}/status`, { status });
   }
+  // A pod on a machine stays terminating until that machine confirms its end.
+  await admin("POST", `${core}/pods/dead/binding`, { metadata: { name: "dead" }, target: { name: "off" } });
+  await admin("DELETE", `${core}/pods/dead`);
   const token = async (name) =>
     (await admin("POST", `${core}/serviceaccounts/${name}/token`, { spec: {} })).status.token;
   return [await token("crema-memory"), await token("other")];
 }
 
 async function startMock() {
+  PODS.find(({ metadata }) => metadata.name === "dead").metadata.deletionTimestamp = "2025-01-31T09:15:00Z";
   const server = createServer(
     { cert, key: readFileSync(file("server.key")) },
     ({ url, headers }, response) => {
@@ -121,6 +127,12 @@ assert.deepEqual(await listed(seed("app=none")), []);
 assert.equal(
   new Set((await listed(seed("app=many"))).filter((address) => address.endsWith(":7000"))).size,
   120,
+);
+CremaNode.open({ seeds: [seed("app=blocked")], bootstrapExpect: 1, port: 7000, httpPort: 7980 });
+await until("/readyz names the remedy", async () =>
+  (await (await fetch("http://127.0.0.1:7980/readyz")).text()).includes(
+    "kubectl delete pod --force --namespace default dead",
+  ),
 );
 await formsOneCluster(seed("app=crema"), ["10.8.0.1", "10.8.0.2", "10.8.0.3"]);
 process.exit(0);

@@ -1,0 +1,21 @@
+/** `--print-config`, with those checks of a start that need neither a file nor a port. */
+import { KeyRing } from "../../src/net/secret/key-ring.ts";
+import { portConflict } from "../../src/run/workers/worker-options.ts";
+import { escapeLines } from "../terminal/escaping.ts";
+import { UsageError } from "../usage-error.ts";
+import { configText } from "./config-output.ts";
+import type { DaemonSettings } from "./settings.ts";
+
+/** Throws `UsageError`. */
+export function printConfig(settings: DaemonSettings): void {
+  const { node, workers, warnings } = settings;
+  const conflict = workers === "auto" || workers === 1 ? null : portConflict(node, workers);
+  if (conflict !== null) throw new UsageError(conflict);
+  try {
+    if (node.secret !== undefined) KeyRing.parse(node.secret);
+  } catch (error) {
+    throw error instanceof TypeError ? new UsageError(error.message) : error;
+  }
+  for (const warning of warnings) process.stderr.write(`crema-node: warning: ${warning}\n`);
+  process.stdout.write(escapeLines(configText(settings)));
+}

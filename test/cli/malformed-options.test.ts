@@ -23,7 +23,7 @@ const SYNTAXES = {
   "backup-endpoint": ["http://s3.test", RESTORES, "s3.test:9000"],
   "changes-to": ["tcp://sink.test:1", {}, "sink.test"],
   "sentinel-name": ["main", { CREMA_SENTINEL_PORT: "26379" }, "two words"],
-  "notify-keyspace-events": ["KEA", {}, "K!"],
+  "keyspace-events": ["KEA", {}, "K!"],
   advertise: ["10.0.0.1", {}, "a b", "0.0.0.0", "[fe80::1]"],
 };
 

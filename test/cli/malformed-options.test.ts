@@ -24,6 +24,8 @@ const SYNTAXES = {
   "changes-to": ["tcp://sink.test:1", {}, "sink.test"],
   "sentinel-name": ["main", { CREMA_SENTINEL_PORT: "26379" }, "two words"],
   "keyspace-events": ["KEA", {}, "K!"],
+  name: ["Zoë", {}, "a\tb"],
+  zone: ["rack 1", {}, "a\nb"],
   advertise: ["10.0.0.1", {}, "a b", "0.0.0.0", "[fe80::1]"],
 };
 

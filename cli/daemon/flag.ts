@@ -6,7 +6,12 @@
 import { bracketIpv6, parseAddress } from "../../src/base/address.ts";
 import { unreachable } from "../../src/base/assert.ts";
 import { parseFsync } from "../../src/base/fsync-policy.ts";
-import { isBinding, isNameOrAny, type OptionDescription } from "../../src/config/option-kinds.ts";
+import {
+  isBinding,
+  isNameOrAny,
+  type OptionDescription,
+  type OptionSpec,
+} from "../../src/config/option-kinds.ts";
 import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/config/seed-source.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
@@ -71,7 +76,7 @@ export function flagOfOption(spec: OptionDescription, defaultText?: string): Fla
     case "bytes":
       return byteSizeFlag({ ...type, most: Math.min(type.most, BYTES_TYPED_MAX) }, words);
     case "text":
-      return textFlag(type.charactersMax, words);
+      return checkedBy(spec as OptionSpec<string>, textFlag(type.charactersMax, words));
     case "choice":
       return choiceFlag(type.choices, words);
     case "switch":
@@ -81,6 +86,20 @@ export function flagOfOption(spec: OptionDescription, defaultText?: string): Fla
     default:
       return unreachable(type);
   }
+}
+
+/** Adds the option's own check, with the origin of the value in its message. */
+function checkedBy({ check }: OptionSpec<string>, flag: Flag<string>): Flag<string> {
+  const read = (texts: readonly string[], origin: string): string => {
+    const value = flag.read(texts, origin);
+    try {
+      check(origin, value);
+    } catch (error) {
+      throw new UsageError((error as Error).message.replace(/^option /, ""));
+    }
+    return value;
+  };
+  return { ...flag, read };
 }
 
 /** The default as people write it; null where there is none. */

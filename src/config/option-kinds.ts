@@ -242,6 +242,17 @@ export function text<const Flag extends string | null>(
   return { ...words, type: { kind: "text", charactersMax }, default: "", check };
 }
 
+/** A text that gossip carries and people read. */
+export function label<const Flag extends string | null>(words: OptionWords<Flag>): OptionSpec<string, Flag> {
+  const spec = text(64, words);
+  const check = (name: string, value: string): void => {
+    spec.check(name, value);
+    if (/[\p{Cc}\p{Cs}]/u.test(value))
+      throw new RangeError(`option ${name} must be text without control characters`);
+  };
+  return { ...spec, check };
+}
+
 /** Letters of Redis' `notify-keyspace-events`. */
 export function eventClasses<const Flag extends string | null>(
   words: OptionWords<Flag>,

@@ -23,6 +23,7 @@ import {
   fsync,
   host,
   integer,
+  label,
   names,
   number,
   port,
@@ -252,14 +253,14 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "replicas per shard at founding; see crema reshard",
   }),
   /** Failure domain of this node. Replicas of a shard are placed in different zones where possible. */
-  zone: text(64, {
+  zone: label({
     flag: "zone",
     group: "cluster",
     meaning: "failure domain, such as a rack; replicas are spread over zones",
     placeholder: "zone",
   }),
   /** Display name of this node. */
-  name: text(64, {
+  name: label({
     flag: "name",
     group: "cluster",
     meaning: "display name of this node",

@@ -67,9 +67,6 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
   for (const name of Object.keys(NODE_OPTIONS) as OptionName[]) checkOption(name, options[name]);
   if (options.shardsMin > options.shardsMax)
     throw new RangeError(`option shardsMin (${options.shardsMin}) exceeds shardsMax (${options.shardsMax})`);
-  for (const name of ["name", "zone"] as const)
-    if (/[\p{Cc}\p{Cs}]/u.test(options[name]))
-      throw new RangeError(`option ${name} must be text without control characters`);
   if (options.advertise !== null) {
     const host = parseAddress(options.advertise, DEFAULT_CLUSTER_PORT)?.host ?? "";
     if (isLinkLocalHost(host))

@@ -1,4 +1,6 @@
+import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
+import { withOutline } from "../../src/backup/history/outline.ts";
 import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
 import { StateReader } from "../../src/backup/history/restored-state.ts";
 import { versionFloor } from "../../src/base/version-floor.ts";
@@ -87,4 +89,51 @@ it("a string that commands have built is whole up to 16 MiB, and in pieces beyon
 it("a second restore of a backup begins above the versions that the first has issued", () => {
   expect(versionFloor(7, 61_000)).toBeGreaterThan(versionFloor(7, 60_000) + 500_000);
   expect(versionFloor(7, -60_000)).toBe(versionFloor(7));
+});
+
+/** Restores as a node does, and returns the lengths that it measures, the entries that it writes, and how often it reads the history. */
+async function restoreWithOutline(records) {
+  const position = { cluster: "0".repeat(16), isConsistent: true, shards: [null] };
+  let passes = 0;
+  async function* stored() {
+    passes++;
+    for (const record of records) {
+      const events = [{ type: "commit", transaction: null, timeMs: 1, records: [record] }];
+      yield { type: "batch", batch: { events, position, cut: 0, asOfMs: 100 } };
+    }
+  }
+  const history = withOutline(stored, async () => {});
+  const reader = new StateReader(history, (await findRestorePoint(history)).point, () => 0);
+  const entries = { outline: [], whole: [] };
+  for (const detail of ["outline", "whole"])
+    for await (const piece of reader.pieces(detail)) entries[detail].push(...piece.entries);
+  const lengths = (list) => list.map(({ key, value }) => [key, value.length]);
+  expect(lengths(entries.outline)).toEqual(lengths(entries.whole));
+  return { entries: entries.whole, passes };
+}
+
+it("long strings are read twice, and measured exactly from their outline", async () => {
+  const long = "x".repeat(1_000);
+  const { entries, passes } = await restoreWithOutline([
+    ...["plain", "appended", "bits"].map((key) => set(key, long)),
+    set("short", "#7"),
+    set("counter", "HYLL\x01".padEnd(16, "\0") + "\x3f".repeat(256)),
+    run("APPEND", "appended", "y"),
+    run("SETBIT", "bits", "8001", "1"),
+    run("PFADD", "counter", "a"),
+  ]);
+  expect(passes).toBe(2);
+  expect(entries.map(({ value }) => value)).toEqual([
+    long,
+    "#7",
+    `${long}y`,
+    `${long}@`,
+    expect.stringMatching(/^HYLL/),
+  ]);
+});
+
+it("a history whose outline would be large is read again", async () => {
+  const noise = () => randomBytes(2 ** 20).toString("latin1");
+  const records = Array.from({ length: 6 }, (_, at) => set(`${at}`, `HYLL${noise().slice(4)}`));
+  expect((await restoreWithOutline(records)).passes).toBe(4);
 });

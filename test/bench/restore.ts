@@ -110,6 +110,7 @@ async function compareWithDrain(): Promise<void> {
   first.server.signal("SIGTERM");
   await waitUntil("the first node has left", LIMIT_MS, () => (first.server.isRunning ? "it runs" : null));
   const drainSeconds = (performance.now() - startedAtMs) / 1_000;
+  const received = processorSecondsOf(second);
   await untilBackedUp(second);
   await killFleet();
 
@@ -121,6 +122,9 @@ async function compareWithDrain(): Promise<void> {
   const ratio = restoreSeconds / drainSeconds;
   console.log(
     `drain: ${describe(drainSeconds)}; restore: ${describe(restoreSeconds)}; ratio ${ratio.toFixed(2)}`,
+  );
+  console.log(
+    `processor time of the receiver: ${received} s in the drain, ${processorSecondsOf(restorer)} s in the restore`,
   );
   if (values.profile === undefined) await expectAllKeys(restorer);
   else await restorer.server.stop();
@@ -221,4 +225,9 @@ function memoryOf(field: "VmRSS" | "VmHWM"): number[] {
   return nodes.map(({ server: { pid } }) =>
     Math.round(Number(pattern.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) / 1_024),
   );
+}
+
+function processorSecondsOf({ server: { pid } }: CremaProcess): number {
+  const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8").split(" ").slice(13, 15);
+  return (Number(user) + Number(system)) / 100;
 }

@@ -68,7 +68,7 @@ describe.each(Object.entries(TEXTS))("%s", (format, text) => {
         const given = settings(
           ["--print-config", format, "--seed", "[::1]:1,b:2", "--weight", "2.5", "--no-http"],
           {
-            CREMA_NAME: name,
+            CREMA_BACKUP_KEY_FILE: name,
             CREMA_PASSWORD: "Qx7Private",
           },
         );

@@ -2,6 +2,7 @@
 
 import type { SettingChange } from "../../cluster/settings/shared-settings.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
+import { withOutline } from "../history/outline.ts";
 import {
   findRestorePoint,
   type History,
@@ -133,7 +134,10 @@ class Search {
   /** Reads `chain` up to `atMs`, and notes its damage. */
   async #scan(chain: Chain, atMs: number) {
     const [listing, record] = await Promise.all([describeChain(this.#store, chain), this.#recordOf(chain)]);
-    const history = historyOf(this.#store, listing, record.missing(listing), this.#pause);
+    const history = withOutline(
+      historyOf(this.#store, listing, record.missing(listing), this.#pause),
+      this.#pause,
+    );
     const { point, damage, timeline, isReadWhole } = await findRestorePoint(history, atMs);
     // A full backup that was given up is no damage.
     const isGivenUp =

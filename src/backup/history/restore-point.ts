@@ -12,8 +12,11 @@ import { ChangedKeys } from "./changed-keys.ts";
 import type { HistoryItem } from "./history-item.ts";
 import { CLOCK_SKEW_MS, EMPTY_TIMELINE, isDivisible, type Timeline, timelineAfter } from "./timeline.ts";
 
+/** With `outline`, the contents of long strings may be replaced by others of the same length. */
+export type Detail = "whole" | "outline";
+
 /** Reads the same items each time. */
-export type History = () => AsyncIterable<HistoryItem>;
+export type History = (detail?: Detail) => AsyncIterable<HistoryItem>;
 
 /** A stored part of a history is missing, truncated or changed. The items before it are valid. */
 export class HistoryDamage extends Error {

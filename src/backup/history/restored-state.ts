@@ -24,7 +24,7 @@ import {
   slicesOf,
 } from "./final-records.ts";
 import { type EventualItem, eventualItems, type SettingsItem } from "./history-item.ts";
-import { EventSelection, type History, type RestorePoint } from "./restore-point.ts";
+import { type Detail, EventSelection, type History, type RestorePoint } from "./restore-point.ts";
 
 /** Times to live count from `RestorePoint.asOfMs`. The placement rules come first, and the other settings last. */
 export type StatePiece =
@@ -58,7 +58,7 @@ export class StateReader {
     this.#hashModulo = hashModulo;
   }
 
-  async *pieces(): AsyncGenerator<StatePiece> {
+  async *pieces(detail: Detail = "whole"): AsyncGenerator<StatePiece> {
     const { point } = this;
     const rules = point.settings.filter(({ kind }) => kind === "placement");
     const settings = point.settings.filter(({ kind }) => kind !== "placement");
@@ -66,7 +66,7 @@ export class StateReader {
     this.#marks ??= yield* this.#findMarks();
     const replay = new Replay(point, this.#marks, this.#hashModulo);
     const eventual = new Replica(bootNonce("0".repeat(16)));
-    for await (const item of this.#selected()) {
+    for await (const item of this.#selected(detail)) {
       if (item.type === "events") yield* replay.take(item.events);
       else
         for (const keyed of item.records)
@@ -82,21 +82,21 @@ export class StateReader {
     const marks = new RecordMarks();
     if (this.point.changed.isEmpty) return marks;
     const final = new FinalRecords(this.point, this.#hashModulo);
-    for await (const item of this.#selected())
+    for await (const item of this.#selected("outline"))
       if (item.type === "events") for (const event of item.events) final.take(event);
     for (const _ of final.mark(marks)) yield { type: "keys", shard: ANY_SHARD, entries: [] };
     return marks;
   }
 
   /** The part of the history that leads to the restore point. */
-  async *#selected(): AsyncGenerator<
-    EventualItem | { readonly type: "events"; readonly events: readonly StreamEvent[] }
-  > {
+  async *#selected(
+    detail: Detail,
+  ): AsyncGenerator<EventualItem | { readonly type: "events"; readonly events: readonly StreamEvent[] }> {
     const { atMs } = this.point;
     const selection = new EventSelection(atMs);
     let items = 0;
     let isLate = false;
-    for await (const item of this.#history()) {
+    for await (const item of this.#history(detail)) {
       if (item.type === "eventual" && !isLate)
         yield { type: "eventual", records: item.records.filter(({ record }) => record.stamp.ms <= atMs) };
       if (item.type === "batch") {

@@ -15,7 +15,7 @@ import { pagedStringKind } from "../../store/values/paged-string.ts";
 import { type BackupEntry, backupEntryBytes } from "../../wire/backup/backup-codec.ts";
 
 /** Writes of one block without a reply, and the bytes of their keys and values. */
-const IN_FLIGHT_MAX = 512;
+const IN_FLIGHT_MAX = 2_048;
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 const RETRY_MS = 50;
 /** How long a request is retried, busy shards and elections included. */

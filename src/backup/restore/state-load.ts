@@ -11,6 +11,7 @@ import { NO_USAGE, type Usage } from "../../placement/usage.ts";
 import { costsAt } from "../../store/memory-cost.ts";
 import { type BackupEntry, backupEntryBytes } from "../../wire/backup/backup-codec.ts";
 import type { ArchivedState } from "../archive/archive-reader.ts";
+import type { Detail } from "../history/restore-point.ts";
 import { type StatePiece, StateReader } from "../history/restored-state.ts";
 import type { Attempt } from "./attempt.ts";
 import {
@@ -22,7 +23,7 @@ import {
   type Usages,
 } from "./capacity-plan.ts";
 import type { FencedShards } from "./fenced-shards.ts";
-import { hasExpired, writeKeys } from "./restore-writer.ts";
+import { hasExpired, type RestoredKeys, writeKeys } from "./restore-writer.ts";
 
 const POLL_MS = 250;
 const REPORT_MS = 5_000;
@@ -149,7 +150,7 @@ export class StateLoad {
 
   async #measure(): Promise<BackupSize> {
     const size = new BackupSize(costsAt(this.#map.clusterVersion));
-    for await (const piece of this.#pieces())
+    for await (const piece of this.#pieces("outline"))
       if (piece.type === "keys")
         for (const entry of piece.entries) size.add(this.#shards.shardOf(entry.key), entry);
     return size;
@@ -161,11 +162,16 @@ export class StateLoad {
   ): Promise<void> {
     const block: BackupEntry[] = [];
     let bytes = 0;
+    // The next block is read while one is written. Blocks never overlap, since a collection may continue in the next.
+    let writing: Promise<RestoredKeys> | null = null;
     const flush = async (): Promise<void> => {
+      this.#written += (await writing)?.written ?? 0;
       bytes = 0;
-      this.#written += (await writeKeys(this.#shards, block.splice(0), this.#elapsedMs)).written;
+      writing = writeKeys(this.#shards, block.splice(0), this.#elapsedMs);
+      // The next flush throws its failure.
+      writing.catch(() => {});
     };
-    for await (const piece of this.#pieces()) {
+    for await (const piece of this.#pieces("whole")) {
       if (piece.type === "eventual") await onEventual?.(piece.records);
       if (piece.type === "libraries") this.libraries.push(...piece.sources);
       for (const entry of piece.type === "keys" ? piece.entries : []) {
@@ -177,12 +183,14 @@ export class StateLoad {
       if (bytes >= BLOCK_BYTES || block.length >= BLOCK_ENTRIES) await flush();
     }
     await flush();
+    // This one only waits for the last block.
+    await flush();
   }
 
   /** The state, without expired keys and those of other shards. */
-  async *#pieces(): AsyncGenerator<StatePiece> {
+  async *#pieces(detail: Detail): AsyncGenerator<StatePiece> {
     const shards = this.#shards;
-    for await (const piece of this.#reader.pieces()) {
+    for await (const piece of this.#reader.pieces(detail)) {
       await this.#attempt.pause();
       const elapsedMs = this.#elapsedMs;
       const isWanted = (entry: BackupEntry): boolean =>

@@ -66,6 +66,8 @@ export interface FleetParts {
   readonly resolver?: Resolver;
   /** Whether machines may get other addresses while they run, so that nodes look out for that. Default false. */
   readonly moves?: boolean;
+  /** The number of zones that machines and clients are spread over. Default 0: none. */
+  readonly zones?: number;
   /** Whether nodes advertise the names of their machines instead of addresses. Default false. */
   readonly advertisesNames?: boolean;
 }

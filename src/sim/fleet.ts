@@ -199,6 +199,12 @@ export class Fleet {
     return clusterId !== null && clusterId !== this.#clusterId;
   }
 
+  /** The option `zone` for the machine or client with this number; empty in a fleet without zones. */
+  zoneOption(number: number): { readonly zone?: string } {
+    const { zones = 0 } = this.#parts;
+    return zones === 0 ? {} : { zone: `zone-${number % zones}` };
+  }
+
   /** Starts a process on `machine`. `seeds`: what its command line names; none founds a cluster of its own. */
   boot(
     machine: Machine,
@@ -213,6 +219,9 @@ export class Fleet {
     const resolved = resolveNodeOptions({
       ...this.#parts.nodeOptions,
       ...(machine.isWithoutData === true ? { weight: 0 } : {}),
+      ...this.zoneOption(
+        machine.worker === undefined ? machine.number : Number.parseInt(machine.worker.machine.slice(-4), 16),
+      ),
       ...options,
       seeds: [...seeds, ...machine.seedProviders],
       insecure: true,

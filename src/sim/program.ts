@@ -64,7 +64,7 @@ export function clientProgram(
   fleet.resolveNamesFor(streams, process);
   const client = new RejoiningClient(
     { clock: process, random: fleet.random.fork(), streams, keyHash: fleet.keyHash },
-    { nodes, requestTimeoutMs: REQUEST_TIMEOUT_MS, defaultTtlMs: 0 },
+    { nodes, requestTimeoutMs: REQUEST_TIMEOUT_MS, defaultTtlMs: 0, ...fleet.zoneOption(process.number) },
   );
   const cache = new SimulatedCache(() => client.current);
   return { name: `c${process.number}`, cache, source: client.current, client, process, address };

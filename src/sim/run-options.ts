@@ -18,6 +18,8 @@ export interface RunOptions {
   readonly shards: number;
   /** Default 3. Limit 1 .. 7. */
   readonly replicationFactor: number;
+  /** Zones that machines and clients are spread over. Default 0: none. Limit 0 .. 9. */
+  readonly zones: number;
   /** Virtual milliseconds with faults; founding before and healing after come on top. Default 60,000. */
   readonly chaosMs: number;
   /** Clients, spread over the nodes. Default 6. */
@@ -36,6 +38,7 @@ export const DEFAULT_RUN_OPTIONS: Omit<RunOptions, "seed"> = Object.freeze({
   nodes: 5,
   shards: 16,
   replicationFactor: 3,
+  zones: 0,
   chaosMs: 60_000,
   clients: 6,
   faults: FAULT_KINDS,
@@ -53,6 +56,7 @@ export function resolveRunOptions(given: Partial<RunOptions> & { readonly seed: 
   within("nodes", options.nodes, 1, 9);
   within("shards", options.shards, 1, 64);
   within("replicationFactor", options.replicationFactor, 1, 7);
+  within("zones", options.zones, 0, 9);
   within("chaosMs", options.chaosMs, 0, 24 * 3_600_000);
   within("clients", options.clients, 0, 64);
   return options;
@@ -66,6 +70,7 @@ export function replayCommand(options: RunOptions): string {
   if (options.shards !== defaults.shards) words.push(`--shards ${options.shards}`);
   if (options.replicationFactor !== defaults.replicationFactor)
     words.push(`--replication-factor ${options.replicationFactor}`);
+  if (options.zones !== defaults.zones) words.push(`--zones ${options.zones}`);
   if (options.chaosMs !== defaults.chaosMs) words.push(`--minutes ${options.chaosMs / 60_000}`);
   if (options.clients !== defaults.clients) words.push(`--clients ${options.clients}`);
   if (options.faults.length !== defaults.faults.length)

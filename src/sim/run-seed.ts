@@ -161,6 +161,7 @@ class Run {
       ...(this.#enabled.includes("tight-limits") ? { partBytesMax: TIGHT_PART_BYTES } : {}),
       host: drawHost(random),
       ...(this.#memory === null ? {} : { memory: this.#memory }),
+      zones: options.zones,
       durable: this.#durable,
       moves: this.#enabled.includes("address-change"),
       advertisesNames: this.#enabled.includes("resolver-failure"),

@@ -124,6 +124,13 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["own-writes"],
   },
   {
+    name: "zone-replica-answers-too-early",
+    what: "A read in the own zone does not say which entry the replica must have applied.",
+    edits: [{ file: "src/routing/zone-reads.ts", find: "to.varint(floor);", replace: "to.varint(0);" }],
+    world: "zones",
+    caughtBy: ["own-writes"],
+  },
+  {
     name: "bulk-answers-before-consensus",
     what:
       "Large answers to other nodes do not wait for room on their link, and one that cannot take them is given up: " +

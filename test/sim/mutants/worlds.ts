@@ -28,6 +28,17 @@ const SMALL: WorldOptions = {
 const EPISODE: WorldOptions = { ...SMALL, nodes: 3, shards: 2, clients: 1, chaosMs: 1_000, storage: "disk" };
 
 export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
+  /** Nodes without a replica read in their zone, while links break and replicas fall behind. */
+  zones: {
+    patience: 1,
+    options: {
+      ...SMALL,
+      nodes: 6,
+      zones: 3,
+      chaosMs: 15_000,
+      faults: ["partition", "one-way-partition", "stream-stall", "heavy-tail"],
+    },
+  },
   /** Ways break, messages are late and processes stand still; nobody comes or goes. */
   partitions: {
     patience: 1,

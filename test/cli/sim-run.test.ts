@@ -90,6 +90,7 @@ describe("the flags of crema sim run", () => {
     });
     expect(one.options).toEqual({
       nodes: 5,
+      zones: 0,
       shards: 16,
       replicationFactor: 3,
       chaosMs: 60_000,
@@ -105,10 +106,11 @@ describe("the flags of crema sim run", () => {
   it("are all obeyed", async () => {
     const line =
       "--seeds 7 --first 18446744073709551000 --nodes 3 --shards 4 --replication-factor 1 --minutes .25 " +
-      "--clients 0 --faults crash,loss --no-swarm --storage disk --limits small --jobs 3 --json --shrink";
+      "--zones 2 --clients 0 --faults crash,loss --no-swarm --storage disk --limits small --jobs 3 --json --shrink";
     expect(await plan(line)).toEqual({
       options: {
         nodes: 3,
+        zones: 2,
         shards: 4,
         replicationFactor: 1,
         chaosMs: 15_000,

@@ -1,20 +1,18 @@
 /** Reads the history of a running cluster up to its first consistent state. */
+
 import { CremaError } from "../base/errors.ts";
 import type { ChangeStream } from "../changes/stream/change-stream.ts";
 import type { Changes } from "../changes/stream/changes.ts";
 import type { StreamBatch } from "../changes/stream/stream-batch.ts";
 import { entriesOf, NO_SHARED_SETTINGS, type SettingKind } from "../cluster/settings/shared-settings.ts";
 import { replyArray } from "../commands/replies/reply-forms.ts";
-import type { Member } from "../contracts/member.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
-import { KINDS, SETTINGS_ID } from "../eventual/collection.ts";
-import type { Eventual } from "../eventual/eventual.ts";
 import type { Router } from "../routing/router.ts";
-import { eventualItems, type HistoryItem, type SettingsItem } from "./history/history-item.ts";
+import { type EventualPagesNode, readEventual } from "./eventual-pages.ts";
+import type { HistoryItem, SettingsItem } from "./history/history-item.ts";
 
-export interface BackupNode extends Member {
+export interface BackupNode extends EventualPagesNode {
   readonly changes: Changes;
-  readonly eventual: Eventual;
   readonly router: Router;
 }
 
@@ -64,22 +62,6 @@ export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Pr
 export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
   const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
   return { type: "settings", entries: entries.filter(({ kind }) => kinds.includes(kind)) };
-}
-
-/** All records of all eventual keyspaces, also those that only other members hold. */
-export async function* readEventual({ eventual }: BackupNode): AsyncGenerator<HistoryItem> {
-  await eventual.repair();
-  const { collections } = eventual.replica;
-  const ids = new Set(collections.keys());
-  for (const [name] of collections.get(SETTINGS_ID)?.map.records() ?? [])
-    for (const kind of [KINDS.values, KINDS.counters, KINDS.sets]) ids.add(kind + name);
-  for (const id of ids) {
-    for (let from: number | null = 0; from !== null; ) {
-      const { records, next } = await eventual.page(id, from);
-      yield* eventualItems(records);
-      from = next;
-    }
-  }
 }
 
 async function highestRevision(node: BackupNode): Promise<number> {

@@ -182,7 +182,7 @@ export const SINCE = Object.freeze({
   zoneReads: 5,
   /** Members in the map that are slow or avoid leadership, and the call that compares delays. Per connection: timed pings. */
   slowMembers: 5,
-  /** Members of weight 0. Per connection: the call that asks whether such a member has outlived its cluster. */
+  /** Members of weight 0, and their calls for eventual records. Per connection: the call that asks whether such a member has outlived its cluster. */
   membersWithoutData: 5,
 });
 

@@ -263,7 +263,9 @@ export class LocalKeyspaces implements KeyspaceApi {
     const refusal = source.router?.refusal ?? null;
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     if (source.holdsKeyspaces?.() === false)
-      throw new CremaError("CREMA_NOT_READY", "this node holds no data", { retryable: true });
+      throw new CremaError("CREMA_NOT_READY", "this node has weight 0, and needs a member that holds data", {
+        retryable: true,
+      });
     // A node that has to join its cluster anew takes writes meanwhile.
     if (source.version.allows(SINCE.eventual) || !replica.isUnused) return source;
     throw new CremaError(

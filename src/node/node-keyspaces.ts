@@ -14,7 +14,13 @@ export function keyspacesOf(current: () => ClusterNode): KeyspaceApi {
   const choose = (): KeyspaceApi => {
     const node = current();
     // The local keyspaces report why a node serves nothing.
-    if (node.holdsKeyspaces() || node.lifecycle.isClosed || node.router.refusal !== null) return local;
+    if (
+      node.holdsKeyspaces() ||
+      node.control.map === null ||
+      node.lifecycle.isClosed ||
+      node.router.refusal !== null
+    )
+      return local;
     const remote =
       remotes.get(node) ??
       remoteKeyspaces({

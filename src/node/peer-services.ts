@@ -1,4 +1,5 @@
 /** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
+import { serveEventualPages } from "../backup/eventual-pages.ts";
 import { type ServingNode, serveClients } from "../client-access/serve-clients.ts";
 import { serveKeyspaces } from "../eventual-api/keyspace-calls.ts";
 import type { EventualSource } from "../eventual-api/local-keyspaces.ts";
@@ -20,4 +21,5 @@ export function servePeers(node: ServingMember): void {
   serveServices(calls, services);
   serveExpirySwitch(node);
   serveKeyspaces(calls, node);
+  serveEventualPages(node);
 }

@@ -118,7 +118,9 @@ function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): P
     ["--auto-recover", `${options.autoRecoverMs} ms`],
     ["--dead-grace", `${options.deadGraceMs} ms`],
     ["--eventual-keys", [...options.eventualKeys].sort().join(",")],
-    ["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")],
+    ...(options.weight === 0
+      ? []
+      : [["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")] as const]),
     ["--gossip", options.gossip],
     ["--idle-ttl", `${options.idleTtlMs} ms`],
     ["--pipeline-order", options.pipelineOrder],

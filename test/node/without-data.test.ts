@@ -1,6 +1,9 @@
 /** Members of weight 0 in upgrades and recoveries. The simulator's scenarios cover their ordinary life. In virtual time. */
+
 import { expect, test } from "vitest";
+import { readEventual } from "../../src/backup/eventual-pages.ts";
 import { findMember } from "../../src/cluster/cluster-map.ts";
+import { keyspacesOf } from "../../src/node/node-keyspaces.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const replicasOn = ({ node }) => [...node.groups.groups()].length;
@@ -44,4 +47,23 @@ test("a recovery puts nothing on members of weight 0, and does not wait for one 
   await cluster.settle(recovery.run(lost));
   expect(await cluster.until(() => cluster.ready, 10_000)).toBe(true);
   expect([replicasOn(holders[0]), replicasOn(coordinator)]).toEqual([5, 0]);
+});
+
+test("a backup through a member of weight 0 has the eventual keyspaces, wherever their records are", async () => {
+  const cluster = new VirtualCluster(5);
+  for (const machine of [1, 2]) cluster.start(machine, machine === 1 ? [] : [1], { shards: 1 });
+  const { node } = cluster.start(3, [1], { weight: 0 });
+  await cluster.until(() => cluster.ready, 20_000);
+  const keyspaces = keyspacesOf(() => node);
+  const entries = Array.from({ length: 20 }, (_, at) => [`key${at}`, "value"]);
+  await cluster.settle(keyspaces.create("single", { replicas: 1 }));
+  for (const name of ["single", "everywhere"]) await cluster.settle(keyspaces.putMany(name, entries, 0, {}));
+  await cluster.run(6_000);
+  const read = async () => {
+    const records = [];
+    for await (const item of readEventual(node)) records.push(...item.records);
+    return records.filter(({ record }) => record.value === "value");
+  };
+  expect(await cluster.settle(read())).toHaveLength(40);
+  expect(node.eventual.replica.keys).toBe(0);
 });

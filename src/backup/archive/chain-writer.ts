@@ -1,4 +1,5 @@
 /** Appends the cluster's changes to one chain, until it is closed or fails. After a failure a new writer continues from the store. */
+
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
@@ -7,14 +8,8 @@ import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { isNewer } from "../../crdt/lww-map.ts";
 import type { KeyedRecord } from "../../eventual/replica.ts";
 import type { BackupTarget, Spool } from "../../ports/object-store.ts";
-import {
-  type BackupNode,
-  HEARTBEAT_MS,
-  nextBatch,
-  readEventual,
-  readUntilConsistent,
-  settingsOf,
-} from "../cut.ts";
+import { type BackupNode, HEARTBEAT_MS, nextBatch, readUntilConsistent, settingsOf } from "../cut.ts";
+import { readEventual } from "../eventual-pages.ts";
 import { encodeItem, eventualItems, type HistoryItem } from "../history/history-item.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
 import { CLOCK_SKEW_MS, EMPTY_TIMELINE, type Timeline, timelineAfter } from "../history/timeline.ts";
@@ -232,7 +227,12 @@ export class ChainWriter {
 
   #open(from: "snapshot" | Position): ChangeStream {
     this.#throwIfClosed();
-    this.#stream = this.#node.changes.open({ from, heartbeatMs: HEARTBEAT_MS, delayMs: BATCH_DELAY_MS, bytesMax: SEGMENT_BYTES_MIN });
+    this.#stream = this.#node.changes.open({
+      from,
+      heartbeatMs: HEARTBEAT_MS,
+      delayMs: BATCH_DELAY_MS,
+      bytesMax: SEGMENT_BYTES_MIN,
+    });
     return this.#stream;
   }
 

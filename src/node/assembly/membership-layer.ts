@@ -94,7 +94,7 @@ export interface MembershipLayer {
 export interface MembershipLayerDeps {
   readonly node: BaseLayer &
     ConsensusLayer &
-    Pick<DataLayer, "eventual" | "capacity" | "shardClocks" | "quarantines"> &
+    Pick<DataLayer, "holdsKeyspaces" | "eventual" | "capacity" | "shardClocks" | "quarantines"> &
     Pick<RequestLayer, "router" | "changes" | "changeServer" | "watches" | "messageApi">;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;

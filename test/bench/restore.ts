@@ -104,8 +104,8 @@ async function compareWithDrain(): Promise<void> {
 
   let startedAtMs = performance.now();
   const second = start("its replacement", { seed: first.ready.cluster });
-  await waitUntil("the replacement has joined", LIMIT_MS, async () =>
-    (await first.status()).members.length === 2 ? null : "it has not",
+  await waitUntil("the replacement has joined", LIMIT_MS, () =>
+    second.server.lines.some((line) => line.includes("joined cluster")) ? null : "it has not",
   );
   first.server.signal("SIGTERM");
   await waitUntil("the first node has left", LIMIT_MS, () => (first.server.isRunning ? "it runs" : null));

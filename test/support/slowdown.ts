@@ -9,6 +9,6 @@ const SLOWDOWN_MIN = 2;
 
 /** A whole number: how many times as long as alone a process may need here: for each that can run there is a part of a processor. */
 export function slowdown(): number {
-  const [waiting = 0] = loadavg();
+  const waiting = (loadavg()[0] ?? 0) - Number(process.env.IDLE_PRIORITY_LOAD ?? 0);
   return Math.max(SLOWDOWN_MIN, Math.ceil((2 * waiting) / availableParallelism()));
 }

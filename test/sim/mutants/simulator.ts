@@ -5,6 +5,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { relative, resolve } from "node:path";
 import { build } from "rolldown";
@@ -16,6 +17,7 @@ import type { WorldOptions } from "./worlds.ts";
 const BUNDLES = "node_modules/.cache/crema-mutants/bundles";
 /** A run that takes longer hangs: no run that ends takes a tenth of it. */
 const RUN_LIMIT_MS = 180_000;
+const WATCHDOG_INTERVAL_MS = 5_000;
 const STDERR_CHARACTERS_MAX = 4_000;
 
 /** A scenario, or random faults under `options`. */
@@ -41,10 +43,13 @@ export async function withSimulator<Result>(
   const ended = endOf(child);
   try {
     return await use(async (run) => {
-      const watchdog = setTimeout(() => child.kill("SIGKILL"), RUN_LIMIT_MS);
+      const startedAtMs = ownTimeMs(child);
+      const watchdog = setInterval(() => {
+        if (ownTimeMs(child) - startedAtMs > RUN_LIMIT_MS) child.kill("SIGKILL");
+      }, WATCHDOG_INTERVAL_MS);
       child.send(run);
       const response = await Promise.race([once(child, "message"), ended]).finally(() =>
-        clearTimeout(watchdog),
+        clearInterval(watchdog),
       );
       if (typeof response === "string")
         throw new Error(`the simulator ended in seed ${run.seed}: ${response}`);
@@ -55,6 +60,13 @@ export async function withSimulator<Result>(
     await ended;
     await rm(file);
   }
+}
+
+/** A clock that stands still while `child` waits for a processor, as it does for minutes in CI. Only Linux reports those waits. */
+function ownTimeMs({ pid }: ChildProcess): number {
+  const path = `/proc/${pid}/schedstat`;
+  const waitedNs = existsSync(path) ? Number(readFileSync(path, "utf8").split(" ")[1]) : 0;
+  return performance.now() - waitedNs / 1e6;
 }
 
 async function bundle(edits: readonly Edit[], file: string): Promise<void> {

@@ -10,7 +10,7 @@ export const HORIZONS = Object.freeze({
 
 export type Horizon = (typeof HORIZONS)[keyof typeof HORIZONS];
 
-/** An idle link is pinged only every other period. */
+/** Packet loss and pauses do not show in every period. */
 const RECENT_PERIODS = 3;
 
 interface Period {
@@ -49,14 +49,30 @@ export class DelayHistory {
 
   /** The delay that recurs within the horizon, as far as it has also occurred just now. */
   presentMs(horizon: Horizon): number {
-    const recent = this.#periods.slice(-RECENT_PERIODS).map((period) => period?.[horizon.statistic] ?? 0);
-    const recentMs = Math.max(0, ...recent);
+    const recentMs = this.#recentMs(horizon) ?? 0;
     if (recentMs < horizon.floorMs) return recentMs;
     return Math.min(recentMs, this.recurringMs(horizon, horizon.occurrences) ?? 0);
   }
 
+  /**
+   * The delay that peers compare theirs with. It takes one occurrence fewer, or a recent one: when all members become slow together, the
+   * first to notice must not stand out.
+   */
+  comparedMs(horizon: Horizon): number | null {
+    const recurringMs = this.recurringMs(horizon, horizon.occurrences - 1);
+    const recentMs = this.#recentMs(horizon);
+    return recurringMs === null ? recentMs : Math.max(recurringMs, recentMs ?? 0);
+  }
+
+  #recentMs(horizon: Horizon): number | null {
+    return this.recurringMs({ ...horizon, periods: RECENT_PERIODS }, 1);
+  }
+
   /** The delay that was reached in at least `occurrences` periods of the horizon; null if fewer have samples. */
-  recurringMs({ statistic, periods }: Horizon, occurrences: number): number | null {
+  recurringMs(
+    { statistic, periods }: { statistic: keyof Period; periods: number },
+    occurrences: number,
+  ): number | null {
     const delays = this.#periods.slice(-periods).flatMap((period) => period?.[statistic] ?? []);
     return delays.sort((left, right) => right - left)[occurrences - 1] ?? null;
   }

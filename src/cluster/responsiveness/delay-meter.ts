@@ -31,9 +31,14 @@ export class DelayMeter {
     return this.#delays((history) => history.presentMs(horizon));
   }
 
-  /** The delays that occurred in at least `occurrences` periods. */
-  recurring(horizon: Horizon, occurrences: number): Delays {
-    return this.#delays((history) => history.recurringMs(horizon, occurrences));
+  /** The delays by which peers judge themselves. */
+  compared(horizon: Horizon): Delays {
+    return this.#delays((history) => history.comparedMs(horizon));
+  }
+
+  /** The delays that recur within the horizon, whether or not they have ended. */
+  recurring(horizon: Horizon): Delays {
+    return this.#delays((history) => history.recurringMs(horizon, horizon.occurrences));
   }
 
   /** A leader needs only its nearest majority, so the link delay is the lower median over the peers: one slow peer does not raise it. */

@@ -20,7 +20,8 @@ import { type Delays, slowVerdict } from "./slow-verdict.ts";
 const METHOD = "node.delays";
 const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
 const PERIOD_MS = 1_000;
-const PING_INTERVAL_MS = 300;
+/** Peers that share only sleeping groups are pinged once per period. */
+const BUSY_PING_INTERVAL_MS = 400;
 /** A process that has just started is slow because its code is not compiled yet. */
 const WARM_UP_MS = 5_000;
 const PEERS_ASKED_MAX = 8;
@@ -52,16 +53,14 @@ export class Responsiveness {
     this.#deps = deps;
     this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
     this.#periodBeganMs = this.#warmAtMs;
-    // One occurrence fewer than the caller uses: when all become slow together, the first to notice must not stand out.
-    deps.calls.handle(METHOD, (params) => {
-      const horizon = params === "long" ? HORIZONS.long : HORIZONS.short;
-      return this.meter.recurring(horizon, horizon.occurrences - 1);
-    });
+    deps.calls.handle(METHOD, (params) =>
+      this.meter.compared(HORIZONS[params === "long" ? "long" : "short"]),
+    );
   }
 
   /** For metrics. */
   get delays(): Delays {
-    return this.meter.recurring(HORIZONS.short, HORIZONS.short.occurrences);
+    return this.meter.recurring(HORIZONS.short);
   }
 
   /** To be called by a timer of `intervalMs`. */
@@ -72,13 +71,14 @@ export class Responsiveness {
     this.#tickedAtMs = nowMs;
     if (previousMs === null || nowMs < this.#warmAtMs || !version.allows(SINCE.slowMembers)) return;
     this.meter.timerFired(Math.max(0, nowMs - previousMs - intervalMs));
-    if (nowMs - this.#pingedAtMs >= PING_INTERVAL_MS) {
-      this.#pingedAtMs = nowMs;
-      // The links of sleeping groups are pinged anyway, because they are idle.
-      for (const peer of groups.coReplicas("awake")) if (links.isUp(peer)) links.ask(peer);
-    }
     const periodMs = nowMs - this.#periodBeganMs;
-    if (periodMs < PERIOD_MS) return;
+    const endsPeriod = periodMs >= PERIOD_MS;
+    if (endsPeriod || nowMs - this.#pingedAtMs >= BUSY_PING_INTERVAL_MS) {
+      this.#pingedAtMs = nowMs;
+      for (const peer of groups.coReplicas(endsPeriod ? "all" : "awake"))
+        if (links.isUp(peer)) links.ask(peer);
+    }
+    if (!endsPeriod) return;
     this.#periodBeganMs = nowMs;
     const peers = groups.coReplicas();
     this.meter.endPeriod(periodMs, peers);

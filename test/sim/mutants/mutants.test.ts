@@ -19,6 +19,7 @@ const OTHER_FINDERS = [
   "backup-age",
   "restorable-times",
   "one-history",
+  "slow-member",
   "linearizability",
   "liveness",
   "local-reads",

@@ -51,6 +51,8 @@ export interface AdmissionParts {
 }
 
 export class Admission {
+  /** Applicants that this node has accepted, and that its map may not list yet. */
+  pending = 0;
   readonly #parts: AdmissionParts;
 
   constructor(parts: AdmissionParts) {
@@ -152,10 +154,15 @@ export class Admission {
     const refusal = this.#parts.refusal(member);
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     links.setPeer(member.nodeId, member.address);
-    return await this.#mapListing(
-      member.nodeId,
-      await this.#explained(this.add(member, formerBoots, speaks)),
-    );
+    this.pending++;
+    try {
+      return await this.#mapListing(
+        member.nodeId,
+        await this.#explained(this.add(member, formerBoots, speaks)),
+      );
+    } finally {
+      this.pending--;
+    }
   }
 
   /** As `adding`, but reports a lost majority, which the joining node would otherwise see only as a timeout. */

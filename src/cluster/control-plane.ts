@@ -312,6 +312,11 @@ export class ControlPlane {
     else this.store.offer(await this.#admission.ask(address, identity, formerBoots));
   }
 
+  /** Another node is joining through this one. */
+  get isAdmitting(): boolean {
+    return this.#admission.pending > 0;
+  }
+
   /** Asks the node at `address` to have this one admitted; resolves when the map lists it. */
   async join(address: Address): Promise<void> {
     const map = await this.#admission.ask(address, this.#parts.identity(), this.#parts.formerBoots());

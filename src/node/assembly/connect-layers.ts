@@ -130,7 +130,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     refusesMembers: ({ nodeId, weight }) => {
       if (weight > 0 && control.map !== null && findMember(control.map, nodeId) === null)
         node.orphanWatch.replacementSighted();
-      return node.otherClusters.refusal ?? missingDataMembers(node);
+      return node.shutdown.refusal ?? node.otherClusters.refusal ?? missingDataMembers(node);
     },
     lostMajority: () => lostSystemMajority(node),
   };

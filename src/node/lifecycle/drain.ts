@@ -58,6 +58,8 @@ export class Drain {
   #noticeTimer: Timer | null = null;
   /** The cluster no longer needs the node, and other members have confirmed its eventual records. */
   hasHandedOver = false;
+  /** The node has given up handing over, and no member stays. A node that joined now would be left without a majority. */
+  takesClusterAlong = false;
 
   constructor(node: DrainingMember, policy: DrainPolicy) {
     this.#node = node;
@@ -81,6 +83,9 @@ export class Drain {
   async run(releaseClients: (untilMs: number) => Promise<void>): Promise<void> {
     const node = this.#node;
     if (this.#budgetMs <= 0 && acceptsLoss(this.#policy)) return;
+    // The node that is joining may be the only successor.
+    if (node.control.isAdmitting && otherMembers(node).length === 0)
+      await node.waitFor(() => !node.control.isAdmitting || otherMembers(node).length > 0, this.#leftMs);
     // Its leave message is enough for the cluster to remove such a node.
     const isEmpty = holdsNothing(node);
     if (!isEmpty && node.control.isListed && otherMembers(node).length > 0) {
@@ -94,6 +99,7 @@ export class Drain {
       this.#giveUpVotesInTime();
       await this.#drain().finally(() => this.#noticeTimer?.cancel());
     }
+    this.takesClusterAlong = node.control.isListed && isWholeStop(node);
     if (!isEmpty) await logLoss(node);
     await releaseClients(this.#deadlineMs);
     const untilMs = (): number => (acceptsLoss(this.#policy) ? this.#deadlineMs : Number.POSITIVE_INFINITY);

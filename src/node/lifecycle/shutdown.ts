@@ -118,6 +118,11 @@ export class Shutdown {
     return this.#lastWrites.isClusterStopping;
   }
 
+  /** Why no new node may join through this one; else null. @see Drain.takesClusterAlong */
+  get refusal(): string | null {
+    return this.#drain?.takesClusterAlong === true ? "the cluster is shutting down" : null;
+  }
+
   /** @see Drain.hasHandedOver */
   get hasHandedOver(): boolean {
     return this.#drain?.hasHandedOver === true;

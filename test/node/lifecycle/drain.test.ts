@@ -24,3 +24,25 @@ describe("a node whose drain failed", () => {
     expect(await cluster.until(() => cutOff.node.standing.isRemoved, 60_000)).toBe(true);
   });
 });
+
+test("a node that joins while the only member leaves gets its data, or is not admitted", async () => {
+  const outcomes = new Set<string>();
+  for (let turns = 0; !outcomes.has("took over") && turns < 200; turns++) {
+    const cluster = new VirtualCluster(62);
+    const last = cluster.start(1, [], { shards: 1 });
+    await cluster.until(() => cluster.ready, 3_000);
+    const joiner = cluster.start(2, [1], { shards: 1 });
+    // The leave begins one event later each time.
+    let events = 0;
+    await cluster.until(() => events++ >= turns, 3_000);
+    const closeSlowly = () => new Promise<void>((resolve) => last.clock.setTimer(100, resolve));
+    await cluster.settle(last.node.leave(closeSlowly));
+    cluster.kill(last);
+    await cluster.run(1_500);
+    const { node } = joiner;
+    outcomes.add(
+      !node.control.isListed ? "not admitted" : node.notReadyReason() === null ? "took over" : "stranded",
+    );
+  }
+  expect([...outcomes]).toEqual(["not admitted", "took over"]);
+});

@@ -18,7 +18,7 @@ import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
 import { costOf, SEGMENT_MS } from "./restore-cost.ts";
 import { lastBatch } from "./segments.ts";
-import { LARGE_BYTES, SEGMENT_BYTES_MAX, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
+import { LARGE_BYTES, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
 
 export interface WriterDeps {
   readonly node: BackupNode;
@@ -78,7 +78,6 @@ export class ChainWriter {
   readonly #read = { dataMs: 0, changesMs: 0 };
   /** Holds the rest of a full backup until {@link complete}. */
   #spooled: { readonly spool: Spool; readonly drafts: Draft[] } | null = null;
-  #isFollowing = false;
   /** {@link asOfMs} on the wall clock. */
   #untilMs = 0;
   /** Something was added after the last stored consistent batch. */
@@ -185,7 +184,6 @@ export class ChainWriter {
   async follow(): Promise<never> {
     const { clock, options } = this.#node;
     let storedAtMs = Number.NEGATIVE_INFINITY;
-    this.#isFollowing = true;
     for (;;) {
       const { batch, asOfMs, hasNews } = await this.#next();
       const isWanted = this.#storedCut < this.#wantedCut && batch.cut >= this.#wantedCut;
@@ -281,8 +279,7 @@ export class ChainWriter {
   async #add(item: HistoryItem): Promise<void> {
     this.#append(item);
     this.#hasNews = true;
-    const bytesMax = this.#isFollowing ? this.#uploads.segmentBytes : SEGMENT_BYTES_MAX;
-    if (this.#bytes >= bytesMax) await this.#endSegment();
+    if (this.#bytes >= this.#uploads.segmentBytes) await this.#endSegment();
   }
 
   #append(item: HistoryItem): void {

@@ -5,12 +5,12 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 /** The time of a smaller upload is latency. */
 export const LARGE_BYTES = 64 * 1024;
 export const SEGMENT_BYTES_MIN = 2 * LARGE_BYTES;
-export const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
+const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 /** An upload cannot be withdrawn when a full backup replaces its chain, so it should not hold the store for longer. */
 const TRANSFER_MS_AIM = 2_000;
 
 export class Uploads {
-  /** The size at which a segment of changes ends. */
+  /** The size at which a segment ends. */
   segmentBytes = SEGMENT_BYTES_MAX;
   readonly #store: ObjectStore;
   readonly #clock: Pick<Clock, "nowMs">;

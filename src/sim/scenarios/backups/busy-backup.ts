@@ -13,13 +13,15 @@ import type { Scenario } from "../scenario.ts";
 import { ScenarioOver, type ScenarioWorld } from "../scenario-world.ts";
 
 const KEYS = ["page:0", "page:1", "page:2", "page:3"];
+/** With these, a full backup needs more than one segment of a slow bucket. */
+const CONSTANT_KEYS = 16;
 const USER = "former";
 const VALUE_BYTES = 8_192;
 const WRITE_EVERY_MS = 200;
 const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
 const LIMIT_MS = 60_000;
 /** With a bucket that takes a quarter of the changes. */
-const AGE_MS_MAX = 18_000;
+const AGE_MS_MAX = 26_000;
 /** A restore of the latest state replays the writes of this long at most. */
 const REPLAYED_MS_MAX = 9_000;
 
@@ -36,6 +38,7 @@ export const busyBackup: Scenario = {
     world.fleet.bucket = bucket;
     await world.found(3, () => options);
     const run = new BusyRun(world, bucket);
+    await run.fill();
     await run.catchUp();
     for (const phase of world.random.shuffle([
       () => run.keepUp(),
@@ -72,6 +75,15 @@ class BusyRun {
       "base64",
     );
     for (const key of KEYS) this.#write(key);
+  }
+
+  async fill(): Promise<void> {
+    const { cache } = memberProgram(this.#writer);
+    const filled = Promise.all(
+      Array.from({ length: CONSTANT_KEYS }, (_, at) => cache.put(`constant:${at}`, this.#nextNoise())),
+    );
+    await this.#world.settled(filled, "the cache is filled", LIMIT_MS);
+    await filled;
   }
 
   async catchUp(): Promise<void> {
@@ -116,7 +128,7 @@ class BusyRun {
   async overload(): Promise<void> {
     const world = this.#world;
     this.#bucket.uploadBytesPerMs = CHANGED_BYTES_PER_MS / 4;
-    for (const untilMs = world.nowMs + 30_000; world.nowMs < untilMs; await world.pass(250)) {
+    for (const untilMs = world.nowMs + 40_000; world.nowMs < untilMs; await world.pass(250)) {
       const { ageMs } = this.#writer.node.automaticBackups;
       world.measure("ms of age with a slow bucket", ageMs);
       world.demand(
@@ -220,15 +232,19 @@ class BusyRun {
     throw new ScenarioOver(violation);
   }
 
+  #nextNoise(): string {
+    const offset = (this.#writes++ * VALUE_BYTES) % (this.#noise.length - VALUE_BYTES);
+    return this.#noise.slice(offset, offset + VALUE_BYTES);
+  }
+
   #write(key: string): void {
     const world = this.#world;
     const running = this.#lives.filter(({ process }) => process.running);
     if (running.length === 0) return;
     const startedAtMs = world.nowMs;
     const number = this.#checker.started(key, this.#wallMs);
-    const offset = (this.#writes++ % 20) * VALUE_BYTES;
     memberProgram(world.pick(running))
-      .cache.put(key, `${number} ${this.#noise.slice(offset, offset + VALUE_BYTES)}`)
+      .cache.put(key, `${number} ${this.#nextNoise()}`)
       .then(
         () => this.#checker.acknowledged(key, number, this.#wallMs),
         (error: unknown) => {

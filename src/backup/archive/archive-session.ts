@@ -75,8 +75,8 @@ export class ArchiveSession {
     this.#keepRenewing();
     this.#keepChecking();
     this.#keepMeasuring();
-    if (fulls.isChainBroken || !(await this.#resume(claim))) await this.#writeFull(claim, false);
-    for (let tried = fulls.completed, hasFailed = false; ; ) {
+    if (fulls.isChainBroken || !(await this.#resume(claim))) await this.#writeFull(claim);
+    for (let tried = fulls.completed; ; ) {
       const isDue = (): boolean =>
         this.#current === null ||
         fulls.requested > tried ||
@@ -84,11 +84,8 @@ export class ArchiveSession {
         (this.#isReplaceable(this.#current.writer) && !node.lifecycle.isEnding);
       await this.#until(isDue, Number.POSITIVE_INFINITY);
       tried = fulls.requested;
-      // The next attempt does without a spool, in case that has failed.
-      const spools: boolean = !hasFailed && this.#current !== null && this.#isBehind(this.#current.writer);
       await ownership.confirm();
-      hasFailed = !(await this.#writeFull(await this.#claim(), spools));
-      if (!hasFailed) continue;
+      if (await this.#writeFull(await this.#claim())) continue;
       const retryMs = Math.min(FULL_RETRY_MS, node.options.backupFullIntervalMs);
       await this.#until(() => this.#current === null || fulls.requested > tried, retryMs);
       this.#fullDueAtMs = node.clock.nowMs();
@@ -232,20 +229,30 @@ export class ArchiveSession {
   }
 
   /** The current chain goes on meanwhile. Returns false after a failure that has left it intact. */
-  async #writeFull(claim: Claim, spools: boolean): Promise<boolean> {
+  async #writeFull(claim: Claim, wasOutrun = false): Promise<boolean> {
     const { node, store, check, health, fulls, dataCost } = this.#deps;
     const { requested } = fulls;
     const writer = this.#newWriter(chainOf(claim.generation, claim.cluster, claim.writer), claim);
     dataCost.fullBegins();
-    try {
-      await writer.writeSnapshots(spools);
-    } catch (error) {
+    const discard = async (): Promise<void> => {
       this.#retire(writer);
       if (writer.length > 0)
         await health.attempt("deleting old backups", () => deleteChain(store, writer.chain, []));
+    };
+    const isOverloaded = (): boolean =>
+      wasOutrun || (this.#current !== null && this.#isBehind(this.#current.writer));
+    let isWritten: boolean;
+    try {
+      isWritten = await writer.writeSnapshots(isOverloaded);
+    } catch (error) {
+      await discard();
       if (this.#current === null) throw this.#failure ?? error;
       health.failed("the full backup", error);
       return false;
+    }
+    if (!isWritten) {
+      await discard();
+      return this.#writeFull(await this.#claim(), true);
     }
     // A restore prefers the new chain as soon as it is complete, so further progress of the old one must not be reported.
     const previous = this.#current?.writer;

@@ -141,13 +141,18 @@ export class ChainWriter {
 
   /**
    * Writes a full backup, which cannot be restored before {@link complete}. Changes that are made meanwhile are part of it, so it never ends
-   * if they arrive faster than the store takes them. It is then read into a spool at full speed; with `spools`, from the start.
+   * if they arrive faster than the store takes them, which `isOverloaded` may know first. It is then read into a spool at full speed. If it
+   * has already waited for the store, it gives up and returns false, because a new attempt leaves that backlog out.
    */
-  async writeSnapshots(spools: boolean): Promise<void> {
-    if (spools) this.#beginSpool();
-    for await (const item of readEventual(this.#node)) await this.#add(item);
-    for await (const item of readUntilConsistent(this.#node, this.#open("snapshot")))
-      await (item.type === "batch" ? this.#addUnrestorable(item.batch) : this.#add(item));
+  async writeSnapshots(isOverloaded: () => boolean): Promise<boolean> {
+    for await (const item of this.#readSnapshots()) {
+      if (this.#spooled === null && (isOverloaded() || this.#isOutrun(item))) {
+        if (this.length > 0) return false;
+        this.#beginSpool();
+      }
+      await this.#add(item.type === "batch" ? unrestorable(item.batch) : item);
+    }
+    return true;
   }
 
   /** Stores the chain's first restorable state, which has every write acknowledged before this call. Returns its wall-clock time. */
@@ -159,7 +164,8 @@ export class ChainWriter {
         await this.#storeUpTo(batch, asOfMs);
         return batch.asOfMs;
       }
-      await this.#addUnrestorable(batch);
+      if (this.#isOutrun({ type: "batch", batch })) this.#beginSpool();
+      await this.#add(unrestorable(batch));
     }
   }
 
@@ -266,14 +272,16 @@ export class ChainWriter {
     this.#untilMs = batch.asOfMs;
   }
 
-  /** A restore never ends at such a batch. */
-  #addUnrestorable(batch: StreamBatch): Promise<void> {
-    const hasLostPlace = batch.events.some((event) => "reason" in event && event.reason === "compacted");
-    if (hasLostPlace || this.#read.changesMs > this.#read.dataMs) this.#beginSpool();
-    return this.#add({
-      type: "batch",
-      batch: { ...batch, position: { ...batch.position, isConsistent: false } },
-    });
+  async *#readSnapshots(): AsyncGenerator<HistoryItem> {
+    yield* readEventual(this.#node);
+    yield* readUntilConsistent(this.#node, this.#open("snapshot"));
+  }
+
+  /** Whether a full backup that continues with `item` consists mostly of changes, or has fallen out of the backlog. */
+  #isOutrun(item: HistoryItem): boolean {
+    const events = item.type === "batch" ? item.batch.events : [];
+    const hasLostPlace = events.some((event) => "reason" in event && event.reason === "compacted");
+    return hasLostPlace || this.#read.changesMs > this.#read.dataMs;
   }
 
   async #add(item: HistoryItem): Promise<void> {
@@ -344,4 +352,9 @@ export class ChainWriter {
   #throwIfClosed(): void {
     if (this.#isClosed) throw new CremaError("CREMA_CLOSED", "the backup was stopped");
   }
+}
+
+/** A restore never ends at such a batch. */
+function unrestorable(batch: StreamBatch): HistoryItem {
+  return { type: "batch", batch: { ...batch, position: { ...batch.position, isConsistent: false } } };
 }

@@ -20,8 +20,8 @@ const VALUE_BYTES = 8_192;
 const WRITE_EVERY_MS = 200;
 const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
 const LIMIT_MS = 60_000;
-/** With a bucket that takes a quarter of the changes. */
-const AGE_MS_MAX = 26_000;
+/** With a bucket that takes a quarter of the changes, and needs 4 s for the data alone. */
+const AGE_MS_MAX = 35_000;
 /** A restore of the latest state replays the writes of this long at most. */
 const REPLAYED_MS_MAX = 9_000;
 

@@ -27,6 +27,8 @@ export interface FullBackups {
   takeOvers: number;
   /** The latest chain must not be continued. */
   isChainBroken: boolean;
+  /** The last attempt failed for lack of temporary storage, so the next one does without. */
+  lacksSpool: boolean;
   /** Requested or not. */
   written: number;
 }
@@ -243,8 +245,9 @@ export class ArchiveSession {
       wasOutrun || (this.#current !== null && this.#isBehind(this.#current.writer));
     let isWritten: boolean;
     try {
-      isWritten = await writer.writeSnapshots(isOverloaded);
+      isWritten = await writer.writeSnapshots(isOverloaded, !fulls.lacksSpool);
     } catch (error) {
+      fulls.lacksSpool = writer.hasSpoolFailed;
       await discard();
       if (this.#current === null) throw this.#failure ?? error;
       health.failed("the full backup", error);
@@ -268,6 +271,7 @@ export class ArchiveSession {
     this.#fullDueAtMs = node.clock.nowMs() + node.options.backupFullIntervalMs;
     fulls.completed = requested;
     fulls.written++;
+    fulls.lacksSpool = false;
     fulls.isChainBroken = false;
     health.succeeded("the full backup");
     this.report();

@@ -62,7 +62,14 @@ export class Archiver {
         if (what === "the backup" || what === "the full backup") this.#writeFailure = { reason };
         onFailure();
       }),
-      fulls: { requested: 0, completed: 0, takeOvers: 0, isChainBroken: false, written: 0 },
+      fulls: {
+        requested: 0,
+        completed: 0,
+        takeOvers: 0,
+        isChainBroken: false,
+        lacksSpool: false,
+        written: 0,
+      },
     };
   }
 

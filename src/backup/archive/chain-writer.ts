@@ -53,6 +53,7 @@ export class ChainWriter {
   /** False if an earlier release has written to the chain, so that its timeline and cost are unknown. */
   hasProgress = true;
   timeline = EMPTY_TIMELINE;
+  hasSpoolFailed = false;
   /** The latest segment is large enough for the store's speed to matter. */
   isBusy = false;
   readonly #uploads: Uploads;
@@ -144,9 +145,9 @@ export class ChainWriter {
    * if they arrive faster than the store takes them, which `isOverloaded` may know first. It is then read into a spool at full speed. If it
    * has already waited for the store, it gives up and returns false, because a new attempt leaves that backlog out.
    */
-  async writeSnapshots(isOverloaded: () => boolean): Promise<boolean> {
+  async writeSnapshots(isOverloaded: () => boolean, maySpool: boolean): Promise<boolean> {
     for await (const item of this.#readSnapshots()) {
-      if (this.#spooled === null && (isOverloaded() || this.#isOutrun(item))) {
+      if (maySpool && this.#spooled === null && (isOverloaded() || this.#isOutrun(item))) {
         if (this.length > 0) return false;
         this.#beginSpool();
       }
@@ -310,7 +311,10 @@ export class ChainWriter {
     this.#framesCostMs = 0;
     if (this.#spooled === null) return this.#put(frames, draft);
     this.#spooled.drafts.push(draft);
-    await this.#spooled.spool.add(Buffer.concat(frames));
+    await this.#spooled.spool.add(Buffer.concat(frames)).catch((error: unknown) => {
+      this.hasSpoolFailed = true;
+      throw error;
+    });
   }
 
   async #put(frames: readonly Uint8Array[], { timeline, costMs }: Draft): Promise<void> {

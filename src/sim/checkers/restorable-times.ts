@@ -5,6 +5,7 @@
 import { findArchivedState, TimeNotRecorded } from "../../backup/archive/archive-reader.ts";
 import { takeInventory } from "../../backup/archive/inventory.ts";
 import { restoredState } from "../../backup/history/restored-state.ts";
+import type { Span } from "../../backup/history/timeline.ts";
 import type { HashModulo } from "../../placement/shard-map.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { VirtualBucket } from "../virtual-bucket.ts";
@@ -21,8 +22,8 @@ interface Write {
 /** Times are on the wall clock. Each key has one write at a time, and its values begin with their number, from 1. */
 export class RestorableTimes {
   readonly name = "restorable-times";
-  /** The number of holes in the last listing. */
-  holes = 0;
+  /** Of the last listing. */
+  holes: readonly Span[] = [];
   readonly #bucket: VirtualBucket;
   readonly #hashModulo: HashModulo;
   readonly #writes = new Map<string, Write[]>();
@@ -58,7 +59,7 @@ export class RestorableTimes {
   async violation(sinceMs: number, nowMs: number): Promise<string | null> {
     const store = this.#bucket.snapshot();
     const { chains, holes } = await takeInventory(store, { replay: null, onProgress: () => {} });
-    this.holes = holes.length;
+    this.holes = holes;
     const spans = chains.flatMap((chain) => chain.spans);
     const times = [...spans.flat(), ...holes.map(([fromMs, toMs]) => Math.floor((fromMs + toMs) / 2))];
     for (let atMs = Math.floor(nowMs); atMs > sinceMs; atMs -= SAMPLE_EVERY_MS) times.push(atMs);

@@ -21,7 +21,7 @@ const WRITE_EVERY_MS = 200;
 const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
 const LIMIT_MS = 60_000;
 /** With a bucket that takes a quarter of the changes, and needs 4 s for the data alone. */
-const AGE_MS_MAX = 35_000;
+const AGE_MS_MAX = 32_000;
 /** A restore of the latest state replays the writes of this long at most. */
 const REPLAYED_MS_MAX = 9_000;
 
@@ -105,9 +105,7 @@ class BusyRun {
   /** The bucket is just fast enough, so frequent full backups leave no hole. */
   async keepUp(): Promise<void> {
     const world = this.#world;
-    await world.pass(1_000);
-    await this.#checkTimes(this.#wallMs);
-    const { holes } = this.#checker;
+    const sinceMs = this.#wallMs;
     this.#bucket.uploadBytesPerMs = 3 * CHANGED_BYTES_PER_MS;
     await world.pass(13_000);
     const state = await findArchivedState(this.#bucket.snapshot());
@@ -122,7 +120,11 @@ class BusyRun {
       () => `${commits} writes`,
     );
     await this.#checkTimes(this.#wallMs);
-    world.demand(this.#checker.holes === holes, "full backups overlap while the bucket keeps up");
+    // The previous chain may not have reached the latest full backup yet.
+    const hole = this.#checker.holes.find(
+      ([fromMs, toMs]) => fromMs > sinceMs && toMs < this.#wallMs - 3_000,
+    );
+    world.demand(hole === undefined, "full backups overlap while the bucket keeps up", () => `${hole}`);
   }
 
   async overload(): Promise<void> {

@@ -8,7 +8,13 @@ export const HORIZONS = Object.freeze({
   long: { statistic: "longestMs", periods: 300, occurrences: 2, floorMs: 500 },
 } as const);
 
-export type Horizon = (typeof HORIZONS)[keyof typeof HORIZONS];
+export interface Horizon {
+  readonly statistic: keyof Period;
+  readonly periods: number;
+  /** In so many of these periods, a slow member's delay is at least `floorMs`. */
+  readonly occurrences: number;
+  readonly floorMs: number;
+}
 
 /** Packet loss and pauses do not show in every period. */
 const RECENT_PERIODS = 3;
@@ -69,10 +75,7 @@ export class DelayHistory {
   }
 
   /** The delay that was reached in at least `occurrences` periods of the horizon; null if fewer have samples. */
-  recurringMs(
-    { statistic, periods }: { statistic: keyof Period; periods: number },
-    occurrences: number,
-  ): number | null {
+  recurringMs({ statistic, periods }: Horizon, occurrences: number): number | null {
     const delays = this.#periods.slice(-periods).flatMap((period) => period?.[statistic] ?? []);
     return delays.sort((left, right) => right - left)[occurrences - 1] ?? null;
   }

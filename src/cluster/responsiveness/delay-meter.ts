@@ -31,9 +31,11 @@ export class DelayMeter {
     return this.#delays((history) => history.presentMs(horizon));
   }
 
-  /** The delays by which peers judge themselves. */
+  /** The delays by which peers judge themselves. A ping waits for half of a stall here on average, which must not count against their link. */
   compared(horizon: Horizon): Delays {
-    return this.#delays((history) => history.comparedMs(horizon));
+    const delays = this.#delays((history) => history.comparedMs(horizon));
+    const stallMs = this.#eventLoop.comparedMs({ ...horizon, statistic: "longestMs" }) ?? 0;
+    return { ...delays, link: delays.link === null ? null : Math.max(delays.link, stallMs / 2) };
   }
 
   /** The delays that recur within the horizon, whether or not they have ended. */

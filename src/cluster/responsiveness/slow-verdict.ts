@@ -29,7 +29,7 @@ export function lowerMedian(values: readonly number[]): number | null {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1] ?? null;
 }
 
-/** A peer that stalls lengthens the round trips to it, which must not count against this member's link. */
+/** A delay that is below that of a peer's event loop is no reason to prefer that peer. */
 function comparableMs(peer: Delays, cause: SlowCause): number | null {
   const delayMs = peer[cause];
   return delayMs === null ? null : Math.max(delayMs, peer["event-loop"] ?? 0);

@@ -27,8 +27,6 @@ export interface FullBackups {
   takeOvers: number;
   /** The latest chain must not be continued. */
   isChainBroken: boolean;
-  /** The last attempt failed for lack of temporary storage, so the next one does without. */
-  lacksSpool: boolean;
   /** Requested or not. */
   written: number;
 }
@@ -129,9 +127,8 @@ export class ArchiveSession {
   }
 
   /** Whether changes arrive faster than the store takes them, so that a full backup would be up to date sooner. */
-  #isBehind({ isBusy, lagMs }: ChainWriter): boolean {
-    const { node, dataCost } = this.#deps;
-    return isBusy && lagMs > node.options.backupIntervalMs + BEHIND_MS + dataCost.ms;
+  #isBehind({ isBusy, lagMs }: ChainWriter, fullMs = this.#deps.dataCost.ms): boolean {
+    return isBusy && lagMs > this.#deps.node.options.backupIntervalMs + BEHIND_MS + fullMs;
   }
 
   #keepRenewing(): void {
@@ -241,13 +238,14 @@ export class ArchiveSession {
       if (writer.length > 0)
         await health.attempt("deleting old backups", () => deleteChain(store, writer.chain, []));
     };
+    // Before the first upload, turning to the spool wastes nothing.
     const isOverloaded = (): boolean =>
-      wasOutrun || (this.#current !== null && this.#isBehind(this.#current.writer));
+      wasOutrun ||
+      (this.#current !== null && this.#isBehind(this.#current.writer, writer.length === 0 ? 0 : dataCost.ms));
     let isWritten: boolean;
     try {
-      isWritten = await writer.writeSnapshots(isOverloaded, !fulls.lacksSpool);
+      isWritten = await writer.writeSnapshots(isOverloaded);
     } catch (error) {
-      fulls.lacksSpool = writer.hasSpoolFailed;
       await discard();
       if (this.#current === null) throw this.#failure ?? error;
       health.failed("the full backup", error);
@@ -260,9 +258,9 @@ export class ArchiveSession {
     // A restore prefers the new chain as soon as it is complete, so further progress of the old one must not be reported.
     const previous = this.#current?.writer;
     this.#current = null;
-    if (previous !== undefined && this.#isBehind(previous)) this.#end(previous);
+    if (previous !== undefined) void this.#endWhenBehind(previous);
     const timeMs = await writer.complete();
-    dataCost.fullCompleted(writer.dataCostMs);
+    dataCost.fullCompleted(writer.dataSample);
     await Promise.all([
       previous && this.#overlap(previous, writer),
       check.run(writer.chain, writer.length, 0),
@@ -271,7 +269,7 @@ export class ArchiveSession {
     this.#fullDueAtMs = node.clock.nowMs() + node.options.backupFullIntervalMs;
     fulls.completed = requested;
     fulls.written++;
-    fulls.lacksSpool = false;
+    this.#deps.uploads.hasSpoolFailed = false;
     fulls.isChainBroken = false;
     health.succeeded("the full backup");
     this.report();
@@ -279,15 +277,23 @@ export class ArchiveSession {
     return true;
   }
 
-  /** Ends `previous` once it serves every moment before `next`. If it falls behind first, that leaves a hole. */
+  /** Ends `previous` once it serves every moment before `next`. */
   async #overlap(previous: ChainWriter, next: ChainWriter): Promise<void> {
     const { node } = this.#deps;
     // The clocks of other leaders may be ahead.
     const aheadMs = next.timeline.eventMs - node.clock.wallMs();
     if (aheadMs > 0 && aheadMs < CLOCK_SKEW_MS) await this.#until(() => false, aheadMs);
-    const isOver = (): boolean => previous.isClosed || this.#isBehind(previous);
-    await Promise.race([previous.flush(), node.waitFor(isOver, Number.POSITIVE_INFINITY)]);
-    this.#end(previous);
+    await previous.flush();
+    if (!previous.isClosed) this.#end(previous);
+  }
+
+  /** Leaves the store to the next chain, and a hole before it. */
+  async #endWhenBehind(previous: ChainWriter): Promise<void> {
+    await this.#deps.node.waitFor(
+      () => previous.isClosed || this.#isBehind(previous),
+      Number.POSITIVE_INFINITY,
+    );
+    if (!previous.isClosed) this.#end(previous);
   }
 
   #end(writer: ChainWriter): void {

@@ -51,11 +51,12 @@ export class Archiver {
 
   constructor({ node, store, term, asOfMs, onFailure }: ArchiverDeps) {
     this.#retention = new Retention(node.clock, node.options.backupRetentionMs);
+    const uploads = new Uploads(store, node.clock);
     this.#deps = {
       node,
       store,
-      uploads: new Uploads(store, node.clock),
-      dataCost: new DataCost(node),
+      uploads,
+      dataCost: new DataCost(node, uploads),
       ownership: new Ownership(node, store, term, this.#retention),
       check: new ChainCheck(store, node.clock),
       health: new BackupHealth(node, asOfMs, (what, reason) => {
@@ -67,7 +68,6 @@ export class Archiver {
         completed: 0,
         takeOvers: 0,
         isChainBroken: false,
-        lacksSpool: false,
         written: 0,
       },
     };

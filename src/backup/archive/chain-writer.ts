@@ -16,7 +16,7 @@ import { CLOCK_SKEW_MS, EMPTY_TIMELINE, type Timeline, timelineAfter } from "../
 import { type ChainProgress, readProgress } from "./chain-records.ts";
 import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
-import { costOf, SEGMENT_MS } from "./restore-cost.ts";
+import { costOf, type DataSample, SEGMENT_MS } from "./restore-cost.ts";
 import { lastBatch } from "./segments.ts";
 import { LARGE_BYTES, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
 
@@ -53,7 +53,6 @@ export class ChainWriter {
   /** False if an earlier release has written to the chain, so that its timeline and cost are unknown. */
   hasProgress = true;
   timeline = EMPTY_TIMELINE;
-  hasSpoolFailed = false;
   /** The latest segment is large enough for the store's speed to matter. */
   isBusy = false;
   readonly #uploads: Uploads;
@@ -76,7 +75,7 @@ export class ChainWriter {
   #sentCostMs = 0;
   #framesCostMs = 0;
   /** The costs of all that this writer has read, which tell the data's share of a full backup. */
-  readonly #read = { dataMs: 0, changesMs: 0 };
+  readonly #read = { dataMs: 0, changesMs: 0, bytes: 0 };
   /** Holds the rest of a full backup until {@link complete}. */
   #spooled: { readonly spool: Spool; readonly drafts: Draft[] } | null = null;
   /** {@link asOfMs} on the wall clock. */
@@ -129,10 +128,10 @@ export class ChainWriter {
     return this.#node.clock.nowMs() - (this.asOfMs ?? this.#openedAtMs);
   }
 
-  /** After {@link complete}, the part of {@link costMs} that the data accounts for. */
-  get dataCostMs(): number {
-    const { dataMs, changesMs } = this.#read;
-    return dataMs === 0 ? 0 : (this.costMs * dataMs) / (dataMs + changesMs);
+  /** After {@link complete}, what the full backup costs without the changes that were made during it. */
+  get dataSample(): DataSample {
+    const { dataMs, changesMs, bytes } = this.#read;
+    return { replayMs: dataMs, bytes: dataMs === 0 ? 0 : (bytes * dataMs) / (dataMs + changesMs) };
   }
 
   /** What {@link asOfMs} is if the segment `sequence` is lost. */
@@ -145,27 +144,30 @@ export class ChainWriter {
    * if they arrive faster than the store takes them, which `isOverloaded` may know first. It is then read into a spool at full speed. If it
    * has already waited for the store, it gives up and returns false, because a new attempt leaves that backlog out.
    */
-  async writeSnapshots(isOverloaded: () => boolean, maySpool: boolean): Promise<boolean> {
+  async writeSnapshots(isOverloaded: () => boolean): Promise<boolean> {
+    const mayGoOn = (isOutrun: boolean): boolean => {
+      if (this.#spooled !== null || this.#uploads.hasSpoolFailed || !(isOutrun || isOverloaded()))
+        return true;
+      if (this.length === 0) this.#beginSpool();
+      return this.length === 0;
+    };
     for await (const item of this.#readSnapshots()) {
-      if (maySpool && this.#spooled === null && (isOverloaded() || this.#isOutrun(item))) {
-        if (this.length > 0) return false;
-        this.#beginSpool();
-      }
+      if (!mayGoOn(this.#isOutrun(item))) return false;
       await this.#add(item.type === "batch" ? unrestorable(item.batch) : item);
     }
-    return true;
+    return mayGoOn(false);
   }
 
   /** Stores the chain's first restorable state, which has every write acknowledged before this call. Returns its wall-clock time. */
   async complete(): Promise<number> {
     const cut = (this.#stream as ChangeStream).requestCut();
+    if (!this.#uploads.hasSpoolFailed) this.#beginSpool();
     for (;;) {
       const { batch, asOfMs } = await this.#next();
       if (batch.position.isConsistent && batch.cut >= cut) {
         await this.#storeUpTo(batch, asOfMs);
         return batch.asOfMs;
       }
-      if (this.#isOutrun({ type: "batch", batch })) this.#beginSpool();
       await this.#add(unrestorable(batch));
     }
   }
@@ -297,6 +299,7 @@ export class ChainWriter {
     this.#frames.push(frame);
     this.#bytes += frame.length;
     this.#framesCostMs += dataMs + changesMs;
+    this.#read.bytes += frame.length;
     this.#read.dataMs += dataMs;
     this.#read.changesMs += changesMs;
     if (item.type === "batch") this.timeline = timelineAfter(this.timeline, item.batch);
@@ -312,7 +315,7 @@ export class ChainWriter {
     if (this.#spooled === null) return this.#put(frames, draft);
     this.#spooled.drafts.push(draft);
     await this.#spooled.spool.add(Buffer.concat(frames)).catch((error: unknown) => {
-      this.hasSpoolFailed = true;
+      this.#uploads.hasSpoolFailed = true;
       throw error;
     });
   }

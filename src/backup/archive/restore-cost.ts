@@ -7,6 +7,7 @@ import { bytesOf } from "../../store/value-table.ts";
 import type { RestoringNode } from "../eventual-restore.ts";
 import type { HistoryItem } from "../history/history-item.ts";
 import { presentSizes } from "../restore/capacity-plan.ts";
+import type { Uploads } from "./uploads.ts";
 
 const RECORD_MS = 0.008;
 const ARGUMENT_MS = 0.001;
@@ -48,21 +49,31 @@ function recordCostMs(record: ChangeRecord): number {
   return costMs + bytes / BYTES_PER_MS;
 }
 
+/** The data of one full backup. */
+export interface DataSample {
+  readonly replayMs: number;
+  /** As stored. */
+  readonly bytes: number;
+}
+
 /** What a full backup of the present data would cost. It follows the members' accounted sizes, calibrated by the last full backup. */
 export class DataCost {
   readonly #node: Pick<RestoringNode, "usages" | "router" | "eventual">;
+  readonly #uploads: Uploads;
   #sizeMs = SMALL_MS;
-  /** The cost of the last full backup, and the largest size from its start until the first measurement after it. */
-  #sample = { costMs: 0, sizeMs: SMALL_MS, isOpen: false };
+  /** The last full backup, and the largest size from its start until the first measurement after it. */
+  #sample = { replayMs: 0, bytes: 0, sizeMs: SMALL_MS, isOpen: false };
   #peakMs = SMALL_MS;
 
-  constructor(node: Pick<RestoringNode, "usages" | "router" | "eventual">) {
+  constructor(node: Pick<RestoringNode, "usages" | "router" | "eventual">, uploads: Uploads) {
     this.#node = node;
+    this.#uploads = uploads;
   }
 
   /** As of the last measurement. */
   get ms(): number {
-    return this.#sizeMs * Math.max(1, this.#sample.costMs / this.#sample.sizeMs);
+    const { replayMs, bytes, sizeMs } = this.#sample;
+    return (this.#sizeMs / sizeMs) * Math.max(sizeMs, replayMs, bytes / this.#uploads.bytesPerMs);
   }
 
   isOutgrownBy(chainMs: number): boolean {
@@ -89,8 +100,7 @@ export class DataCost {
     this.#peakMs = this.#sizeMs;
   }
 
-  /** `costMs` leaves out the changes that were made during the full backup. */
-  fullCompleted(costMs: number): void {
-    this.#sample = { costMs, sizeMs: this.#peakMs, isOpen: costMs > SMALL_MS };
+  fullCompleted(sample: DataSample): void {
+    this.#sample = { ...sample, sizeMs: this.#peakMs, isOpen: true };
   }
 }

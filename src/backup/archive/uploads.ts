@@ -12,6 +12,10 @@ const TRANSFER_MS_AIM = 2_000;
 export class Uploads {
   /** The size at which a segment ends. */
   segmentBytes = SEGMENT_BYTES_MAX;
+  /** Of the last large upload. */
+  bytesPerMs = Number.POSITIVE_INFINITY;
+  /** A full backup has failed for lack of temporary storage, so the next one does without. */
+  hasSpoolFailed = false;
   readonly #store: ObjectStore;
   readonly #clock: Pick<Clock, "nowMs">;
   #latencyMs = 0;
@@ -31,8 +35,11 @@ export class Uploads {
       return 0;
     }
     const transferMs = Math.max(0, tookMs - this.#latencyMs);
-    const aim = (bytes.length * TRANSFER_MS_AIM) / transferMs;
-    this.segmentBytes = Math.min(SEGMENT_BYTES_MAX, Math.max(SEGMENT_BYTES_MIN, aim));
+    this.bytesPerMs = bytes.length / transferMs;
+    this.segmentBytes = Math.min(
+      SEGMENT_BYTES_MAX,
+      Math.max(SEGMENT_BYTES_MIN, this.bytesPerMs * TRANSFER_MS_AIM),
+    );
     return transferMs;
   }
 }

@@ -165,6 +165,7 @@ class BusyRun {
     );
     await world.pass(1_500);
     await this.#setUser(null);
+    const deletedAtMs = this.#wallMs;
     await world.pass(2_000);
     const storedAtMs = isGraceful
       ? Number.POSITIVE_INFINITY
@@ -179,7 +180,7 @@ class BusyRun {
     else for (const life of this.#lives) world.lose(life);
     await world.until("the replacement serves", LIMIT_MS, () => node.notReadyReason());
     world.demand(
-      node.control.map?.shared?.user.has(USER) === false,
+      node.control.map?.shared?.user.has(USER) === false || storedAtMs < deletedAtMs,
       "a user that was deleted during the restore stays deleted",
     );
     const { cache } = memberProgram(fleet.lives[0] as FleetLife);

@@ -8,7 +8,6 @@ import {
 import { stateFile } from "../../src/backup/history/state-file.ts";
 import { openLocation } from "../../src/buckets/open-location.ts";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import type { ObjectStore } from "../../src/ports/object-store.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 import { reasonOf } from "./take-backup.ts";
@@ -59,7 +58,10 @@ export async function openArchivedBackup(
 }
 
 /** Waits if `atMs` is so recent that a running cluster may still record it. */
-async function findWhenRecorded(store: ObjectStore, atMs: number): Promise<ArchivedState | null> {
+async function findWhenRecorded(
+  store: ReturnType<typeof openLocation>,
+  atMs: number,
+): Promise<ArchivedState | null> {
   for (;;) {
     const isRecent = Math.abs(Date.now() - atMs) < RECORDED_WITHIN_MS;
     try {

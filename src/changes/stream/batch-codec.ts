@@ -84,5 +84,9 @@ function writeRuns(writer: ByteWriter, records: readonly ChangeRecord[]): void {
 }
 
 function readRuns(reader: ByteReader): ChangeRecord[] {
-  return readList(reader, 3, () => readRecords(reader, readShard(reader), reader.varint())).flat();
+  const runs = readList(reader, 3, () => readRecords(reader, readShard(reader), reader.varint()));
+  // `flat` costs more than decoding the records.
+  const records: ChangeRecord[] = [];
+  for (const run of runs) for (const record of run) records.push(record);
+  return records;
 }

@@ -10,6 +10,8 @@ import { presentSizes } from "../restore/capacity-plan.ts";
 import type { Uploads } from "./uploads.ts";
 
 const RECORD_MS = 0.008;
+/** A restore executes each command twice: to measure the data, and to write it. */
+const COMMAND_MS = 0.012;
 const ARGUMENT_MS = 0.001;
 const BYTES_PER_MS = 64 * 1024;
 /** Of a request, among many that run at once. */
@@ -43,7 +45,7 @@ function recordCostMs(record: ChangeRecord): number {
   if (record.type === "libraries") for (const source of record.sources) bytes += source.length;
   if (record.type === "command")
     for (const command of record.commands) {
-      costMs += command.length * ARGUMENT_MS;
+      costMs += COMMAND_MS + command.length * ARGUMENT_MS;
       for (const argument of command) bytes += argument.length;
     }
   return costMs + bytes / BYTES_PER_MS;

@@ -5,5 +5,6 @@ export function parseZonedTime(text: string): number {
   const [, date = "", time] = ZONED_TIME.exec(text.toUpperCase()) ?? [];
   // `Date` would take 30 February for a day in March.
   const exists = new Date(date).getUTCDate() === Number(date.slice(-2));
-  return exists ? new Date(`${date}T${time}`).getTime() : Number.NaN;
+  const normalised = `${date}T${time}`;
+  return exists ? new Date(normalised).getTime() : Number.NaN;
 }

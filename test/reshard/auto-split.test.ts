@@ -164,7 +164,7 @@ test.each([
 );
 
 test("paused rebalancing and a paused split hold automatic splits back", async () => {
-  const { cluster, node, shards } = await restarted(3, [AUTO, AUTO, AUTO]);
+  const { cluster, node, shards } = await restarted(3, Array(3).fill({ ...AUTO, shardsMin: 2 }));
   await cluster.run(3_000);
   await cluster.settle(node.rebalancing.setPaused(true));
   await cluster.startDurable(4, [1], { ...AUTO, shardsMin: 8 });

@@ -194,8 +194,8 @@ test("a block of many keys waits for its answers a few at a time", async () => {
   fixture.door.answers = "held";
   const again = putBack(given, "?existing=overwrite");
   const asked = fixture.door.asked.length;
-  while (fixture.door.waiting < 512) await new Promise((resolve) => setImmediate(resolve));
-  expect(fixture.door.asked.length - asked).toBe(512);
+  while (fixture.door.waiting < 2_048) await new Promise((resolve) => setImmediate(resolve));
+  expect(fixture.door.asked.length - asked).toBe(2_048);
   fixture.door.answers = "at-once";
   fixture.door.release();
   expect((await again).body).toMatchObject({ written: 3_000 });

@@ -10,6 +10,7 @@ export interface BenchArguments {
   readonly pairs: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
+  readonly shards: number | "auto";
   readonly only: RegExp;
   readonly profile: string | null;
   readonly against: string | null;
@@ -21,6 +22,7 @@ export const USAGE = `npm run bench -- [options]
   --pairs N       pairs of measurements for each row; default 5, fewer are for trying
   --seconds S     length of one measurement; default 5
   --warm-up S     load on our nodes before the first row of each command or application; default 20
+  --shards N      of our daemons, or auto; default 16
   --json          [{ "name", "ours", "peer", "ratio", "unit" }] instead of tables
   --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
@@ -41,6 +43,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
       pairs: { type: "string", default: PAIRS_DEFAULT },
       seconds: { type: "string", default: SECONDS_DEFAULT },
       "warm-up": { type: "string", default: WARM_UP_DEFAULT },
+      shards: { type: "string", default: "16" },
       only: { type: "string", default: "" },
       profile: { type: "string" },
       against: { type: "string" },
@@ -53,6 +56,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     pairs: wholeNumber("--pairs", values.pairs),
     seconds: secondsOf("--seconds", values.seconds),
     warmUpSeconds: secondsOf("--warm-up", values["warm-up"]),
+    shards: values.shards === "auto" ? "auto" : wholeNumber("--shards", values.shards),
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
     against: values.against ?? null,

@@ -37,7 +37,7 @@ async function run(): Promise<number> {
   const programs = findPrograms();
   const heading = headingOf(programs);
   console.error(heading);
-  const stage = new Stage(programs, given.profile, given.against ?? undefined);
+  const stage = new Stage(programs, given.profile, given.shards, given.against ?? undefined);
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.once(signal, () => void stage.close().finally(() => process.exit(130)));
   const results: RowResult[] = [];
@@ -124,7 +124,7 @@ function headingOf(programs: Programs): string {
       );
   }
   lines.push(
-    "keys of 16 bytes, values of 64, 100,000 keys; 16 shards, three copies; etcd always syncs to disk",
+    `keys of 16 bytes, values of 64, 100,000 keys; --shards ${given.shards}, three copies; etcd always syncs to disk`,
   );
   lines.push(`${given.pairs} pairs of ${given.seconds} s each, after a warm-up`);
   if (given.pairs < PAIRS_FOR_PUBLICATION) lines.push("fewer than five pairs: for trying only");

@@ -19,7 +19,7 @@ import { WorkerProcess } from "./worker-process.ts";
 
 /** Larger values are stored one by one on each connection. */
 const PREFILL_PIPELINED_BYTES_MAX = 1024;
-const SHAPE = { nodes: 3, shards: 16 };
+const NODES = 3;
 /** Only the last of the application workloads exceeds it. */
 const CACHE_MEMORY = "96mb";
 
@@ -35,9 +35,16 @@ export class Stage {
   readonly #profileDirectory: string | null;
   readonly #otherCheckout: string;
   readonly #running = new Map<ClusterKind, Performer>();
+  readonly #shape: { readonly nodes: number; readonly shards: number | "auto" };
 
   /** `otherCheckout`: the build that this one is compared with. */
-  constructor(programs: Programs, profileDirectory: string | null, otherCheckout = ".") {
+  constructor(
+    programs: Programs,
+    profileDirectory: string | null,
+    shards: number | "auto",
+    otherCheckout = ".",
+  ) {
+    this.#shape = { nodes: NODES, shards };
     this.#otherCheckout = otherCheckout;
     this.#programs = programs;
     this.#profileDirectory = profileDirectory;
@@ -104,32 +111,32 @@ export class Stage {
     const profileDirectory = this.#profileDirectory;
     switch (kind) {
       case "crema":
-        return startCrema({ ...SHAPE, dataDirectory: null, profileDirectory });
+        return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory });
       case "crema-other":
         return startCrema({
-          ...SHAPE,
+          ...this.#shape,
           dataDirectory: null,
           profileDirectory: null,
           checkout: this.#otherCheckout,
         });
       case "crema-durable":
-        return startCrema({ ...SHAPE, dataDirectory: directory, profileDirectory });
+        return startCrema({ ...this.#shape, dataDirectory: directory, profileDirectory });
       case "crema-secret":
         return startCrema({
-          ...SHAPE,
+          ...this.#shape,
           dataDirectory: null,
           profileDirectory,
           flags: secretFlags(directory),
         });
       case "crema-cache":
         return startCrema({
-          ...SHAPE,
+          ...this.#shape,
           dataDirectory: null,
           profileDirectory,
           flags: { "max-memory": CACHE_MEMORY },
         });
       case "crema-followed":
-        return startCrema({ ...SHAPE, dataDirectory: null, profileDirectory }).then(withSubscriber);
+        return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory }).then(withSubscriber);
       case "etcd":
         return startEtcd(pathOf(etcd), directory);
       case "redis":
@@ -139,9 +146,9 @@ export class Stage {
       case "redis-durable":
         return startRedis(pathOf(redis), directory, { durable: true, replicas: 2 });
       case "bare":
-        return startBare(SHAPE.nodes, null);
+        return startBare(NODES, null);
       case "bare-durable":
-        return startBare(SHAPE.nodes, directory);
+        return startBare(NODES, directory);
       case "bare-one":
         return startBare(1, null);
       case "embedded-one":

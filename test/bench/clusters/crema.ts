@@ -11,7 +11,7 @@ const SETTLED_WITHIN_MS = 60_000;
 
 export interface CremaOptions {
   readonly nodes: number;
-  readonly shards: number;
+  readonly shards: number | "auto";
   /** Every node gets a folder in this one and syncs each write; null: memory only. */
   readonly dataDirectory: string | null;
   /** The first node writes a profile of its processor time, and its log with a line for every collection of garbage, here; null: it does not. */

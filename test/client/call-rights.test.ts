@@ -55,7 +55,7 @@ const CALLS = {
     (client) => client,
     {
       ...local("on close asyncDispose traceWith peek peekBytes namespace hash list set sortedSet stream"),
-      ...local("rateLimit eventual keyspaces"),
+      ...local("rateLimit eventual keyspaces isConnected zone"),
       ...each("get getBytes consistentGet consistentGetBytes getVersioned", ["get", "app:k"]),
       put: ["set", "app:k", "1"],
       putWithTtl: ["set", "app:k", "1", 60_000],

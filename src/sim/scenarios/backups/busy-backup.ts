@@ -37,6 +37,10 @@ export const busyBackup: Scenario = {
     const options = { backupTo: "bucket", restoreFrom: "bucket", changeBacklogBytes: 512 * 1024 };
     world.fleet.bucket = bucket;
     await world.found(3, () => options);
+    world.workload.start();
+    await world.pass(1_000);
+    world.workload.stop();
+    await world.until("the clients finish", LIMIT_MS, () => (world.workload.idle ? null : "some still wait"));
     const run = new BusyRun(world, bucket);
     await run.fill();
     await run.catchUp();
@@ -48,8 +52,6 @@ export const busyBackup: Scenario = {
       await run.checked(phase);
     }
     await run.replace(options);
-    world.workload.start();
-    await world.pass(1_000);
   },
 };
 

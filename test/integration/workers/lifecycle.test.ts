@@ -165,6 +165,8 @@ it("two machines with disks restart one after the other under load, and no write
     [0, 1].map(async (at) => ({
       ...TWO,
       "data-dir": await testFolder(),
+      // On a busy machine a worker may need longer than the default to start, and would be removed.
+      "dead-grace": "2m",
       seed: `127.0.0.1:${ports[0]},127.0.0.1:${ports[1]}`,
       port: String(ports[at]),
       "resp-port": String(ports[2 + at]),

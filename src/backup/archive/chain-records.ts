@@ -55,8 +55,9 @@ export class ChainRecord {
 
   /** The restorable times. `timeline` is that of the first `length` segments; null: of some other part of the chain. */
   spans(timeline: Timeline, length: number | null): Span[] {
+    // Earlier releases date a full backup by its completion, which may be after its last state.
     const unchangedUntilMs = Math.max(
-      0,
+      this.#headMs,
       ...this.#tailsAt(timeline, length).map(({ untilMs = 0 }) => untilMs),
     );
     return timeline.spans

@@ -67,6 +67,15 @@ describe("the meter", () => {
     expect(found).toEqual(delays(0, 0, 1));
   });
 
+  test("does not blame the link or the disk for a stall of its own", () => {
+    const found = measured(3, (meter) => {
+      meter.timerFired(600);
+      meter.writeConfirmed(650);
+      for (const peer of [1, 2]) meter.pongReceived(idOf(peer), 650);
+    });
+    expect(found).toEqual(delays(600, 0, 0));
+  });
+
   test("ignores delays that have ended, and the odd slow write", () => {
     const found = measured(10, (meter, period) => {
       meter.timerFired(period < 5 ? 700 : 0);

@@ -3,6 +3,13 @@ import type { NodeId } from "../../base/ids.ts";
 import { DelayHistory, type Horizon } from "./delay-history.ts";
 import { type Delays, lowerMedian } from "./slow-verdict.ts";
 
+const LATEST_STALL: Horizon = Object.freeze({
+  statistic: "longestMs",
+  periods: 4,
+  occurrences: 1,
+  floorMs: 100,
+});
+
 export class DelayMeter {
   readonly #eventLoop = new DelayHistory();
   readonly #disk = new DelayHistory();
@@ -26,9 +33,14 @@ export class DelayMeter {
     for (const history of [this.#eventLoop, this.#disk, ...this.#links.values()]) history.endPeriod(periodMs);
   }
 
-  /** The delays by which this node judges itself. */
+  /** The delays by which this node judges itself. A delay of the disk or link does not count if a stall of this process explains it. */
   present(horizon: Horizon): Delays {
-    return this.#delays((history) => history.presentMs(horizon));
+    const stallMs = this.#eventLoop.recurringMs(LATEST_STALL, 1) ?? 0;
+    const explainedMs = stallMs < LATEST_STALL.floorMs ? 0 : 2 * stallMs;
+    return this.#delays((history) => {
+      const delayMs = history.presentMs(horizon);
+      return history === this.#eventLoop || delayMs > explainedMs ? delayMs : 0;
+    });
   }
 
   /** The delays by which peers judge themselves. A ping waits for half of a stall here on average, which must not count against their link. */

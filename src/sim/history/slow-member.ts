@@ -64,6 +64,10 @@ async function oneIsSlow(
     demandMoves(episode, view, terms, TERMS_UNTIL_MOVED_MAX);
     if (!isRelapse) await demandFast(episode, view, healthy, boundMs);
     heal();
+    await episode.history.until(
+      () => slownessOf(episode, victim)?.isRecovering !== false,
+      RETURNED_WITHIN_MS,
+    );
     const healedAtMs = fleet.nowMs;
     await untilBalanced(episode, "a member that has recovered gets its leaderships back");
     holdsMs.push(fleet.nowMs - healedAtMs);

@@ -42,9 +42,15 @@ export function readCommandLine(argv: readonly string[]): FlagValues {
         `--${flag} would be visible to all users of this machine: set ${environmentName(flag)}, or "${flag}" in the --config file`,
       );
     const texts = (Array.isArray(value) ? value : [value]).map(String);
-    values.push(readFlag(flag, texts, `--${flag}`));
+    values.push(readFlag(flag, assignedToSwitch(argv, flag, value) ?? texts, `--${flag}`));
   }
   return Object.assign({}, ...values);
+}
+
+/** The text after `--flag=` if that is the last use of a switch. The parser takes every text but "true" for false. */
+function assignedToSwitch(argv: readonly string[], flag: string, value: unknown): readonly string[] | null {
+  const last = argv.findLast((word) => word === `--${flag}` || word.startsWith(`--${flag}=`));
+  return typeof value === "boolean" && last?.includes("=") ? [last.slice(last.indexOf("=") + 1)] : null;
 }
 
 function parse(argv: readonly string[]): Arguments {

@@ -60,7 +60,7 @@ describe("the meter", () => {
 
   test("ignores a single pause, and one slow peer of two", () => {
     const found = measured(10, (meter, period) => {
-      meter.timerFired(period === 9 ? 5_000 : 0);
+      meter.timerFired(period === 5 ? 5_000 : 0);
       meter.pongReceived(idOf(1), 1);
       meter.pongReceived(idOf(2), 400);
     });

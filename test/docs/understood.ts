@@ -123,8 +123,8 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
     );
   } else if (name.startsWith("bench:") && /--[a-z]/.test(options.join(" "))) {
     const program = readSource(/test\/bench\/[\w/-]+(?=\.js$)/.exec(script)?.[0].concat(".ts") ?? "");
-    for (const [, option] of options.join(" ").matchAll(/--([a-z]+)/g))
-      expectThat(program.includes(`${option}: { type: `), `${name} has no --${option}`);
+    for (const [, option] of options.join(" ").matchAll(/--([a-z][a-z-]*)/g))
+      expectThat(new RegExp(`${option}"?: \\{ type: `).test(program), `${name} has no --${option}`);
   }
 }
 

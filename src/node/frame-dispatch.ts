@@ -48,7 +48,7 @@ export function dispatchFrames(node: LinkedMember): void {
   });
   links.setRoute(FRAME_REQUESTS, (channel, body) => {
     turns.begins("frame", "of requests");
-    // A member without data goes on sending while the cluster stops or gives way to another, as a client does.
+    // A member without data goes on sending while the cluster stops or is replaced, as a client does.
     const isRefusing = node.shutdown.isClusterStopping || node.otherClusters.givesWay;
     if (isRefusing && isWithoutData(node.control.map, channel.remote.node)) return;
     node.forwarding.onRequestFrame(channel, body);

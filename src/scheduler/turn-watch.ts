@@ -2,7 +2,7 @@
  * Notices turns of the event loop that take too long, and what they were spent on. While one lasts nobody is
  * answered, and other nodes may think that this one is dead.
  *
- * Whoever begins a piece of work names it; the piece lasts until the next one begins or the turn ends, without the time between
+ * The caller names each piece of work, which lasts until the next one begins or the turn ends, without the time between
  * Crema's callbacks, which belongs to the program around the node. Names are those
  * of commands, routes and jobs, never keys or values: they end up in logs.
  */

@@ -2,7 +2,7 @@
  * The command line of the benchmark.
  */
 import { parseArgs } from "node:util";
-import { secondsOf, wholeNumber } from "./command-line.ts";
+import { type Shards, secondsOf, shardsOf, wholeNumber } from "./command-line.ts";
 
 export interface BenchArguments {
   readonly json: boolean;
@@ -10,7 +10,7 @@ export interface BenchArguments {
   readonly pairs: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
-  readonly shards: number | "auto";
+  readonly shards: readonly Shards[];
   readonly only: RegExp;
   readonly profile: string | null;
   readonly against: string | null;
@@ -22,8 +22,8 @@ export const USAGE = `npm run bench -- [options]
   --pairs N       pairs of measurements for each row; default 5, fewer are for trying
   --seconds S     length of one measurement; default 5
   --warm-up S     load on our nodes before the first row of each command or application; default 20
-  --shards N      of our daemons, or auto; default 16
-  --json          [{ "name", "ours", "peer", "ratio", "unit" }] instead of tables
+  --shards LIST   numbers of shards, or auto; all rows run for each; default 16
+  --json          [{ "name", "ours", "peer", "ratio", "unit", "shards" }] instead of tables
   --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
   --against DIR   only SET and GET, against the build in another checkout
@@ -56,7 +56,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     pairs: wholeNumber("--pairs", values.pairs),
     seconds: secondsOf("--seconds", values.seconds),
     warmUpSeconds: secondsOf("--warm-up", values["warm-up"]),
-    shards: values.shards === "auto" ? "auto" : wholeNumber("--shards", values.shards),
+    shards: values.shards.split(",").map(shardsOf),
     only: new RegExp(values.only, "i"),
     profile: values.profile ?? null,
     against: values.against ?? null,

@@ -24,6 +24,15 @@ export function wholeNumber(option: string, text: string): number {
   return number;
 }
 
+export type Shards = number | "auto";
+
+/** A value of `--shards`. Throws `RangeError` unless it is `auto` or a whole number above 0. */
+export function shardsOf(text: string): Shards {
+  if (text === "auto") return text;
+  if (!/^[1-9]\d*$/.test(text)) throw new RangeError("--shards must be auto or a whole number above 0");
+  return Number(text);
+}
+
 /** Of one measurement. Throws `RangeError` unless above 0 and at most 600. */
 export function secondsOf(option: string, text: string): number {
   const seconds = Number(text);

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:failover -- --kills N`: after `kill -9` of a node, how long until writes to the shards that it led succeed again,
+ * `npm run bench:failover -- --kills N --shards N|auto`: after `kill -9` of a node, how long until writes to the shards that it led succeed again,
  * with default settings. With `--freeze` the node is stopped instead: its connections stay open, as when a cable is pulled. Three nodes, all shards written to meanwhile; the node is started again at its address, and the next one is
  * killed when all is whole and evenly led. Prints the distribution over all shards of all kills.
  * Then, unless `--freeze` is given, it prints the latency beside a slow member, also for etcd. `--kills 0` measures only that.
@@ -10,6 +10,7 @@ import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { CremaProcess } from "./clusters/crema-process.ts";
 import { missingToSettle } from "./clusters/settled.ts";
+import { shardsOf } from "./command-line.ts";
 import { Histogram } from "./histogram.ts";
 import { DEFAULT_DATA, keyText, type RespWork, valueText } from "./job.ts";
 import { askOnce } from "./load/ask-once.ts";
@@ -36,10 +37,16 @@ const BACKGROUND: RespWork = {
 };
 
 const { values } = parseArgs({
-  options: { kills: { type: "string", default: "30" }, freeze: { type: "boolean", default: false } },
+  options: {
+    kills: { type: "string", default: "30" },
+    freeze: { type: "boolean", default: false },
+    shards: { type: "string", default: "16" },
+  },
 });
 const kills = Number(values.kills);
 if (!Number.isInteger(kills) || kills < 0) throw new RangeError("--kills must be a whole number");
+
+const shards = shardsOf(values.shards);
 
 const keyHash = await loadKeyHash();
 const ports = await freePorts(NODES);
@@ -48,12 +55,12 @@ const histogram = new Histogram();
 const resumedMs: number[] = [];
 try {
   for (const at of kills > 0 ? ports.keys() : []) await start(at);
-  for (let kill = 1; kill <= kills; kill++) await killOne(kill, kill % NODES);
+  for (let kill = 1; kill <= kills; kill++) await killOne(kill);
   if (kills > 0) console.log(summary());
 } finally {
   await Promise.all(nodes.map(({ server }) => server.kill()));
 }
-if (!values.freeze) for await (const line of besideSlowMember()) console.log(line);
+if (!values.freeze) for await (const line of besideSlowMember(shards)) console.log(line);
 
 /** Starts the node with this number, at its address. */
 async function start(at: number): Promise<CremaProcess> {
@@ -63,6 +70,7 @@ async function start(at: number): Promise<CremaProcess> {
   const founds = nodes.length === 0;
   const node = new CremaProcess(`node ${at + 1}`, {
     port,
+    shards: String(shards),
     ...(founds ? {} : { seed: `127.0.0.1:${other}` }),
   });
   nodes[at] = node;
@@ -70,10 +78,12 @@ async function start(at: number): Promise<CremaProcess> {
   return node;
 }
 
-async function killOne(kill: number, at: number): Promise<void> {
-  const victim = nodes[at] as CremaProcess;
+async function killOne(kill: number): Promise<void> {
+  const status = await untilSettled(nodes[0] as CremaProcess);
+  const leaders = nodes.filter(({ ready }) => status.shards.some(({ leader }) => leader === ready.nodeId));
+  const victim = leaders[kill % leaders.length] as CremaProcess;
+  const at = nodes.indexOf(victim);
   const survivors = nodes.filter((node) => node !== victim);
-  const status = await untilSettled(survivors[0] as CremaProcess);
   const led = status.shards.filter(({ leader }) => leader === victim.ready.nodeId).map(({ shard }) => shard);
   const load = new RespLoad(
     BACKGROUND,
@@ -145,10 +155,10 @@ async function untilSettled(node: CremaProcess): Promise<ClusterStatus> {
   return status;
 }
 
-function keyOfShard(shard: number, shards: number): string {
+function keyOfShard(shard: number, shardCount: number): string {
   for (let number = 0; ; number++) {
     const key = keyText(number);
-    if (keyHash.modulo(key, shards) === shard) return key;
+    if (keyHash.modulo(key, shardCount) === shard) return key;
   }
 }
 

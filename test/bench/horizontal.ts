@@ -8,7 +8,15 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { type CremaCluster, startCrema } from "./clusters/crema.ts";
 import { missingToSettle } from "./clusters/settled.ts";
-import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "./command-line.ts";
+import {
+  exitInOrder,
+  expectBuilt,
+  type Shards,
+  secondsOf,
+  shardsOf,
+  understood,
+  wholeNumber,
+} from "./command-line.ts";
 import { DEFAULT_DATA, type RespWork } from "./job.ts";
 import { describeMachine } from "./machine.ts";
 import { measure } from "./measuring.ts";
@@ -32,8 +40,6 @@ const TIMES = 3;
 const SPLIT_AFTER = "3s";
 const SETTLE_SECONDS = 8;
 const SETTLE_ROUNDS_MAX = 5;
-
-type Shards = number | "auto";
 
 interface Row {
   readonly nodes: number;
@@ -80,9 +86,7 @@ function readArguments(args: string[]) {
   return {
     quota,
     nodes: values.nodes.split(",").map((text) => wholeNumber("--nodes", text)),
-    shards: values.shards
-      .split(",")
-      .map((text): Shards => (text === "auto" ? text : wholeNumber("--shards", text))),
+    shards: values.shards.split(",").map(shardsOf),
     command: command as RespWork["command"],
     seconds: secondsOf("--seconds", values.seconds),
     svg: values.svg,

@@ -6,11 +6,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readArguments, USAGE } from "./arguments.ts";
-import { expectBuilt, understood } from "./command-line.ts";
+import { expectBuilt, type Shards, understood } from "./command-line.ts";
 import { isApplication } from "./load/applications.ts";
 import { describeMachine } from "./machine.ts";
 import { type Circumstances, type Measurement, measure } from "./measuring.ts";
-import { type Pair, runPairs } from "./pairing.ts";
+import { type Pair, type PairedRun, runPairs } from "./pairing.ts";
 import { findPrograms, missingFor, type Program, type Programs } from "./programs.ts";
 import { applicationMeanOf, applicationPlotOf, metricsOf, type RowResult, tablesOf } from "./report.ts";
 import { ROWS, ROWS_AGAINST_BUILD, type Row, type Side } from "./rows.ts";
@@ -37,22 +37,42 @@ async function run(): Promise<number> {
   const programs = findPrograms();
   const heading = headingOf(programs);
   console.error(heading);
-  const stage = new Stage(programs, given.profile, given.shards, given.against ?? undefined);
-  for (const signal of ["SIGINT", "SIGTERM"] as const)
-    process.once(signal, () => void stage.close().finally(() => process.exit(130)));
   const results: RowResult[] = [];
   const failures: string[] = [];
+  const report = [heading];
+  for (const shards of given.shards) {
+    const measured = await runRows(shards, programs, failures);
+    results.push(...measured);
+    report.push(`--shards ${shards}`, tablesOf(measured), ...applicationMeanOf(measured));
+  }
+  const figures = results.flatMap((result) =>
+    metricsOf(result).map((figure) => ({ ...figure, shards: result.shards })),
+  );
+  console.log(given.json ? JSON.stringify(figures, null, 2) : [...report, ...failures].join("\n\n"));
+  const plot = applicationPlotOf(results);
+  if (given.svg !== null && plot !== null) writeFileSync(join(given.svg, "applications.svg"), plot);
+  return failures.length === 0 && results.length > 0 ? 0 : 1;
+}
+
+/** Runs all rows on clusters with these shards. Appends the rows that fail to `failures`. */
+async function runRows(shards: Shards, programs: Programs, failures: string[]): Promise<RowResult[]> {
+  const stage = new Stage(programs, given.profile, shards, given.against ?? undefined);
+  const interrupt = (): void => void stage.close().finally(() => process.exit(130));
+  process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
+  const results: RowResult[] = [];
   try {
     for (const row of rows) {
+      const title = `${row.name}, --shards ${shards}`;
       const missing = missingFor(row.ours, programs);
       if (missing.length > 0) {
-        console.error(`\n${row.name}: left out, it needs ${missing.map(({ name }) => name).join(" and ")}`);
+        console.error(`\n${title}: left out, it needs ${missing.map(({ name }) => name).join(" and ")}`);
         continue;
       }
+      console.error(`\n${title}`);
       try {
-        results.push(await runRow(row, stage, programs));
+        results.push({ row, shards, run: await runRow(row, stage, programs) });
       } catch (error) {
-        const text = `${row.name}: FAILED: ${error instanceof Error ? error.message : error}`;
+        const text = `${title}: FAILED: ${error instanceof Error ? error.message : error}`;
         console.error(text);
         failures.push(text);
         // Whatever is left of it must not stand in the next row's way.
@@ -61,18 +81,14 @@ async function run(): Promise<number> {
     }
   } finally {
     await stage.close();
+    process.off("SIGINT", interrupt).off("SIGTERM", interrupt);
   }
-  if (given.json) console.log(JSON.stringify(results.flatMap(metricsOf), null, 2));
-  else console.log([heading, tablesOf(results), ...applicationMeanOf(results), ...failures].join("\n\n"));
-  const plot = applicationPlotOf(results);
-  if (given.svg !== null && plot !== null) writeFileSync(join(given.svg, "applications.svg"), plot);
-  return failures.length === 0 && results.length > 0 ? 0 : 1;
+  return results;
 }
 
-async function runRow(row: Row, stage: Stage, programs: Programs): Promise<RowResult> {
+async function runRow(row: Row, stage: Stage, programs: Programs): Promise<PairedRun<Measurement>> {
   const peerSide = row.peer !== null && missingFor(row.peer, programs).length === 0 ? row.peer : null;
   const sides = peerSide === null ? [row.ours] : [row.ours, peerSide];
-  console.error(`\n${row.name}`);
   const [ours, peer] = await stage.set(sides);
   if (ours === undefined) throw new Error("nothing runs");
   await store(row.ours, ours);
@@ -80,14 +96,13 @@ async function runRow(row: Row, stage: Stage, programs: Programs): Promise<RowRe
   const duration = { warmUpSeconds: WARM_UP_SECONDS, seconds: given.seconds };
   const circumstances = { duration, pids: stage.pids, programs, expectRunning: () => stage.expectRunning() };
   await warmUp(row.ours, ours, circumstances);
-  const paired = await runPairs<Measurement>({
+  return await runPairs<Measurement>({
     pairs: given.pairs,
     runAgainMax: given.pairs,
     ours: () => measure(row.ours, ours, circumstances),
     peer: peerSide === null || peer === undefined ? null : () => measure(peerSide, peer, circumstances),
     onPair: (title, pair, disturbance) => console.error(`  ${title}: ${pairText(pair, disturbance)}`),
   });
-  return { row, run: paired };
 }
 
 async function warmUp(side: Side, performer: Performer, circumstances: Circumstances): Promise<void> {
@@ -123,9 +138,7 @@ function headingOf(programs: Programs): string {
         `${name} is not installed, rows against it run ours alone: apt-get install -y ${packageName}`,
       );
   }
-  lines.push(
-    `keys of 16 bytes, values of 64, 100,000 keys; --shards ${given.shards}, three copies; etcd always syncs to disk`,
-  );
+  lines.push("keys of 16 bytes, values of 64, 100,000 keys; three copies; etcd always syncs to disk");
   lines.push(`${given.pairs} pairs of ${given.seconds} s each, after a warm-up`);
   if (given.pairs < PAIRS_FOR_PUBLICATION) lines.push("fewer than five pairs: for trying only");
   return lines.join("\n");

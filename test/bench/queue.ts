@@ -1,5 +1,5 @@
 /**
- * `npm run bench:queue -- --jobs N --rounds N`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
+ * `npm run bench:queue -- --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
  * hash tag, and on one redis-server. A producer and a worker use different nodes. The cases take turns, and each reports its median.
  */
 import { createRequire } from "node:module";
@@ -8,6 +8,7 @@ import { parseArgs } from "node:util";
 import type { Cluster } from "./clusters/cluster.ts";
 import { startCrema } from "./clusters/crema.ts";
 import { startRedis } from "./clusters/redis.ts";
+import { shardsOf } from "./command-line.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 
 const { Queue, Worker } = createRequire(resolve("test/ecosystem/programs/package.json"))("bullmq");
@@ -18,6 +19,7 @@ const { values } = parseArgs({
     rounds: { type: "string", default: "5" },
     concurrency: { type: "string", default: "32" },
     nodes: { type: "string", default: "3" },
+    shards: { type: "string", default: "16" },
     profile: { type: "string" },
   },
 });
@@ -58,7 +60,7 @@ async function jobsPerSecond({ ports }: Cluster, prefix: string): Promise<number
 const directory = new TemporaryDirectory();
 const crema = await startCrema({
   nodes,
-  shards: 16,
+  shards: shardsOf(values.shards),
   dataDirectory: null,
   profileDirectory: values.profile ?? null,
 });

@@ -1,6 +1,7 @@
 /**
  * What came out, for people and for programs.
  */
+import type { Shards } from "./command-line.ts";
 import type { Measurement } from "./measuring.ts";
 import { median, type Pair, type PairedRun } from "./pairing.ts";
 import { barsSvg } from "./plots/bars.ts";
@@ -9,6 +10,7 @@ import { table } from "./table.ts";
 
 export interface RowResult {
   readonly row: Row;
+  readonly shards: Shards;
   readonly run: PairedRun<Measurement>;
 }
 
@@ -56,7 +58,8 @@ export function applicationPlotOf(results: readonly RowResult[]): string | null 
     const { work } = result.row.ours;
     const ratio = metricsOf(result)[0]?.ratio ?? null;
     if (!APPLICATION_ROWS.includes(result.row) || work.type !== "resp" || ratio === null) return [];
-    return [{ group: work.command, series: `P=${work.pipeline}`, value: ratio }];
+    const shards = result.shards === "auto" ? "auto" : `${result.shards} shards`;
+    return [{ group: work.command, series: `${shards}, P=${work.pipeline}`, value: ratio }];
   });
   return bars.length === 0
     ? null

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "./clusters/cluster.ts";
 import { startCrema } from "./clusters/crema.ts";
 import { startEtcd } from "./clusters/etcd.ts";
+import type { Shards } from "./command-line.ts";
 import { Histogram } from "./histogram.ts";
 import { keyText, valueText } from "./job.ts";
 import { askOnce } from "./load/ask-once.ts";
@@ -25,17 +26,20 @@ const LATE_MS = 250;
 type Write = (port: number, key: string) => Promise<void>;
 
 /** One line for each system and choice of the slow member. */
-export async function* besideSlowMember(): AsyncGenerator<string> {
+export async function* besideSlowMember(shards: Shards): AsyncGenerator<string> {
   const directory = new TemporaryDirectory();
   const crema = await startCrema({
     nodes: 3,
-    shards: 16,
+    shards,
     dataDirectory: directory.path,
     profileDirectory: null,
   });
   try {
     yield await measure("Crema, no slow member", crema, writeToCrema, null);
-    yield await measure("Crema, one slow member", crema, writeToCrema, 0);
+    const leader = (await crema.status()).shards[0]?.leader;
+    const slow = crema.nodes.findIndex(({ ready }) => ready.nodeId === leader);
+    if (slow < 0) throw new Error("the first shard has no leader");
+    yield await measure("Crema, a slow leader", crema, writeToCrema, slow);
   } finally {
     await crema.close();
   }

@@ -152,11 +152,11 @@ export class Stage {
       case "bare-one":
         return startBare(1, null);
       case "embedded-one":
-        return startEmbedded(1);
+        return startEmbedded(1, this.#shape.shards);
       case "embedded-three":
-        return startEmbedded(3);
+        return startEmbedded(3, this.#shape.shards);
       case "embedded-near":
-        return startEmbedded(1, true);
+        return startEmbedded(1, this.#shape.shards, true);
       case "map":
       case "lru-cache":
         return startLocal(kind);

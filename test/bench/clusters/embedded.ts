@@ -3,19 +3,21 @@
  */
 
 import { freePorts } from "../../support/free-ports.ts";
+import type { Shards } from "../command-line.ts";
 import { WorkerProcess } from "../worker-process.ts";
 import type { Cluster } from "./cluster.ts";
 
 const PROGRAM = "./embedded/embedded-main.js";
 
 /** `near`: the first program keeps what it has read in a near cache. */
-export async function startEmbedded(nodes: number, near = false): Promise<Cluster> {
+export async function startEmbedded(nodes: number, shards: Shards, near = false): Promise<Cluster> {
   const ports = await freePorts(nodes);
   // Each is ready once all are members, so nobody waits for another one here.
   const starting = ports.map((port, at) =>
     WorkerProcess.start(`embedded node ${at + 1}`, PROGRAM, [
       near ? "near" : "node",
       String(nodes),
+      String(shards),
       String(port),
       ...(at === 0 ? [] : [`127.0.0.1:${ports[0]}`]),
     ]),

@@ -1,6 +1,6 @@
 /**
  * A node inside this process and a program that uses it through the public API; or, with `map` and `lru-cache`, the same program with one of these
- * behind the same signature. Arguments: `map`; `lru-cache`; or `node`, how many there will be, its cluster port, and its seeds; `near` instead of
+ * behind the same signature. Arguments: `map`; `lru-cache`; or `node`, how many there will be, the shards, its cluster port, and its seeds; `near` instead of
  * `node`: values are kept near.
  */
 import { join } from "node:path";
@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { LRUCache } from "lru-cache";
 import type { CremaNode } from "../../../src/index.ts";
 import { missingToSettle } from "../clusters/settled.ts";
+import { shardsOf } from "../command-line.ts";
 import { KEY_COUNT, type Work } from "../job.ts";
 import { waitUntil } from "../wait-until.ts";
 import { serveJobs } from "../worker-side.ts";
@@ -15,7 +16,7 @@ import { EmbeddedLoad, type InProcessCache, LocalCache } from "./embedded-load.t
 
 const SETTLED_WITHIN_MS = 60_000;
 
-const [kind, nodes = "1", port = "0", ...seeds] = process.argv.slice(2);
+const [kind, nodes = "1", shards = "16", port = "0", ...seeds] = process.argv.slice(2);
 if (kind === "map" || kind === "lru-cache") {
   const cache = new LocalCache(kind === "map" ? new Map() : new LRUCache({ max: KEY_COUNT }));
   serveJobs((work, _ports, tally, once) => new EmbeddedLoad(work, cache, tally, once));
@@ -49,5 +50,5 @@ function cacheFor(work: Work, node: CremaNode): InProcessCache | null {
 async function openNode(port: number, seeds: readonly string[]): Promise<CremaNode> {
   const url = pathToFileURL(join(process.cwd(), "dist/src/index.js")).href;
   const product: typeof import("../../../src/index.ts") = await import(url);
-  return await product.CremaNode.open({ port, seeds });
+  return await product.CremaNode.open({ port, seeds, shards: shardsOf(shards) });
 }

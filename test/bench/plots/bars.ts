@@ -11,7 +11,7 @@ export interface Bar {
 const LEFT = 120;
 const BAR_HEIGHT = 14;
 const GROUP_GAP = 10;
-const LEGEND_WIDTH = 100;
+const LEGEND_WIDTH = 140;
 
 /** The axis reaches 1 at least. */
 export function barsSvg(title: string, bars: readonly Bar[]): string {

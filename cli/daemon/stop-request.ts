@@ -1,3 +1,4 @@
+import { DRAIN_OVERTIME_MS_MAX } from "../../src/base/limits.ts";
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/config/options.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
 import type { Logger } from "./log.ts";
@@ -60,9 +61,11 @@ export class StopRequest {
    * stalled disk would keep the process forever. The next start recovers as after a crash.
    */
   limitStop(options: Partial<NodeOptions>, end: () => void = killProcess): void {
-    const { dataDir, backupTo, drainTimeoutMs } = { ...DEFAULT_NODE_OPTIONS, ...options };
+    const { dataDir, backupTo, drainTimeoutMs, leaveOnStop } = { ...DEFAULT_NODE_OPTIONS, ...options };
     if (dataDir === null) return;
-    const limitMs = drainTimeoutMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
+    // A node that leaves may have to hand over last copies beyond its timeout, and its disk may never return.
+    const drainMs = drainTimeoutMs + (leaveOnStop ? DRAIN_OVERTIME_MS_MAX : 0);
+    const limitMs = drainMs + (backupTo === "" ? 0 : FINAL_BACKUP_MS) + CLOSE_MS;
     void this.signalled.then(() =>
       setTimeout(() => {
         this.#log.error(

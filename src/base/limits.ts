@@ -61,6 +61,8 @@ export const LOCK_TABLE_BYTES_MAX = 16 * 1024 * 1024;
 export const FORMER_BOOTS_MAX = 64;
 /** Members a cluster map can list, dead ones included. */
 export const MEMBERS_MAX = 4_096;
+/** The time beyond its drain timeout in which a leaving node still hands over last copies. */
+export const DRAIN_OVERTIME_MS_MAX = 300_000;
 /** Worker processes of one machine. Their default cluster ports, from 7946, end below the default HTTP port. */
 export const WORKERS_MAX = 32;
 /** Ids of removed members that a cluster map remembers; older ones are forgotten. */

@@ -36,3 +36,14 @@ test("a stop with a data directory is limited from the signal on", async () => {
   await vi.advanceTimersByTimeAsync(1);
   expect(end).toHaveBeenCalledOnce();
 });
+
+test("a node that leaves at its stop keeps the extra time in which it hands over last copies", async () => {
+  const { stop, interrupt } = watching();
+  const end = vi.fn();
+  stop.limitStop({ dataDir: "data", drainTimeoutMs: 1_000, leaveOnStop: true }, end);
+  interrupt();
+  await vi.advanceTimersByTimeAsync(305_999);
+  expect(end).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1);
+  expect(end).toHaveBeenCalledOnce();
+});

@@ -5,6 +5,7 @@
  */
 
 import { CremaError } from "../../base/errors.ts";
+import { DRAIN_OVERTIME_MS_MAX } from "../../base/limits.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 import { type Loss, lossText } from "../../cluster/loss.ts";
 import type { Member } from "../../contracts/member.ts";
@@ -44,8 +45,6 @@ const NO_SUCCESSOR_MS_MAX = 5_000;
 /** The node gives up its votes this long before its timeout: enough for a transfer of leadership, its retry and a change of voters. */
 export const EXIT_NOTICE_MS = 5_000;
 const EXIT_NOTICE_REPEAT_MS = 250;
-/** Limit of the time beyond the timeout in which last copies are still handed over. */
-const OVERTIME_MS_MAX = 300_000;
 const OVERTIME_RECHECK_MS = 1_000;
 
 export class Drain {
@@ -159,7 +158,7 @@ export class Drain {
       this.#overtimeSinceMs = nowMs;
       node.log("warn", `draining beyond the timeout, because the cluster would lose ${lossText(loss)}`);
     }
-    if (nowMs - this.#overtimeSinceMs >= OVERTIME_MS_MAX) return false;
+    if (nowMs - this.#overtimeSinceMs >= DRAIN_OVERTIME_MS_MAX) return false;
     this.#deadlineMs = nowMs + OVERTIME_RECHECK_MS;
     return true;
   }

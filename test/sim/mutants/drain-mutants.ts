@@ -20,9 +20,9 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node exits at its drain timeout while the last copy of a shard is still being transferred.",
     edits: [
       {
-        file: "src/node/lifecycle/drain.ts",
-        find: "const OVERTIME_MS_MAX = 300_000;",
-        replace: "const OVERTIME_MS_MAX = 0;",
+        file: "src/base/limits.ts",
+        find: "const DRAIN_OVERTIME_MS_MAX = 300_000;",
+        replace: "const DRAIN_OVERTIME_MS_MAX = 0;",
       },
     ],
     world: "last-copies-drain",

@@ -38,7 +38,6 @@ const OPTIONS: Readonly<Record<keyof RateLimitOptions, true>> = Object.freeze({
   algorithm: true,
   burst: true,
 });
-const TIMEOUT_MS = 5_000;
 const NUMBER_MAX = 2 ** 31;
 
 /** A cluster-wide rate limit, returned by {@link CremaCache.rateLimit}. */
@@ -84,7 +83,7 @@ export class RateLimit {
       burst,
     } as const;
     const reply = await promisedReply(
-      (sink) => router.write(router.shardOf(key), command, options.timeoutMs ?? TIMEOUT_MS, sink),
+      (sink) => router.write(router.shardOf(key), command, options.timeoutMs ?? cache.requestTimeoutMs, sink),
       options.signal,
     );
     const [taken = 0, remaining = 0, retryAfterMs = 0] = reply as readonly number[];

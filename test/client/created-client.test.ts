@@ -134,3 +134,14 @@ test("a later outage is reported when no member with data responds, and not for 
   await cluster.run(5_000);
   expect(events).toEqual(["CREMA_UNREACHABLE", "connected"]);
 });
+
+test("a rate limit waits for a silent cluster as long as requestTimeoutMs says", async () => {
+  const { cluster, cache } = created();
+  const member = cluster.start(1, [], { shards: 1 });
+  const limit = cache.rateLimit("mails", { limit: 10, perMs: 1_000 });
+  await cluster.settle(limit.take());
+  cluster.kill(member);
+  const beganMs = cluster.clock.nowMs();
+  expect(await cluster.settle(failureOf(limit.take()), 30_000)).not.toBeNull();
+  expect(cluster.clock.nowMs() - beganMs).toBeGreaterThanOrEqual(20_000);
+});

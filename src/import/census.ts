@@ -1,11 +1,10 @@
 /** Counts what a snapshot holds, and what of it Crema cannot store. */
 import type { KeyRecord, RdbRecord } from "../rdb/rdb-records.ts";
+import { ENGINE_COSTS, entryBytes } from "../store/memory-cost.ts";
 import { keyLabel } from "./failures.ts";
 
-/** What Crema accounts for a key, an expiry and a member besides their bytes, roughly. */
-const KEY_BYTES = 150;
-const EXPIRY_BYTES = 40;
-const COLLECTION_BYTES = 200;
+/** What Crema accounts for a collection and a member besides their bytes, roughly. */
+const COLLECTION_BYTES = 100;
 const MEMBER_BYTES = 4;
 const SCORE_BYTES = 16;
 /** Module names come from the file. */
@@ -93,7 +92,7 @@ export class Census {
     this.keys++;
     this.types[part.type] = (this.types[part.type] ?? 0) + 1;
     this.databases[key.database] = (this.databases[key.database] ?? 0) + 1;
-    this.memoryBytes += key.name.length + KEY_BYTES + (key.expiresAtMs === null ? 0 : EXPIRY_BYTES);
+    this.memoryBytes += entryBytes(ENGINE_COSTS, key.name, 0, key.expiresAtMs !== null);
     if ("members" in part) this.memoryBytes += COLLECTION_BYTES;
   }
 }

@@ -79,7 +79,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
-    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts rdb store/collections/register-text.ts base",
+    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts rdb store/collections/register-text.ts store/memory-cost.ts base",
     "node:* xxhash-wasm",
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),

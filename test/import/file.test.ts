@@ -127,6 +127,11 @@ it("runs only data commands of an append-only file, and a failed one does not bl
   expect(await clientAt(node.respPort).keys("*")).toEqual(["c"]);
 });
 
+it("estimates the memory of a key as a cluster accounts it", async () => {
+  const path = await fileWith(`REDIS0009\0${stringText("key")}${stringText("value")}\xff${"\0".repeat(8)}`);
+  expect(await runImport(null, path, "--dry-run")).toEqual(success("about 64 B for each replica"));
+});
+
 it("leaves out a library that Crema cannot load only when told to", async () => {
   const path = await fileWith(listFile(1).replace("REDIS0009", `$&\xf5${stringText("#!js name=lib\n")}`));
   expect(await runImport(node, path)).toEqual(failure('the library "#!js name=lib" cannot be imported'));

@@ -47,7 +47,8 @@ export interface FailureAnswer {
 export function failureAnswer(error: unknown): FailureAnswer | null {
   if (error instanceof HttpFailure) {
     const { code, message } = error;
-    return answerOf(error.status, { code, message, retryable: false, ambiguous: false });
+    const retryable = error.status === 503;
+    return answerOf(error.status, { code, message, retryable, ambiguous: false }, retryable ? 1 : null);
   }
   if (error instanceof CremaError) {
     const { code, message, retryable, ambiguous, retryAfterMs } = error;

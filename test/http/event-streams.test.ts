@@ -66,7 +66,7 @@ test("closing the door ends the streams", async () => {
 test("streams beyond the limit are refused", async () => {
   const open = await Promise.all(Array.from({ length: EVENT_STREAMS_MAX }, () => fixture.fetch("/events")));
   const refused = await fixture.json("/events");
-  expect(refused).toMatchObject({ status: 503, body: { code: "TOO_MANY_STREAMS" } });
+  expect(refused).toMatchObject({ status: 503, body: { code: "TOO_MANY_STREAMS", retryable: true } });
   await Promise.all(open.map((response) => response.body?.cancel()));
 });
 

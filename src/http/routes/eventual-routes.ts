@@ -88,5 +88,5 @@ function ttlOf(request: HttpRequest): number {
   const wanted = request.query("ttlMs");
   if (wanted === undefined) return 0;
   if (/^[0-9]{1,15}$/.test(wanted)) return Number(wanted);
-  throw badRequest(`ttlMs must be an integer >= 1, got ${wanted}`);
+  throw badRequest(`ttlMs must be an integer >= 0, got ${wanted}`);
 }

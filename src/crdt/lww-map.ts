@@ -98,6 +98,11 @@ export class LwwMap {
     this.#sweeping = this.#tombstones.values();
   }
 
+  /** Accepts unknown records of any age again, until the next {@link LwwMap.purge}. */
+  resetFloor(): void {
+    this.#floorMs = 0;
+  }
+
   /** Looks at the next `tombstonesMax` tombstones, and removes the old ones. True while there are more to look at. */
   sweep(tombstonesMax: number): boolean {
     for (let looked = 0; looked < tombstonesMax && this.#sweeping !== null; looked++) {

@@ -192,6 +192,15 @@ export class Replica {
     for (const { map } of this.#collections.values()) map.purge(floorMs);
   }
 
+  /**
+   * Forgets the floor, as a restart does. Call this before the replica enters another cluster: a floor holds only among the members that agreed on
+   * it. That of a lone node with a fast clock can lie in the future, and would make the other members drop their records.
+   */
+  resetFloor(): void {
+    this.#floorMs = 0;
+    for (const { map } of this.#collections.values()) map.resetFloor();
+  }
+
   /** What has ended by now can go. @see sweep */
   age(wallMs: number): void {
     const nowMs = this.clock.read(wallMs);

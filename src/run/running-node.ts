@@ -103,7 +103,10 @@ export class RunningNode {
       mayGoOn: () => !lifecycle.isEnding,
       ending: () => {},
       putAside: (old) => this.#putAside(old),
-      open: (options) => openClusterNode(world, options),
+      open: (options) => {
+        world.replica.resetFloor();
+        return openClusterNode(world, options);
+      },
       begins: (next) => this.#begins(next),
       failed: (error) => {
         world.log("error", `failed to rejoin: ${String(error)}`);

@@ -44,6 +44,26 @@ test("with leaveOnStop, a stop removes a node with a disk from the cluster", asy
   expect((await other.status()).members.map(({ nodeId }) => nodeId)).toEqual([other.nodeId]);
 });
 
+test("a node that ran alone with a clock two days ahead removes no eventual keys from the cluster that it joins", async () => {
+  const { now } = Date;
+  const clock = vi.spyOn(Date, "now").mockImplementation(() => now() + 2 * 86_400_000);
+  onTestFinished(() => clock.mockRestore());
+  const lone = await openNode({ shards: 1 });
+  await lone.eventual("flags").put("brought", "1");
+  await lone.keyspaces.repair();
+  clock.mockRestore();
+  const member = await openNode({ shards: 1 });
+  await member.put("written", "so this cluster stays");
+  await member.eventual("flags").put("kept", "2");
+  await lone.join([member.clusterAddress]);
+  for (const node of [lone, member, lone, member]) await expect.poll(() => node.keyspaces.repair()).toBe(1);
+  for (const node of [lone, member])
+    expect(await Promise.all(["brought", "kept"].map((key) => node.eventual("flags").get(key)))).toEqual([
+      "1",
+      "2",
+    ]);
+});
+
 test("writes that a recovery has discarded are reported until that is acknowledged, and can be read in the archive", async () => {
   const [dataDir, otherDir] = [newFolder(), newFolder()];
   const options = { shards: 1, gossip: "local" };

@@ -175,11 +175,11 @@ export class MultiRaft {
     return this.#groups.values();
   }
 
-  /** The other nodes that have a replica of one of this node's groups, or of one that is awake. */
-  coReplicas(of: "all" | "awake" = "all"): readonly NodeId[] {
+  /** The other nodes that have a replica of one of this node's groups, of one that is awake, or of one of its shards. */
+  coReplicas(of: "all" | "awake" | "shards" = "all"): readonly NodeId[] {
     const nodes = new Set<NodeId>();
-    for (const { raft } of this.#groups.values()) {
-      if (of === "awake" && raft.quiesced) continue;
+    for (const { id, raft } of this.#groups.values()) {
+      if ((of === "awake" && raft.quiesced) || (of === "shards" && id === SYSTEM_GROUP)) continue;
       const { voters, votersOutgoing, learners } = raft.configuration;
       for (const node of [...voters, ...votersOutgoing, ...learners])
         if (node !== this.#self) nodes.add(node);

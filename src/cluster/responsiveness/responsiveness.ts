@@ -82,7 +82,10 @@ export class Responsiveness {
     this.#periodBeganMs = nowMs;
     const peers = groups.coReplicas();
     this.meter.endPeriod(periodMs, peers);
-    for (const name of ["short", "long"] as const) this.#compare(name, peers).catch(this.#deps.onError);
+    // Only members with the same shards can take over their leaderships. An idle voter of the system group is faster than all of them.
+    const sharing = groups.coReplicas("shards");
+    const compared = sharing.length > 0 ? sharing : peers;
+    for (const name of ["short", "long"] as const) this.#compare(name, compared).catch(this.#deps.onError);
     this.#publish();
   }
 

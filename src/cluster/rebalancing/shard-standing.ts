@@ -52,6 +52,12 @@ export class ShardStanding {
     return caughtUp.length * 2 > voters.length;
   }
 
+  /** Whether `node` is live and the log is streaming to it, however far behind it is. This leader always is. */
+  isConnected(node: NodeId): boolean {
+    const { self, progress } = this.#situation;
+    return node === self || (this.isLive(node) && progress.get(node)?.state === "replicate");
+  }
+
   /** A learner that may become a voter: it would delay no commit. */
   isReady(node: NodeId): boolean {
     return this.stateOf(node) === "alive" && this.isLive(node) && this.#isCaughtUp(node);

@@ -130,6 +130,20 @@ function voterChange(
   const { self, configuration, wanted } = situation;
   const { voters } = configuration;
   let removed = removable(voters, added, elected, self, standing);
+  // A healthy voter keeps its vote while another one is down, unless its own machine takes the vote over. Only repairs go ahead then.
+  const down = voters.find((node) => !removed.includes(node) && !standing.isConnected(node));
+  const isHealthy = (node: NodeId): boolean =>
+    standing.stateOf(node) === "alive" &&
+    standing.isLive(node) &&
+    standing.siblingsOf(node, added).length === 0;
+  const kept = isPair(wanted) || down === undefined ? [] : removed.filter(isHealthy);
+  if (kept.length > 0) {
+    const repairing = added.slice(0, Math.max(0, added.length - kept.length));
+    removed = removed.filter((node) => !kept.includes(node));
+    if (repairing.length + removed.length === 0)
+      return wait(`${kept[0]} cannot be removed while ${down} is not responding`);
+    if (repairing.length < added.length) return voterChange(situation, standing, elected, repairing);
+  }
   // Whoever leads steps down with its removal, and then an election timeout passes without a leader: better hand over, and
   // when only those who come could take over, let them come first.
   if (removed.includes(self)) {

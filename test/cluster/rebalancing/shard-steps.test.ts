@@ -138,6 +138,14 @@ describe("replacing", () => {
     });
   });
 
+  it("keeps a healthy voter while another one is down, and lets the repair go ahead", () => {
+    const sketch = { voters: [A, B, C], learners: [D], wanted: [A, B, D] };
+    expect(step({ ...sketch, states: [[B, "dead"]] })).toMatchObject({ type: "wait" });
+    expect(step({ ...sketch, progress: [[B, SILENT]] })).toMatchObject({ type: "wait" });
+    expect(step({ ...sketch, progress: [[B, BEHIND]] })).toMatchObject({ type: "propose" });
+    expect(step({ ...sketch, wanted: [A, C, D], states: [[B, "dead"]] })).toMatchObject({ type: "propose" });
+  });
+
   it("keeps an unwanted voter while its replacement is dead", () => {
     const sketch = { voters: [A, B, C], learners: [D], wanted: [A, B, D], states: [[D, "dead"]] as const };
     expect(step(sketch)).toEqual({ type: "none" });

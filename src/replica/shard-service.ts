@@ -125,7 +125,8 @@ export class ShardService {
       return;
     }
     const { machine } = group;
-    const isPaced = group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine);
+    const isPaced =
+      group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine, command);
     if (isPaced === true || (this.slowed.has(shard) && group.isLeader)) {
       sink.dropped("out-of-order");
       return;

@@ -60,7 +60,9 @@ export class ReplicaSplits {
 
   /** Once the map has doubled or halved, all requests to the shard would wait for the transaction, not only those for its keys. */
   #isHeldUp(shard: ShardId): boolean {
-    const { shards } = this.#node;
+    const { shards, capacity } = this.#node;
+    // While writers are paced, the end of a transaction may wait behind them in its lane, and they in turn wait for this split.
+    if (capacity.gate.isPaced) return false;
     const nowMs = shards.group(shard)?.machineClock.nowMs() ?? 0;
     return (shards.machine(shard)?.cache.transactions.heldSince(nowMs - SLOW_TRANSACTION_MS).length ?? 0) > 0;
   }

@@ -14,7 +14,7 @@ import type { NodeId, ShardId } from "../../base/ids.ts";
 import type { AttemptSink } from "../../contracts/attempt.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { EntryLimits } from "../../shard/current-entry.ts";
-import type { Growth } from "../../shard/growth.ts";
+import { type Growth, NO_GROWTH } from "../../shard/growth.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
@@ -45,6 +45,8 @@ export class GrowthGate {
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
   /** By shard and node, the size beyond which writes wait, and until when. @see growth-pace.ts */
   readonly #paces = new Map<ShardId, Map<NodeId, { readonly allowed: Holding; readonly untilMs: number }>>();
+  /** By shard and session, the sequence number of a write that was delayed since the last sweep. */
+  readonly #delayed = new Map<string, number>();
   /** Growth that was admitted and is not decided yet. */
   #pendingBytes = 0;
   #pendingEntries = 0;
@@ -97,23 +99,38 @@ export class GrowthGate {
 
   /** Forgets the paces that were not renewed. */
   sweep(): void {
+    this.#delayed.clear();
     for (const [shard, paces] of this.#paces) {
       for (const [node, { untilMs }] of paces) if (untilMs <= this.#nowMs()) paces.delete(node);
       if (paces.size === 0) this.#paces.delete(shard);
     }
   }
 
-  /** Whether writes to `shard` have to wait. That holds for all of them, so that none overtakes another. */
-  delays(shard: ShardId, { cache }: ShardMachine): boolean {
+  /** Whether `command` has to wait: because it would let `shard` outgrow its pace, or because it must not overtake such a command. */
+  delays(shard: ShardId, { cache }: ShardMachine, command: Uint8Array): boolean {
     if (!this.isPaced) return false;
     const exceeds = ({ bytes, entries }: Holding, allowed: Holding): boolean =>
       bytes + this.#pendingBytes > allowed.bytes || entries + this.#pendingEntries > allowed.entries;
     const size = { bytes: cache.accountedBytes, entries: cache.entryCount };
-    const isDelayed =
+    const isAhead =
       (this.allowed !== null && exceeds(this.#held, this.allowed)) ||
       [...(this.#paces.get(shard)?.values() ?? [])].some(({ allowed }) => exceeds(size, allowed));
-    if (isDelayed) this.counters.delays++;
-    return isDelayed;
+    if (!isAhead && this.#delayed.size === 0) return false;
+    const { session, sequence, command: op } = decodeSessionOp(new ByteReader(command));
+    // Other shards hold key locks until these steps are applied. The growth of a transaction is paced when it prepares.
+    if (op.type === "end" || op.type === "decide") return false;
+    const lane = `${shard} ${session}`;
+    const isBehindDelayed = sequence > (this.#delayed.get(lane) ?? sequence);
+    if (!isBehindDelayed) {
+      const growth = isAhead && op.type !== "commit" ? cache.growthOf(op) : NO_GROWTH;
+      if (growth.bytes <= 0 && growth.entries <= 0) {
+        this.#delayed.delete(lane);
+        return false;
+      }
+      this.#delayed.set(lane, sequence);
+    }
+    this.counters.delays++;
+    return true;
   }
 
   /** Whether commands are proposed now without an estimate of their growth. */

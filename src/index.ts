@@ -35,7 +35,12 @@ export { parseFsync } from "./base/fsync-policy.ts";
 export type { ClusterId, NodeId, ShardId } from "./base/ids.ts";
 export type { WatchChange } from "./changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
-export type { CapacityStatus, LossOutcome, MachineUsage } from "./cluster/capacity/capacity-status.ts";
+export type {
+  CapacityStatus,
+  ExcessData,
+  LossOutcome,
+  MachineUsage,
+} from "./cluster/capacity/capacity-status.ts";
 export type { SlowCause, Slowness } from "./cluster/cluster-map.ts";
 export type {
   GroupMove,

@@ -5,6 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import type { RestoreCapacity } from "../../src/contracts/restore-api.ts";
+import type { StopVerdict } from "../../src/contracts/status.ts";
 import type {
   ChangeBatch,
   ClusterId,
@@ -151,9 +152,17 @@ export class ClusterHttp {
     return { reason, problems };
   }
 
-  /** null when the node may be stopped with nothing at risk. */
-  unsafeToStopReason(timeoutMs: number): Promise<string | null> {
-    return this.#reason("/safe-to-stop", 409, timeoutMs);
+  /** `reason` is null when the node may be stopped. */
+  async safeToStop(timeoutMs: number): Promise<StopVerdict> {
+    const answer = await this.#exchange({ method: "GET", path: "/safe-to-stop", timeoutMs });
+    const text = answer.body.toString();
+    if (answer.status !== 409 || !text.includes('"reason"')) accepted(answer);
+    const { reason = null, warning, excess }: Partial<StopVerdict> = this.parse(text);
+    return {
+      reason,
+      ...(warning === undefined ? {} : { warning }),
+      ...(excess === undefined ? {} : { excess }),
+    };
   }
 
   /** The value's bytes; null when there is no such key. */
@@ -425,18 +434,6 @@ export class ClusterHttp {
     if (answer.status === 404) return false;
     const { raised }: { raised: boolean } = this.parse(accepted(answer).toString());
     return raised;
-  }
-
-  /** The reason in an answer of status `no`; null for a good one. */
-  async #reason(path: string, no: number, timeoutMs: number): Promise<string | null> {
-    const answer = await this.#exchange({ method: "GET", path, timeoutMs });
-    const text = answer.body.toString();
-    if (answer.status !== no || !text.includes('"reason"')) {
-      accepted(answer);
-      return null;
-    }
-    const { reason }: { readonly reason: string } = this.parse(text);
-    return reason;
   }
 
   async *#lines(response: IncomingMessage): AsyncGenerator<string> {

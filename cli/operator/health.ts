@@ -2,7 +2,9 @@
  * `crema health`: what container engines, orchestrators and people in the middle of a rolling restart ask of one node.
  * The exit code is the answer, so that it can stand in a health check or a hook as it is.
  */
+
 import { setTimeout as delay } from "node:timers/promises";
+import type { StopVerdict } from "../../src/contracts/status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
@@ -44,11 +46,12 @@ export const healthCommand: OperatorCommand = {
     const toStop = given.flags["safe-to-stop"] !== undefined;
     if (toStop) cluster.requireOne("--safe-to-stop");
     for (;;) {
-      const { reason, problems } = await look(cluster, toStop, timeoutMs);
+      const { problems, ...verdict } = await look(cluster, toStop, timeoutMs);
+      const { reason } = verdict;
       const leftMs = deadlineMs - performance.now();
       if (reason === null || leftMs <= 0) {
         const document = toStop
-          ? { safe: reason === null, reason }
+          ? { safe: reason === null, ...verdict }
           : { ready: reason === null, reason, problems };
         if (reason !== null && given.flags.json === undefined)
           throw new CommandFailed(`${toStop ? "not safe to stop" : "not ready"}: ${reason}`);
@@ -66,10 +69,11 @@ async function look(
   cluster: ClusterHttp,
   toStop: boolean,
   timeoutMs: number,
-): Promise<{ readonly reason: string | null; readonly problems: readonly string[] }> {
+): Promise<StopVerdict & { readonly problems: readonly string[] }> {
   try {
     if (!toStop) return await cluster.readiness(timeoutMs);
-    return { reason: await cluster.unsafeToStopReason(timeoutMs), problems: [] };
+    const verdict = await cluster.safeToStop(timeoutMs);
+    return { ...verdict, problems: verdict.warning === undefined ? [] : [verdict.warning] };
   } catch (error) {
     if (error instanceof NodeUnreachable) return { reason: error.message, problems: [] };
     throw error;

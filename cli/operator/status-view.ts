@@ -96,7 +96,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
 /** How full each machine is, and which failures the cluster can take. Empty if the responding node reports no capacity. */
 function capacityLines(status: ClusterStatus, colours: Colours): readonly string[] {
   if (status.capacity === undefined) return [];
-  const { machines, hosts, machineLoss, zoneLoss, unmetGoals } = status.capacity;
+  const { machines, hosts, machineLoss, machineLossExcess: excess, zoneLoss, unmetGoals } = status.capacity;
   const labels = labelsOf(status);
   const rows = machinesIn(status.members).flatMap(({ id, first }) => {
     const usage = machines.find(({ machine }) => machine === (first.worker?.machine ?? first.nodeId));
@@ -110,6 +110,9 @@ function capacityLines(status: ClusterStatus, colours: Colours): readonly string
     "",
     ...textTable(CAPACITY_COLUMNS, rows, colours.dim),
     `can lose a machine: ${hosts === 1 && machines.length > 1 ? "no, all members share one host" : OUTCOMES[machineLoss]}`,
+    ...(excess === undefined
+      ? []
+      : [`  up to ${bytesText(excess.bytes)} (about ${excess.keys} keys) would not fit on the others`]),
     ...(zoneLoss === null ? [] : [`can lose a zone: ${OUTCOMES[zoneLoss]}`]),
     ...unmetGoals.map((goal) => colours.yellow(`note: ${goal}`)),
   ];

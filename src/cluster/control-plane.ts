@@ -19,6 +19,7 @@ import type { RaftMessage } from "../raft/messages.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { Admission } from "./admission.ts";
+import { FleetHistory } from "./capacity/fleet-history.ts";
 import { UsagePoll } from "./capacity/usage-poll.ts";
 import { decodeMap } from "./cluster-codec.ts";
 import {
@@ -96,6 +97,7 @@ export class ControlPlane {
   readonly driver: ReplicaDriver;
   readonly board: ReportBoard;
   readonly usage: UsagePoll;
+  readonly history: FleetHistory;
   readonly recovery: Recovery;
   readonly upgrade: Upgrade;
   readonly settings: SettingsWriter;
@@ -167,6 +169,7 @@ export class ControlPlane {
       gossip: parts.gossip,
     });
     this.usage = new UsagePoll(self, parts);
+    this.history = new FleetHistory(parts.options.deadGraceMs);
     this.#leader = new SystemLeader({
       self,
       clock,
@@ -175,6 +178,7 @@ export class ControlPlane {
       gossip: () => gossipView(this.#parts.gossip),
       reports: () => this.board.reports,
       usage: this.usage,
+      history: this.history,
       warn: parts.warn,
       options: parts.options,
       onCommand: (text) => parts.log(`cluster map: ${text}`),

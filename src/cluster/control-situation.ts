@@ -4,6 +4,7 @@
 import type { Address } from "../base/address.ts";
 import type { BootNonce, GroupId, NodeId } from "../base/ids.ts";
 import type { Gossip } from "../host/gossip.ts";
+import type { FleetTrends } from "./capacity/fleet-history.ts";
 import type { FleetUsage } from "./capacity/fleet-usage.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { GroupReport } from "./group-report.ts";
@@ -30,6 +31,8 @@ export interface ControlSituation {
   readonly reports: ReadonlyMap<GroupId, GroupReport>;
   /** Sizes and limits. null: they are being polled, and placement waits. Default: every member has room for everything. */
   readonly usage?: FleetUsage | null;
+  /** Default: every member has proved stable, none has been slow for long, and the data does not grow. */
+  readonly trends?: FleetTrends | undefined;
   /** When the members of the map, their processes or their states last changed; for a new leader, when it began to lead. */
   readonly membersChangedAtMs: number;
   readonly nowMs: number;

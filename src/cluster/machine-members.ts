@@ -2,9 +2,7 @@
 
 import type { Address } from "../base/address.ts";
 import type { NodeId } from "../base/ids.ts";
-import { Machines } from "../placement/machines.ts";
 import { type ClusterMap, findMember, type MapMember, type MemberIdentity } from "./cluster-map.ts";
-import { holdersIn } from "./holders.ts";
 
 /** Equal for the workers of one machine, and different for all other members. */
 export function machineOf({ nodeId: id, worker }: Pick<MemberIdentity, "nodeId" | "worker">): NodeId {
@@ -40,14 +38,4 @@ export function hostOf({ address }: Pick<MemberIdentity, "address">): string {
 
 export function machineCount(members: readonly MapMember[]): number {
   return new Set(members.map(machineOf)).size;
-}
-
-/** The members as the planner takes them. */
-export function machinesOf(map: ClusterMap): Machines {
-  return new Machines(
-    holdersIn(map).map((member) => {
-      const { nodeId: id, zone, weight, state } = member;
-      return { id, zone, host: hostOf(member), weight, state, machine: machineOf(member) };
-    }),
-  );
 }

@@ -7,6 +7,7 @@ import type { GroupId, NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SoonestTimer } from "../scheduler/soonest-timer.ts";
 import { unmetGoals } from "./capacity/capacity-status.ts";
+import type { FleetHistory } from "./capacity/fleet-history.ts";
 import type { FleetUsage } from "./capacity/fleet-usage.ts";
 import type { UsagePoll } from "./capacity/usage-poll.ts";
 import type { ClusterMap } from "./cluster-map.ts";
@@ -30,6 +31,7 @@ export interface SystemLeaderParts {
   readonly gossip: () => ReadonlyMap<NodeId, GossipView>;
   readonly reports: () => ReadonlyMap<GroupId, GroupReport>;
   readonly usage: UsagePoll;
+  readonly history: FleetHistory;
   readonly warn: (text: string) => void;
   readonly options: ControlOptions;
   readonly onCommand: (text: string) => void;
@@ -57,6 +59,7 @@ export class SystemLeader {
   /** This node may have begun to lead: what it thought it knew of the past is worth nothing. */
   elected(): void {
     this.#members = "";
+    this.#parts.history.restart();
     this.look();
   }
 
@@ -76,12 +79,14 @@ export class SystemLeader {
     this.#noteMembers(map);
     const usage = this.#parts.usage.forPlanning(map, this.#membersChangedAtMs, () => this.look());
     if (usage !== null) this.#warnOfUnmetGoals(map, usage);
+    const gossip = this.#parts.gossip();
     const commands = planControl(
       {
         map,
         self,
         usage,
-        gossip: this.#parts.gossip(),
+        gossip,
+        trends: usage === null ? undefined : this.#parts.history.observe(map, gossip, usage, clock.nowMs()),
         reports: this.#parts.reports(),
         membersChangedAtMs: this.#membersChangedAtMs,
         nowMs: clock.nowMs(),

@@ -22,7 +22,7 @@ import type { ReplicaAdmin } from "./replica-api.ts";
 import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./reshard-api.ts";
 import type { RestoreApi } from "./restore-api.ts";
 import type { SettingsApi } from "./settings-api.ts";
-import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./status.ts";
+import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus, StopVerdict } from "./status.ts";
 
 /** The settings that can change while a node runs. Changes last until the process ends. */
 export interface RuntimeConfig {
@@ -69,8 +69,8 @@ export interface AdminApi {
   notReadyReason(): string | null;
   /** What is wrong with this node's address and network although it may be ready, for people. */
   problems(): readonly string[];
-  /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
-  unsafeToStopReason(): Promise<string | null>;
+  /** Whether this node may be stopped now, and what that would cost. */
+  safeToStop(): Promise<StopVerdict>;
   clusterStatus(): Promise<ClusterStatus>;
   /** As far as this node knows, at once. */
   members(): readonly MemberStatus[];

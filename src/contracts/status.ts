@@ -1,5 +1,5 @@
 import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
-import type { CapacityStatus } from "../cluster/capacity/capacity-status.ts";
+import type { CapacityStatus, ExcessData } from "../cluster/capacity/capacity-status.ts";
 import type { Slowness } from "../cluster/cluster-map.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
@@ -165,4 +165,14 @@ export interface RebalanceStatus extends RebalanceProgress {
 export interface NodeMetrics {
   readonly counters: Readonly<Record<string, number>>;
   readonly gauges: Readonly<Record<string, number>>;
+}
+
+/** The answer of `/safe-to-stop`. */
+export interface StopVerdict {
+  /** Why the node should not be stopped now; null if it may be. */
+  readonly reason: string | null;
+  /** What a stop costs although it is allowed. */
+  readonly warning?: string;
+  /** The data that would not fit on the other machines. Absent if all would fit. */
+  readonly excess?: ExcessData;
 }

@@ -1,19 +1,56 @@
 /**
- * The steps of a plan when a placement by numbers of replicas does not suit the sizes. They start from the current replicas and go as
- * far as the limits allow: missing copies first, then zones, numbers, and bytes. Only a missing copy waits for memory that another
- * move frees; the other moves can run in any order. @see docs/decisions/0064-drains-and-memory.md
+ * Places replicas when their sizes matter. The search starts from the current replicas and pursues these goals in order: all copies,
+ * spread over hosts and zones, room on every node, a replica that is willing to lead, and even numbers. A step for one goal never
+ * worsens an earlier one, so repeated plans come to an end.
+ *
+ * A replica that moves away takes memory until its move is complete. Moves are therefore planned to fit in any order, except for a
+ * copy that waits for the room that {@link LimitedReplicas.displaced} shards free.
+ * @see docs/decisions/0064-planner.md
  */
-import { FILL_MAX, FULL, type NodeFills, TOLERANCE } from "./node-fills.ts";
+import { evenOut } from "./load-balance.ts";
+import type { PlacementMember } from "./placement-member.ts";
 import type { Quota } from "./quotas.ts";
 import type { NodeIndex, ReplicaTable } from "./replica-table.ts";
-import { SIMILAR_RATIO } from "./usage.ts";
+import { Replicas } from "./replicas.ts";
+import {
+  addUsage,
+  FILL_MAX,
+  type FleetSizes,
+  FULL,
+  fillOf,
+  type MachineCapacity,
+  NO_USAGE,
+  SIMILAR_RATIO,
+  scaleUsage,
+  type Usage,
+} from "./usage.ts";
 
-/** Moves off overloaded nodes in one plan. The next plan continues. */
+/** Up to this fill, sizes do not influence placement. */
+const LOW_FILL = 0.2;
+/** Up to this fill, the operator's weights and the preference for willing nodes count more than even fills. */
+const PREFERENCE_FILL = 0.7;
+/** A move for memory must leave its receiver emptier than its giver was by this factor, so that changing sizes do not undo it. */
+const TOLERANCE = 1.1;
+/** The most moves off full nodes in one plan. The next plan continues. */
 const SIZE_MOVES_MAX = 16;
-/** Nodes that a search for room considers. */
+/** The most searches in one plan for room that other shards can make. They are expensive, and in a full cache they all fail. */
+const EXCHANGES_MAX = 4;
+/** The most nodes, and the most shards, that a search for room considers. */
 const CANDIDATES_MAX = 16;
+/** Above every result of `ReplicaTable.crowdingAt`. */
+const CROWDING_MAX = 100;
 /** Only a full node sheds a shard below this share of its average one. */
 const TINY_SHARE = 0.1;
+
+/** How well a placement fits into the memory of its nodes. */
+export interface Fit {
+  /** The fill of the fullest node. Above 1, that node evicts keys or refuses writes. */
+  readonly peak: number;
+  /** The data, counted once, that exceeds the limits of the nodes that receive replicas. */
+  readonly excess: Usage;
+  /** The number of shards that lack a copy because no node can take it. */
+  readonly lacking: number;
+}
 
 interface Move {
   readonly shard: number;
@@ -27,143 +64,184 @@ export class LimitedReplicas {
   /** Shards that move to make room for a missing copy. No later step changes them. */
   readonly displaced = new Set<number>();
   readonly #table: ReplicaTable;
+  readonly #members: readonly PlacementMember[];
   readonly #quotas: readonly Quota[];
-  readonly #fills: NodeFills;
-  readonly #receivers = new Set<NodeIndex>();
-  /** Shards with a copy that waits for displaced ones. They are not displaced themselves, so that no moves wait for each other. */
-  readonly #waiting = new Set<number>();
-  /** By node, the bytes of the last shard for which no room could be made. */
-  readonly #noRoomFor = new Map<NodeIndex, number>();
+  readonly #sizes: readonly Usage[];
+  /** undefined: the node has not reported, and has room for no data. */
+  readonly #capacities: readonly (MachineCapacity | undefined)[];
+  readonly #largestFirst: readonly number[];
+  /** By shard, the nodes that hold it before the plan. */
+  readonly #original: readonly (readonly NodeIndex[])[];
+  readonly #followsWeights: boolean;
+  /** The nodes that may hold replicas. */
+  #nodes: readonly NodeIndex[];
+  /** By node, its usage once the plan is carried out, and its usage before any replica has left it. */
+  readonly #planned: Usage[];
+  readonly #transient: Usage[];
+  /** Functions that revert the changes so far, the latest last. */
+  readonly #undo: (() => void)[] = [];
 
-  constructor(table: ReplicaTable, quotas: readonly Quota[], fills: NodeFills) {
+  /** `members` are the nodes of `table`, by index. `followsWeights`: an operator has given them different weights. */
+  constructor(
+    table: ReplicaTable,
+    members: readonly PlacementMember[],
+    quotas: readonly Quota[],
+    sizes: FleetSizes,
+    followsWeights: boolean,
+  ) {
     this.#table = table;
+    this.#members = members;
     this.#quotas = quotas;
-    this.#fills = fills;
-  }
-
-  /**
-   * Whether `ideal` overloads no node, and gives none more than fits or is fair. Where sizes matter, no node may both gain and lose
-   * replicas: such a chain of moves could stop fitting half-way, be undone by {@link plan}, and begin again.
-   */
-  accepts(ideal: ReplicaTable): boolean {
-    const fills = this.#fills;
-    let hasChain = false;
-    for (const node of fills.nodes) {
-      const fill = fills.holding(node, ideal.shardsOf(node));
-      if (fills.isOverloaded(node, fill)) return false;
-      const added = [...ideal.shardsOf(node)].filter((shard) => !this.#table.holds(node, shard));
-      if (added.length === 0) continue;
-      if (fills.of(node, added) > FILL_MAX || fills.pressure(node, fill) > 1) return false;
-      hasChain ||= ideal.countOf(node) < this.#table.countOf(node) + added.length;
-    }
-    return !hasChain || !fills.nodes.some((node) => this.#isTight(node));
-  }
-
-  /** Whether the largest shards would be unfair to `node`, or leave it no room for one more in transit. */
-  #isTight(node: NodeIndex): boolean {
-    const fills = this.#fills;
-    const { high = 0 } = this.#quotas[node] ?? {};
-    const ofLargest = (count: number): number => fills.holding(node, fills.largestFirst.slice(0, count));
-    return (
-      fills.capacities[node] !== undefined &&
-      (fills.pressure(node, ofLargest(high)) > 1 ||
-        ofLargest(Math.max(high, this.#table.countOf(node)) + 1) > FILL_MAX)
+    this.#followsWeights = followsWeights;
+    this.#nodes = members.map((_, node) => node);
+    this.#sizes = Array.from({ length: table.shards }, (_, shard) => sizes.shards[shard] ?? NO_USAGE);
+    this.#capacities = members.map(({ id }) => sizes.machines.get(id));
+    this.#largestFirst = [...this.#sizes.keys()].sort(
+      (left, right) => this.#bytesOf(right) - this.#bytesOf(left),
     );
+    this.#original = this.#sizes.map((_, shard) => [...table.nodesOf(shard)]);
+    this.#planned = this.#nodes.map((node) => this.#usageOf(node, table.shardsOf(node)));
+    this.#transient = [...this.#planned];
+  }
+
+  /** Whether every node stays nearly empty on the way to the placement `other`, and all nodes are equally willing to lead. */
+  isIndifferentTo(other: ReplicaTable): boolean {
+    return this.#nodes.every((node) => {
+      const shards = new Set([...this.#table.shardsOf(node), ...other.shardsOf(node)]);
+      const fill = fillOf(this.#usageOf(node, shards), this.#capacities[node]?.limit);
+      return fill <= LOW_FILL && this.#isWilling(node) === this.#isWilling(0);
+    });
   }
 
   /** Aims at `target` replicas of each shard. `former`: how many each has now, dead and draining ones included. */
-  plan(target: number, former: readonly number[]): void {
+  plan(target: number, former: readonly number[]): Fit {
     const table = this.#table;
-    const { largestFirst } = this.#fills;
-    for (const shard of largestFirst)
-      while (table.nodesOf(shard).length > target) table.remove(shard, this.#mostCrowded(shard));
-    for (let copies = 0; copies < target; copies++) {
-      const lacking = (): readonly number[] =>
-        largestFirst.filter((shard) => table.nodesOf(shard).length === copies);
-      const isReplacement = (shard: number): boolean => copies < (former[shard] ?? 0);
-      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard));
-      for (const shard of lacking().filter(isReplacement)) this.#addCopyByDisplacing(shard, target);
-      for (const shard of lacking()) this.#addOverfillingCopy(shard, isReplacement(shard));
-    }
+    for (const shard of this.#largestFirst)
+      while (table.nodesOf(shard).length > target) this.#remove(shard, this.#mostCrowded(shard));
+    this.#repair(target, former);
     // Other moves could take the room that is being made.
-    if (this.displaced.size > 0) return;
-    for (const shard of largestFirst) this.#spreadOverZones(shard);
-    const surpluses = this.#fills.nodes.map((node) => this.#surplus(node));
-    if (Math.max(...surpluses) - Math.min(...surpluses) >= 2)
-      for (const shard of largestFirst) this.#balance(shard);
-    this.#relieveOverloaded();
+    if (this.displaced.size > 0) return this.#fit(target);
+    for (const shard of this.#largestFirst) this.#spreadOverZones(shard);
+    this.#relieve();
+    if (this.#nodes.some((node) => !this.#isWilling(node)))
+      for (const shard of this.#largestFirst) this.#preferWilling(shard);
+    this.#evenOut();
+    return this.#fit(target);
   }
 
-  #addFittingCopy(shard: number, isReplacement: boolean): void {
-    const fill = (node: NodeIndex): number => this.#fills.of(node, [shard]);
-    const fitting = this.#nodesWithout(shard).filter((node) => fill(node) <= 1);
-    // The fill is at most 1, so host and zone decide first.
-    const cost = (node: NodeIndex): number => 2 * this.#table.crowdingAt(node, shard) + fill(node);
-    const node =
-      lowest(
-        fitting.filter((at) => fill(at) <= FILL_MAX),
-        cost,
-      ) ??
-      lowest(
-        fitting.filter((at) => this.#mayFill(at, shard, isReplacement)),
-        cost,
-      );
+  /** How the data would fit after {@link plan} has replaced the replicas of the `lost` nodes. The table stays as it is. */
+  fitWithout(lost: readonly NodeIndex[], replicationFactor: number, former: readonly number[]): Fit {
+    const [nodes, mark] = [this.#nodes, this.#undo.length];
+    this.#nodes = nodes.filter((node) => !lost.includes(node));
+    for (const node of lost) for (const shard of [...this.#table.shardsOf(node)]) this.#remove(shard, node);
+    const target = Math.min(replicationFactor, this.#nodes.length);
+    this.#repair(target, former);
+    const fit = this.#fit(target);
+    this.#revertTo(mark);
+    this.#nodes = nodes;
+    this.overfilling.clear();
+    this.displaced.clear();
+    return fit;
+  }
+
+  /** The share of its limit that `node` uses once the plan is carried out. */
+  fillOf(node: NodeIndex): number {
+    return fillOf(this.#planned[node] ?? NO_USAGE, this.#capacities[node]?.limit);
+  }
+
+  /** Whether `node` has fewer replicas than its quota, and too little memory for that many of average size. */
+  lacksRoomForQuota(node: NodeIndex): boolean {
+    const low = this.#quotas[node]?.low ?? 0;
+    if (this.#table.countOf(node) >= low) return false;
+    const share = scaleUsage(this.#sizes.reduce(addUsage), low / this.#sizes.length);
+    const capacity = this.#capacities[node];
+    return fillOf(addUsage(share, capacity?.reserved), capacity?.limit) > FILL_MAX;
+  }
+
+  /** Adds the missing copies: where they fit, or else where room can be made, or else beyond a limit. Second copies precede third ones. */
+  #repair(target: number, former: readonly number[]): void {
+    /** Shards whose new copy waits for displaced ones. They are not displaced themselves, so that no two moves wait for each other. */
+    const waiting = new Set<number>();
+    const incomplete = this.#largestFirst.filter((shard) => this.#table.nodesOf(shard).length < target);
+    for (let copies = 0; copies < target; copies++) {
+      const lacking = (): readonly number[] =>
+        incomplete.filter((shard) => this.#table.nodesOf(shard).length === copies);
+      const isReplacement = (shard: number): boolean => copies < (former[shard] ?? 0);
+      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), FULL);
+      let failedBytes = Number.POSITIVE_INFINITY;
+      for (const shard of lacking().filter(isReplacement)) {
+        // In a full cache every search fails, so it is repeated only for a clearly smaller shard.
+        if (this.#bytesOf(shard) * TOLERANCE >= failedBytes) continue;
+        const isMovable = (other: number): boolean =>
+          this.#table.nodesOf(other).length >= target && !this.displaced.has(other) && !waiting.has(other);
+        const moves = this.#addByDisplacing(shard, null, isMovable);
+        if (moves === null) failedBytes = this.#bytesOf(shard);
+        else waiting.add(shard);
+        for (const move of moves ?? []) this.displaced.add(move.shard);
+      }
+      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), 1);
+      for (const shard of lacking()) this.#addOverfillingCopy(shard, isReplacement(shard));
+    }
+  }
+
+  #addFittingCopy(shard: number, isReplacement: boolean, fillMax: number): void {
+    let node: NodeIndex | undefined;
+    let lowestCost = Number.POSITIVE_INFINITY;
+    for (const candidate of this.#nodes) {
+      const fill = this.#fillWith(candidate, shard);
+      if (fill > fillMax || this.#table.holds(candidate, shard)) continue;
+      if (fill > FILL_MAX && !this.#mayFill(candidate, shard, isReplacement)) continue;
+      // The fill is at most 1, so host and zone decide before it. The number of replicas only breaks ties.
+      const crowding = this.#table.crowdingAt(candidate, shard) + (fill > FILL_MAX ? CROWDING_MAX : 0);
+      const cost = 2 * crowding + Math.max(LOW_FILL, fill) + this.#surplus(candidate) / 1e6;
+      if (cost < lowestCost) [node, lowestCost] = [candidate, cost];
+    }
     if (node !== undefined) this.#add(shard, node);
   }
 
-  /** The nodes with room may all have `shard` already. They can still take other shards from a node that lacks it. */
-  #addCopyByDisplacing(shard: number, target: number): void {
-    const bytes = this.#fills.bytesOf(shard);
-    for (const node of this.#emptiest(this.#nodesWithout(shard))) {
-      // In a full cache every search fails.
-      if (bytes * TOLERANCE >= (this.#noRoomFor.get(node) ?? Number.POSITIVE_INFINITY)) continue;
-      if (this.#makeRoom(node, shard, target)) {
-        this.#waiting.add(shard);
-        this.#add(shard, node);
-        return;
-      }
-      this.#noRoomFor.set(node, bytes);
-    }
-  }
-
-  /** Moves shards that have their `target` of copies away from `node` until `wanted` fits. If it cannot, changes nothing and returns false. */
-  #makeRoom(node: NodeIndex, wanted: number, target: number): boolean {
+  /**
+   * Adds a replica of `shard` on a node that has room only after other shards have left it. `from`: the node that gives the replica up,
+   * or null for a missing copy. Returns the moves that make the room; null, with nothing changed, if there are none.
+   */
+  #addByDisplacing(
+    shard: number,
+    from: NodeIndex | null,
+    isMovable: (other: number) => boolean,
+  ): readonly Move[] | null {
     const table = this.#table;
-    const fills = this.#fills;
-    // Only towards larger nodes: otherwise two nodes could take turns in making room for one copy.
-    const receivers = this.#emptiest(
-      fills.nodes.filter((to) => fills.isLarger(to, node) && fills.of(to) < FILL_MAX),
+    const receivers = this.#emptiest(this.#nodes.filter((node) => this.fillOf(node) < FILL_MAX));
+    if (receivers.length === 0) return null;
+    const candidates = this.#nodesWithout(shard).filter(
+      (node) => from === null || table.keepsSpread(shard, from, node),
     );
-    const moves: Move[] = [];
-    if (receivers.length === 0) return false;
-    for (const shard of fills.largestFirst) {
-      if (fills.of(node, [wanted]) <= FILL_MAX || fills.bytesOf(shard) === 0) break;
-      if (!table.holds(node, shard) || table.nodesOf(shard).length < target) continue;
-      if (this.displaced.has(shard) || this.#waiting.has(shard)) continue;
-      const fitting = receivers.filter((at) => !table.holds(at, shard) && fills.of(at, [shard]) <= FILL_MAX);
-      const to = fitting.find((at) => table.keepsSpread(shard, node, at)) ?? fitting[0];
-      if (to === undefined) continue;
-      fills.free(node, shard);
-      fills.add(to, shard);
-      moves.push({ shard, to });
-    }
-    const fits = fills.of(node, [wanted]) <= (this.#mayFill(node, wanted, true) ? 1 : FILL_MAX);
-    for (const { shard, to } of moves) {
-      if (fits) {
-        table.remove(shard, node);
-        table.adopt(shard, to);
-        this.displaced.add(shard);
-      } else {
-        fills.free(to, shard);
-        fills.add(node, shard);
+    for (const node of this.#emptiest(candidates, shard)) {
+      // A node that could take the copy right away is no better for moves that leave it full.
+      const repairFill = this.#fillWith(node, shard) > 1 ? 1 : FULL;
+      const fillMax = from === null && this.#mayFill(node, shard, true) ? repairFill : FILL_MAX;
+      const mark = this.#undo.length;
+      const moves: Move[] = [];
+      this.#add(shard, node);
+      for (const other of this.#shardsOf(node)) {
+        if (this.fillOf(node) <= FILL_MAX || this.#bytesOf(other) === 0) break;
+        if (other === shard || !isMovable(other)) continue;
+        const fitting = receivers.filter((at) => this.#canTake(at, other, FILL_MAX));
+        // A missing copy is more important than the spread of another shard.
+        const to =
+          fitting.find((at) => table.keepsSpread(other, node, at)) ??
+          (from === null ? fitting[0] : undefined);
+        if (to === undefined) continue;
+        this.#move(other, node, to);
+        moves.push({ shard: other, to });
       }
+      if (this.fillOf(node) <= fillMax) return moves;
+      this.#revertTo(mark);
     }
-    return fits;
+    return null;
   }
 
   #addOverfillingCopy(shard: number, isReplacement: boolean): void {
     const allowed = this.#nodesWithout(shard).filter((node) => this.#mayFill(node, shard, isReplacement));
-    const node = lowest(allowed, (at) => this.#fills.of(at, [shard]));
+    const node = lowest(allowed, (at) => this.#fillWith(at, shard));
     if (node === undefined) return;
     // While room is being made, the copy waits: the next plan may find more.
     if (this.displaced.size === 0) this.overfilling.add(shard);
@@ -176,12 +254,12 @@ export class LimitedReplicas {
    */
   #mayFill(node: NodeIndex, shard: number, isReplacement: boolean): boolean {
     const holders = this.#table.nodesOf(shard);
-    const capacity = this.#fills.capacities[node];
-    const { bytes } = this.#fills.usageOf(node, [shard]);
+    const capacity = this.#capacities[node];
     if (holders.length === 0) return true;
+    const bytes = (this.#planned[node]?.bytes ?? 0) + this.#bytesOf(shard);
     if (capacity === undefined || bytes > capacity.fatalBytes) return false;
     const isAsLarge = (holder: NodeIndex, ratio: number): boolean => {
-      const other = this.#fills.capacities[holder]?.limit;
+      const other = this.#capacities[holder]?.limit;
       const { limit } = capacity;
       return (
         other !== undefined && limit.bytes >= other.bytes * ratio && limit.entries >= other.entries * ratio
@@ -195,91 +273,211 @@ export class LimitedReplicas {
   #spreadOverZones(shard: number): void {
     const table = this.#table;
     while (table.isCrowded(shard)) {
-      if (!this.#move(shard, this.#mostCrowded(shard), (to) => table.allows(shard, to))) return;
-    }
-  }
-
-  /** A difference of one is tolerated: it may be a step towards the ideal placement, which must not be undone. */
-  #balance(shard: number): void {
-    const table = this.#table;
-    const fullestFirst = [...table.nodesOf(shard)].sort(
-      (left, right) => this.#surplus(right) - this.#surplus(left),
-    );
-    for (const from of fullestFirst) {
-      // Its surplus may rest on moves that have not begun.
-      if (this.#receivers.has(from)) continue;
-      const isFair = (to: NodeIndex): boolean => this.#fills.pressure(to, this.#fills.of(to, [shard])) <= 1;
-      this.#move(
-        shard,
-        from,
-        (to) =>
-          this.#surplus(from) - this.#surplus(to) >= 2 && table.keepsSpread(shard, from, to) && isFair(to),
+      const fitting = this.#nodes.filter(
+        (to) => table.allows(shard, to) && this.#canTake(to, shard, FILL_MAX),
       );
+      const to = lowest(fitting, (node) => this.#surplus(node));
+      if (to === undefined) return;
+      this.#move(shard, this.#mostCrowded(shard), to);
     }
   }
 
-  /** Each move lowers the higher pressure of its two nodes, so the moves come to an end. It is the last step, because it frees memory. */
-  #relieveOverloaded(): void {
-    const fills = this.#fills;
-    const overloaded = fills.nodes.filter((node) => fills.isOverloaded(node));
-    const receivers = fills.nodes.filter((node) => !fills.isOverloaded(node) && fills.of(node) < FILL_MAX);
-    // The load of a node that gains or loses replicas is judged by the next plan.
-    const isUnchanged = (node: NodeIndex): boolean =>
-      !this.#receivers.has(node) && fills.holding(node, this.#table.shardsOf(node)) === fills.of(node);
-    let moves = 0;
-    for (const from of overloaded
-      .filter(isUnchanged)
-      .sort((left, right) => fills.pressure(right) - fills.pressure(left))) {
-      for (; moves < SIZE_MOVES_MAX && fills.isOverloaded(from); moves++) {
-        const move = this.#bestRelief(from, receivers);
-        if (move === null) break;
-        this.#table.remove(move.shard, from);
-        fills.free(from, move.shard);
-        this.#add(move.shard, move.to);
-      }
+  /** Moves replicas off the fullest nodes. Each move lowers the higher fill of its two nodes. */
+  #relieve(): void {
+    // The fill of a node that receives a replica rests on a move that has not begun. The next plan judges it.
+    const givers = this.#nodes.filter(
+      (node) => this.#capacities[node] !== undefined && !this.#receives(node),
+    );
+    let exchanges = 0;
+    for (let moves = 0; moves < SIZE_MOVES_MAX && givers.length > 0; ) {
+      const from = lowest(givers, (node) => -this.fillOf(node)) ?? 0;
+      if (this.fillOf(from) <= LOW_FILL * TOLERANCE) return;
+      const exchange = (): boolean =>
+        this.fillOf(from) > FULL && exchanges++ < EXCHANGES_MAX && this.#exchange(from);
+      if (!this.#receives(from) && (this.#shed(from) || exchange())) moves++;
+      else givers.splice(givers.indexOf(from), 1);
     }
   }
 
-  #bestRelief(from: NodeIndex, receivers: readonly NodeIndex[]): Move | null {
+  /** Moves one replica off `from`, and returns whether it did. */
+  #shed(from: NodeIndex): boolean {
     const table = this.#table;
-    const fills = this.#fills;
-    const fill = fills.of(from);
+    const fill = this.fillOf(from);
     const gainMin = fill > FULL ? 0 : (TINY_SHARE * fill) / table.countOf(from);
-    const pressure = fills.pressure(from);
+    const fillMax = fill > 1 ? FULL : Math.min(FILL_MAX, fill / TOLERANCE);
+    const isPreferred = (to: NodeIndex): boolean =>
+      this.#followsWeights || (this.#isWilling(from) && !this.#isWilling(to));
+    const receivers = this.#nodes.filter(
+      (to) => this.fillOf(to) < fillMax && (fill > PREFERENCE_FILL * TOLERANCE || !isPreferred(to)),
+    );
+    const shards = receivers.length === 0 ? [] : this.#shardsOf(from);
     let best: Move | null = null;
-    let lowestPeak = pressure;
-    for (const shard of table.shardsOf(from)) {
-      const rest = fills.without(from, shard);
-      if (fill - rest <= gainMin || fills.pressure(from, rest) >= lowestPeak) continue;
+    let lowestPeak = fill;
+    for (const shard of shards) {
+      const rest = this.#fillWithout(from, shard);
+      if (fill - rest <= gainMin || rest >= lowestPeak) continue;
       for (const to of receivers) {
-        if (table.holds(to, shard)) continue;
-        const grown = fills.of(to, [shard]);
-        if (grown > FILL_MAX || fills.pressure(to, grown) * TOLERANCE > pressure) continue;
-        const peak = Math.max(fills.pressure(from, rest), fills.pressure(to, grown));
-        if (peak >= lowestPeak || !table.keepsSpread(shard, from, to)) continue;
+        if (!this.#canTake(to, shard, fillMax) || !table.keepsSpread(shard, from, to)) continue;
+        const peak = Math.max(rest, this.#fillWith(to, shard));
+        if (peak >= lowestPeak) continue;
         best = { shard, to };
         lowestPeak = peak;
       }
     }
-    return best;
+    if (best !== null) this.#move(best.shard, from, best.to);
+    return best !== null;
   }
 
-  /** Moves a replica to the least loaded node that suits and has room. Returns false if there is none. */
-  #move(shard: number, from: NodeIndex, suits: (node: NodeIndex) => boolean): boolean {
-    const candidates = this.#fills.nodes.filter(
-      (node) => suits(node) && !this.#table.holds(node, shard) && this.#fills.of(node, [shard]) <= FILL_MAX,
+  /** Moves one replica off `from` to a node on which other shards make room for it. Returns whether it did. */
+  #exchange(from: NodeIndex): boolean {
+    const table = this.#table;
+    const isUnmoved = (shard: number): boolean =>
+      table.nodesOf(shard).every((node) => this.#original[shard]?.includes(node));
+    const exchanged = this.#shardsOf(from)
+      .filter((shard) => this.#bytesOf(shard) > 0 && isUnmoved(shard))
+      .slice(-CANDIDATES_MAX)
+      .findLast((shard) => this.#addByDisplacing(shard, from, isUnmoved) !== null);
+    if (exchanged !== undefined) this.#remove(exchanged, from);
+    return exchanged !== undefined;
+  }
+
+  /** Moves replicas of `shard` from nodes that should not lead to willing ones: within their quotas, or if the shard has no willing node. */
+  #preferWilling(shard: number): void {
+    const table = this.#table;
+    for (const from of table.nodesOf(shard).filter((node) => !this.#isWilling(node))) {
+      const isLed = table.nodesOf(shard).some((node) => this.#isWilling(node));
+      if (isLed && table.countOf(from) <= (this.#quotas[from]?.low ?? 0)) continue;
+      const fillMax = Math.min(FILL_MAX, Math.max(PREFERENCE_FILL, this.fillOf(from)));
+      const suits = (to: NodeIndex): boolean =>
+        this.#isWilling(to) &&
+        (!isLed || this.#surplus(to) < 0) &&
+        this.#canTake(to, shard, fillMax) &&
+        table.keepsSpread(shard, from, to);
+      const to = lowest(this.#nodes.filter(suits), (node) => this.#surplus(node));
+      if (to !== undefined) this.#move(shard, from, to);
+    }
+  }
+
+  /** Brings the numbers of replicas within the quotas, as far as no receiver becomes fuller than its giver was. */
+  #evenOut(): void {
+    const table = this.#table;
+    const replicas = new Replicas(table, this.#members);
+    const takers = this.#nodes.filter((node) => this.#surplus(node) < 0 && this.fillOf(node) < FILL_MAX);
+    const lowFill = this.#followsWeights ? PREFERENCE_FILL : LOW_FILL;
+    const staysLed = (shard: number, from: NodeIndex, to: NodeIndex): boolean =>
+      this.#isWilling(to) ||
+      !this.#isWilling(from) ||
+      table.nodesOf(shard).some((node) => node !== from && this.#isWilling(node));
+    evenOut(
+      {
+        nodes: table.nodes,
+        countOf: (node) => table.countOf(node),
+        itemsOf: (node) => table.shardsOf(node),
+        receiversOf: () => takers,
+        canMove: (shard, from, to) =>
+          this.#surplus(to) < 0 &&
+          this.#canTake(to, shard, Math.min(FILL_MAX, Math.max(lowFill, this.fillOf(from)))) &&
+          replicas.canMove(shard, from, to) &&
+          table.keepsSpread(shard, from, to) &&
+          staysLed(shard, from, to),
+        preference: (shard, from, to) => replicas.preference(shard, from, to),
+        move: (shard, from, to) => this.#move(shard, from, to),
+      },
+      this.#quotas,
     );
-    const to = lowest(candidates, (node) => this.#surplus(node));
-    if (to === undefined) return false;
-    this.#table.remove(shard, from);
+  }
+
+  #fit(target: number): Fit {
+    const table = this.#table;
+    let peak = 0;
+    /** By shard, the share of its data that its fullest receiving node cannot keep. */
+    const shares = new Map<number, number>();
+    for (const node of this.#nodes) {
+      const capacity = this.#capacities[node];
+      if (capacity === undefined) continue;
+      const fill = this.fillOf(node);
+      peak = Math.max(peak, fill);
+      // A replica lies in the heap of one worker.
+      if ((capacity.workers ?? 1) > 1)
+        for (const shard of table.shardsOf(node)) {
+          const heapBytes = (this.#sizes[shard]?.heapBytes ?? 0) * (capacity.workers ?? 1);
+          peak = Math.max(peak, fillOf({ ...NO_USAGE, heapBytes }, capacity.limit));
+        }
+      if (fill > 1 && this.#receives(node))
+        for (const shard of table.shardsOf(node))
+          shares.set(shard, Math.max(shares.get(shard) ?? 0, 1 - 1 / fill));
+    }
+    let excess = NO_USAGE;
+    for (const [shard, share] of shares)
+      excess = addUsage(excess, scaleUsage(this.#sizes[shard] ?? NO_USAGE, share));
+    const lacking = this.#largestFirst.filter((shard) => table.nodesOf(shard).length < target).length;
+    return { peak, excess, lacking };
+  }
+
+  #move(shard: number, from: NodeIndex, to: NodeIndex): void {
+    this.#remove(shard, from);
     this.#add(shard, to);
-    return true;
   }
 
   #add(shard: number, node: NodeIndex): void {
     this.#table.adopt(shard, node);
-    this.#receivers.add(node);
-    this.#fills.add(node, shard);
+    this.#account(shard, node, 1, () => this.#table.remove(shard, node));
+  }
+
+  #remove(shard: number, node: NodeIndex): void {
+    this.#table.remove(shard, node);
+    this.#account(shard, node, -1, () => this.#table.adopt(shard, node));
+  }
+
+  /** Updates the usage of `node` after it has gained (1) or lost (-1) `shard`, and records how to revert the change. */
+  #account(shard: number, node: NodeIndex, sign: 1 | -1, revertTable: () => void): void {
+    const size = this.#sizes[shard] ?? NO_USAGE;
+    const [planned = NO_USAGE, transient = NO_USAGE] = [this.#planned[node], this.#transient[node]];
+    this.#planned[node] = addUsage(planned, scaleUsage(size, sign));
+    if (!this.#original[shard]?.includes(node))
+      this.#transient[node] = addUsage(transient, scaleUsage(size, sign));
+    this.#undo.push(() => {
+      revertTable();
+      this.#planned[node] = planned;
+      this.#transient[node] = transient;
+    });
+  }
+
+  #revertTo(mark: number): void {
+    while (this.#undo.length > mark) this.#undo.pop()?.();
+  }
+
+  /** Whether `node` lacks `shard`, and stays within `fillMax` if the shard arrives before any other has left. */
+  #canTake(node: NodeIndex, shard: number, fillMax: number): boolean {
+    return !this.#table.holds(node, shard) && this.#fillWith(node, shard) <= fillMax;
+  }
+
+  /** The fill of `node` if `shard` arrives before any other has left. */
+  #fillWith(node: NodeIndex, shard: number): number {
+    return fillOf(this.#transient[node] ?? NO_USAGE, this.#capacities[node]?.limit, this.#sizes[shard]);
+  }
+
+  #fillWithout(node: NodeIndex, shard: number): number {
+    const rest = addUsage(scaleUsage(this.#sizes[shard] ?? NO_USAGE, -1), this.#planned[node]);
+    return fillOf(rest, this.#capacities[node]?.limit);
+  }
+
+  #usageOf(node: NodeIndex, shards: Iterable<number>): Usage {
+    let usage = this.#capacities[node]?.reserved ?? NO_USAGE;
+    for (const shard of shards) usage = addUsage(usage, this.#sizes[shard]);
+    return usage;
+  }
+
+  #bytesOf(shard: number): number {
+    return this.#sizes[shard]?.bytes ?? 0;
+  }
+
+  #isWilling(node: NodeIndex): boolean {
+    return this.#members[node]?.isReluctant !== true;
+  }
+
+  #receives(node: NodeIndex): boolean {
+    return [...this.#table.shardsOf(node)].some((shard) => !this.#original[shard]?.includes(node));
   }
 
   /** The most loaded node of `shard` on the host or in the zone with most of its replicas. */
@@ -291,20 +489,26 @@ export class LimitedReplicas {
     });
   }
 
-  /** Replicas above the quota of `node`; negative below it. */
+  /** The replicas of `node` above the upper end of its quota; negative below it. */
   #surplus(node: NodeIndex): number {
-    const count = this.#table.countOf(node);
-    const { low = 0, high = 0 } = this.#quotas[node] ?? {};
-    return count - Math.min(high, Math.max(low, count));
+    return this.#table.countOf(node) - (this.#quotas[node]?.high ?? 0);
+  }
+
+  /** The shards of `node`, the largest first. */
+  #shardsOf(node: NodeIndex): readonly number[] {
+    return [...this.#table.shardsOf(node)].sort(
+      (left, right) => this.#bytesOf(right) - this.#bytesOf(left) || left - right,
+    );
   }
 
   #nodesWithout(shard: number): readonly NodeIndex[] {
-    return this.#fills.nodes.filter((node) => !this.#table.holds(node, shard));
+    return this.#nodes.filter((node) => !this.#table.holds(node, shard));
   }
 
-  #emptiest(nodes: readonly NodeIndex[]): readonly NodeIndex[] {
-    const filled = nodes.map((node) => ({ node, fill: this.#fills.of(node) }));
-    return filled
+  /** The few of `nodes` that are emptiest, with `shard` if one is given. */
+  #emptiest(nodes: readonly NodeIndex[], shard = this.#table.shards): readonly NodeIndex[] {
+    return nodes
+      .map((node) => ({ node, fill: this.#fillWith(node, shard) }))
       .sort((left, right) => left.fill - right.fill)
       .slice(0, CANDIDATES_MAX)
       .map(({ node }) => node);

@@ -38,7 +38,14 @@ export class Machines {
         id,
         workers.map((worker) => worker.id),
       );
-      return workers.slice(0, 1).map(({ zone, host, weight, state }) => ({ id, zone, host, weight, state }));
+      return workers.slice(0, 1).map(({ zone, host, weight, state, isReluctant }) => ({
+        id,
+        zone,
+        host,
+        weight,
+        state,
+        isReluctant,
+      }));
     });
   }
 

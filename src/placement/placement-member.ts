@@ -11,6 +11,8 @@ export interface PlacementMember {
   readonly weight: number;
   /** `draining` wants to leave; `dead` is believed to be gone for good. */
   readonly state: "alive" | "draining" | "dead";
+  /** The node is slow or avoids leadership, so a willing node is preferred for a replica. */
+  readonly isReluctant?: boolean | undefined;
 }
 
 /** Members by ascending id, so that the order of the input does not matter. Throws on duplicates. */

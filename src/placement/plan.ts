@@ -7,18 +7,17 @@
  */
 import { type NodeId, SHARDS_MAX } from "../base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../base/limits.ts";
-import { LimitedReplicas } from "./limited-replicas.ts";
+import { type Fit, LimitedReplicas } from "./limited-replicas.ts";
 import { evenOut } from "./load-balance.ts";
-import { FILL_MAX, FULL, NodeFills } from "./node-fills.ts";
 import { eligibleMembers, type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { preferredLeaders } from "./preferred-leaders.ts";
 import { cappedByHost, type Quota, quotasOf } from "./quotas.ts";
 import { nodeSeed, rendezvousScore } from "./rendezvous.ts";
-import { ReplicaTable } from "./replica-table.ts";
+import { type NodeIndex, ReplicaTable } from "./replica-table.ts";
 import { Replicas } from "./replicas.ts";
 import { withUnavailable } from "./unavailable-replicas.ts";
-import { type FleetSizes, weightedByLimit } from "./usage.ts";
-import { failureDomains } from "./zones.ts";
+import { type FleetSizes, FULL, NO_USAGE, weightedByLimit } from "./usage.ts";
+import { type FailureDomains, failureDomains } from "./zones.ts";
 
 export interface PlanInput {
   /** 1 .. 4,096. */
@@ -49,6 +48,7 @@ export interface UnmetGoals {
 export interface SizedPlan {
   readonly rows: ReplicaPlan;
   readonly unmet: UnmetGoals;
+  readonly fit: Fit;
   /** Shards that get a missing copy on a node without room for it. */
   readonly overfilling: ReadonlySet<number>;
   /** Shards that move to make room for a missing copy, and so are part of a repair. */
@@ -59,8 +59,12 @@ export interface SizedPlan {
 const ROOMY = 0.75;
 const OVERFULL = 1.05;
 
+/** The most losses that {@link fitsAfter} tries. */
+const LOSSES_MAX = 32;
+
 const UNHINDERED = Object.freeze({
   unmet: { copies: 0, zones: 0, balance: 0, limits: 0 },
+  fit: { peak: 0, excess: NO_USAGE, lacking: 0 },
   displaced: new Set<number>(),
   overfilling: new Set<number>(),
 });
@@ -92,19 +96,7 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
   if (eligible[0] === undefined) return { ...UNHINDERED, rows: Array.from({ length: shards }, () => []) };
   if (eligible[0].state !== "alive") return { ...UNHINDERED, rows: standStill(input, members, eligible) };
 
-  const target = Math.min(replicationFactor, eligible.length);
-  const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
-  const domains = failureDomains(eligible, target);
-  const { zoneOf, zoneMax, hostOf, hostMax } = domains;
-  const held = Array.from({ length: shards }, (_, shard) =>
-    [...new Set(current[shard])].map((id) => indexOf.get(id)),
-  );
-  const currentTable = (): ReplicaTable => {
-    const table = new ReplicaTable(shards, domains);
-    for (const [shard, nodes] of held.entries())
-      for (const node of nodes) if (node !== undefined) table.adopt(shard, node);
-    return table;
-  };
+  const { target, weighted, quotas, held, currentTable, limitedOn } = problemOf(input, eligible);
   // Leading costs processor time, so memory limits do not change these weights.
   const leaderWeights = eligible.map(({ weight }) => weight);
   const previous = held.map(([leader]) => leader);
@@ -115,44 +107,112 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
       return withUnavailable(ids, current[shard] ?? [], members, replicationFactor);
     });
 
-  const weighted = sizes === undefined ? eligible : weightedByLimit(eligible, sizes);
-  const vessels = weighted.map(({ weight }, node) => ({ zone: zoneOf[node] ?? 0, weight, cap: shards }));
-  const quotas = quotasOf(shards * target, cappedByHost(vessels, hostOf, shards * hostMax), shards * zoneMax);
-  const ideal = currentTable();
-  const replicas = new Replicas(ideal, weighted);
-  replicas.trim(target, quotas);
-  replicas.fill(target, quotas);
-  evenOut(replicas, quotas);
-  if (sizes === undefined) return { ...UNHINDERED, rows: rowsOf(ideal) };
-
   const table = currentTable();
-  const fills = new NodeFills(table, weighted, quotas, sizes);
-  const limited = new LimitedReplicas(table, quotas, fills);
-  if (limited.accepts(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
-  limited.plan(
+  const limited = sizes === undefined ? null : limitedOn(table, sizes);
+  // While sizes do not matter, the placement by numbers alone is exactly even, and needs the fewest moves.
+  if (limited?.isIndifferentTo(table) !== false) {
+    const ideal = currentTable();
+    const replicas = new Replicas(ideal, weighted);
+    replicas.trim(target, quotas);
+    replicas.fill(target, quotas);
+    evenOut(replicas, quotas);
+    if (limited === null || limited.isIndifferentTo(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
+  }
+  const fit = limited.plan(
     target,
     held.map(({ length }) => length),
   );
-  const { overfilling, displaced } = limited;
-  return { rows: rowsOf(table), unmet: unmetIn(table, target, quotas, fills), overfilling, displaced };
+  const fills = eligible.map((_, node) => limited.fillOf(node));
+  const fillMax = fills.some((fill) => fill < ROOMY) ? FULL : OVERFULL;
+  const unmet = {
+    copies: fit.lacking,
+    zones: held.filter((_, shard) => table.isCrowded(shard)).length,
+    balance: eligible.filter((_, node) => limited.lacksRoomForQuota(node)).length,
+    limits: fills.filter((fill) => fill > fillMax).length,
+  };
+  return { rows: rowsOf(table), unmet, fit, overfilling: limited.overfilling, displaced: limited.displaced };
 }
 
-function unmetIn(
-  table: ReplicaTable,
-  target: number,
-  quotas: readonly Quota[],
-  fills: NodeFills,
-): UnmetGoals {
-  const planned = fills.nodes.map((node) => fills.holding(node, table.shardsOf(node)));
-  const fillMax = planned.some((fill) => fill < ROOMY) ? FULL : OVERFULL;
+/**
+ * How the data would fit after {@link planWithinLimits} has replaced the members of one of the `losses`. In a large fleet only the losses
+ * with the most data and the largest shards are tried, so there may be fewer results than losses.
+ */
+export function fitsAfter(input: PlanInput, losses: readonly (readonly NodeId[])[]): readonly Fit[] {
+  const { sizes, replicationFactor } = input;
+  const eligible = eligibleMembers(sortedMembers(input.members));
+  if (sizes === undefined || eligible[0]?.state !== "alive") return losses.map(() => UNHINDERED.fit);
+  const { held, currentTable, limitedOn } = problemOf(input, eligible);
+  const table = currentTable();
+  const limited = limitedOn(table, sizes);
+  const former = held.map(({ length }) => length);
+  const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
+  return losses
+    .map((ids) => {
+      const lost = ids.flatMap((id) => indexOf.get(id) ?? []);
+      const shards = lost.flatMap((node) => [...table.shardsOf(node)]);
+      return { lost, weight: shards.reduce((sum, shard) => sum + (sizes.shards[shard]?.bytes ?? 0) ** 2, 0) };
+    })
+    .sort((left, right) => right.weight - left.weight)
+    .slice(0, LOSSES_MAX)
+    .map(({ lost }) => limited.fitWithout(lost, replicationFactor, former));
+}
+
+/** By member, the number of replicas that it would hold if all shards were equal. */
+export function evenQuotas(input: PlanInput): ReadonlyMap<NodeId, Quota> {
+  const { weighted, quotas } = sharesOf(input, eligibleMembers(sortedMembers(input.members)));
+  return new Map(weighted.map(({ id }, node) => [id, quotas[node] ?? { low: 0, high: 0 }]));
+}
+
+/** How the replicas of `input` are to be divided among the `eligible` members. */
+function sharesOf(
+  { shards, replicationFactor, sizes }: PlanInput,
+  eligible: readonly PlacementMember[],
+): Shares {
+  const target = Math.min(replicationFactor, eligible.length);
+  const domains = failureDomains(eligible, target);
+  const { zoneOf, zoneMax, hostOf, hostMax } = domains;
+  const weighted = sizes === undefined ? eligible : weightedByLimit(eligible, sizes);
+  const vessels = weighted.map(({ weight }, node) => ({ zone: zoneOf[node] ?? 0, weight, cap: shards }));
+  const quotas = quotasOf(shards * target, cappedByHost(vessels, hostOf, shards * hostMax), shards * zoneMax);
+  return { target, domains, weighted, quotas };
+}
+
+/** Translates `input` to the indexes of the `eligible` members. */
+function problemOf(input: PlanInput, eligible: readonly PlacementMember[]): Problem {
+  const { shards, current } = input;
+  const shares = sharesOf(input, eligible);
+  const { domains, weighted, quotas } = shares;
+  const indexOf = new Map(eligible.map(({ id }, node) => [id, node]));
+  const held = Array.from({ length: shards }, (_, shard) =>
+    [...new Set(current[shard])].map((id) => indexOf.get(id)),
+  );
+  const followsWeights = eligible.some(({ weight }) => weight !== eligible[0]?.weight);
   return {
-    copies: fills.largestFirst.filter((shard) => table.nodesOf(shard).length < target).length,
-    zones: fills.largestFirst.filter((shard) => table.isCrowded(shard)).length,
-    balance: quotas.filter(
-      ({ low }, node) => table.countOf(node) < low && fills.ofAverageShards(node, low) > FILL_MAX,
-    ).length,
-    limits: planned.filter((fill) => fill > fillMax).length,
+    ...shares,
+    held,
+    currentTable() {
+      const table = new ReplicaTable(shards, domains);
+      for (const [shard, nodes] of held.entries())
+        for (const node of nodes) if (node !== undefined) table.adopt(shard, node);
+      return table;
+    },
+    limitedOn: (table, known) => new LimitedReplicas(table, weighted, quotas, known, followsWeights),
   };
+}
+
+interface Shares {
+  /** The number of replicas that each shard should have. */
+  readonly target: number;
+  readonly weighted: readonly PlacementMember[];
+  readonly quotas: readonly Quota[];
+  readonly domains: FailureDomains;
+}
+
+interface Problem extends Shares {
+  /** By shard, its current nodes. undefined stands for a member that is not eligible. */
+  readonly held: readonly (readonly (NodeIndex | undefined)[])[];
+  readonly currentTable: () => ReplicaTable;
+  readonly limitedOn: (table: ReplicaTable, sizes: FleetSizes) => LimitedReplicas;
 }
 
 /** Nobody is alive: nothing moves, and shards without a place go to the nodes that remain. */

@@ -1,6 +1,12 @@
 /** The sizes of shards and the limits of machines, as placement needs them. */
 import type { NodeId } from "../base/ids.ts";
 import type { PlacementMember } from "./placement-member.ts";
+import type { ShardSample } from "./shard-sizes.ts";
+
+/** Moves fill a machine to this share of its limit. The rest is for the writes that arrive meanwhile. */
+export const FILL_MAX = 0.9;
+/** A fuller machine evicts keys or refuses writes, or is about to. */
+export const FULL = 0.95;
 
 export const USAGE_UNITS = ["bytes", "entries", "heapBytes"] as const;
 
@@ -17,6 +23,8 @@ export interface MachineCapacity {
   readonly reserved: Usage;
   /** Beyond it, the machine would run out of memory. */
   readonly fatalBytes: number;
+  /** The number of processes that share the limit of the heap. Default 1. */
+  readonly workers?: number;
 }
 
 /** The input of a plan that respects memory. */
@@ -25,6 +33,10 @@ export interface FleetSizes {
   readonly shards: readonly Usage[];
   /** By machine. A missing one has not reported, and has room for no data. */
   readonly machines: ReadonlyMap<NodeId, MachineCapacity>;
+  /** By shard, how a split would divide it. */
+  readonly samples?: ReadonlyMap<number, ShardSample>;
+  /** The cluster has evicted keys, so it is a cache and being full is its normal state. */
+  readonly isCache?: boolean;
 }
 
 /** Limits within this ratio count as equal: machines of one type differ a little in their memory. */
@@ -44,11 +56,17 @@ export function scaleUsage({ bytes, entries, heapBytes }: Usage, factor: number)
   return { bytes: bytes * factor, entries: entries * factor, heapBytes: heapBytes * factor };
 }
 
-/** The share of the nearest limit that `used` takes. */
-export function fillOf(used: Usage, limit: Usage = NO_USAGE): number {
-  let fill = 0;
-  for (const unit of USAGE_UNITS) if (used[unit] > 0) fill = Math.max(fill, used[unit] / limit[unit]);
-  return fill;
+/** The share of the nearest limit that `used` takes, together with `more`. */
+export function fillOf(used: Usage, limit: Usage = NO_USAGE, more: Usage = NO_USAGE): number {
+  return Math.max(
+    shareOf(used.bytes + more.bytes, limit.bytes),
+    shareOf(used.entries + more.entries, limit.entries),
+    shareOf(used.heapBytes + more.heapBytes, limit.heapBytes),
+  );
+}
+
+function shareOf(amount: number, limit: number): number {
+  return amount > 0 ? amount / limit : 0;
 }
 
 /**

@@ -1,41 +1,48 @@
 /**
- * `--shards auto`: the leader of the system group measures the cluster and sets the target of a split or a merge, as `crema reshard`
- * would. It never changes a split that is in progress, nor anything that is paused. It ends a merge that has to wait, or that no longer fits.
+ * `--shards auto`: the leader of the system group measures the cluster, asks the planner, and sets the target of a split or a merge, as
+ * `crema reshard` would. It never changes a split that is in progress, nor anything that is paused. It ends a merge that has to wait, or that no longer fits.
  *
  * The mode belongs to the cluster. Until it is set, a founder's flag sets it, and so do the flags of all members. Before cluster version 5
- * it cannot be stored, and every live member needs the flag.
+ * it cannot be stored, and every live member needs the flag. From version 6 the limits are stored too, and outlive the members that name them.
  */
 
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
-import { fleetOf, type SplitNeed } from "../cluster/capacity/split-relief.ts";
+import type { FleetUsage } from "../cluster/capacity/fleet-usage.ts";
 import { type ClusterMap, findMember } from "../cluster/cluster-map.ts";
 import { holdersIn } from "../cluster/holders.ts";
+import { placementPlan, policyOf } from "../cluster/rebalancing/placement-plan.ts";
 import { isRestoring } from "../cluster/settings/restore-state.ts";
-import { shardModeChange, shardModeOf } from "../cluster/settings/shard-mode.ts";
-import { fewestShardsOf, isMerging, mayDouble, splitOf } from "../cluster/split-commands.ts";
+import {
+  shardLimitsChanges,
+  shardLimitsOf,
+  shardModeChange,
+  shardModeOf,
+} from "../cluster/settings/shard-mode.ts";
+import type { SettingChange } from "../cluster/settings/shared-settings.ts";
+import { isMerging, mayDouble, splitOf } from "../cluster/split-commands.ts";
 import { askMembers } from "../contracts/ask-members.ts";
 import type { Member } from "../contracts/member.ts";
 import type { LogLevel } from "../contracts/node-events.ts";
+import type { Resharding as Proposal, ShardLimits } from "../placement/planner.ts";
 import type { Usage } from "../placement/usage.ts";
 import { ShardMachine } from "../replica/shard-machine.ts";
 import type { Rpc } from "../transport/rpc.ts";
-import { AutoMergePolicy, holdsData } from "./auto-merge-policy.ts";
 import {
-  type AutoSplitLimits,
-  AutoSplitPolicy,
-  type ClusterSample,
-  immediateNeed,
+  decodeGrowthReport,
+  encodeGrowthReport,
+  type GrowthReport,
+  type MemberLimits,
   mostCautious,
-} from "./auto-split-policy.ts";
-import { decodeGrowthReport, encodeGrowthReport, type GrowthReport } from "./growth-report.ts";
+} from "./growth-report.ts";
 import type { LoadMeter } from "./load-meter.ts";
+import { ReshardTimer } from "./reshard-timer.ts";
 import type { Resharding } from "./resharding.ts";
 import type { SplitDriver } from "./split-driver.ts";
 
 const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
-/** Between two measurements. Each asks every member, and a bulk load fills a small node within seconds. */
-const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000 });
+/** Between two measurements. Each asks every member, and a bulk load fills a small node within seconds. Planning takes longer with more shards. */
+const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000, perShard: 8 });
 /** After a merge that could not begin or go on. */
 const MERGE_RETRY_MS = 10_000;
 
@@ -49,8 +56,7 @@ export interface AutoSplitDeps {
 export class AutoSplit {
   readonly #node: Member;
   readonly #deps: AutoSplitDeps;
-  readonly #policy = new AutoSplitPolicy();
-  readonly #mergePolicy = new AutoMergePolicy();
+  readonly #timer = new ReshardTimer();
   #nextRoundMs = 0;
   #nextMergeMs = 0;
   #isBusy = false;
@@ -67,11 +73,14 @@ export class AutoSplit {
     const { clock, control, nodeId } = this.#node;
     const { map } = control;
     if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
-    const { min, perMember, max } = ROUND_MS;
-    this.#nextRoundMs = clock.nowMs() + Math.min(max, Math.max(min, perMember * holdersIn(map).length));
+    const { min, perMember, max, perShard } = ROUND_MS;
+    this.#nextRoundMs =
+      clock.nowMs() +
+      Math.min(max, Math.max(min, perMember * holdersIn(map).length)) +
+      perShard * map.shardCount;
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
     if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
-      this.#run(this.#storeMode());
+      this.#run(this.#store(map, mostCautious([this.#ownReport().limits])));
     else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
   }
@@ -88,13 +97,15 @@ export class AutoSplit {
     return mode === undefined ? this.#node.options.shards === "auto" : mode === "auto";
   }
 
-  /** An operator's choice stays. */
-  async #storeMode(): Promise<void> {
+  /** Stores `limits`, and the mode `auto` unless an operator has chosen one. */
+  async #store(map: ClusterMap, limits: ShardLimits): Promise<void> {
     const { control, options } = this.#node;
-    await control.settings.change(
-      (shared) => (shardModeOf({ shared }) === undefined ? [shardModeChange("auto")] : []),
-      options.requestTimeoutMs,
-    );
+    const changes = (known: Pick<ClusterMap, "shared">): readonly SettingChange[] => [
+      ...(shardModeOf(known) === undefined ? [shardModeChange("auto")] : []),
+      ...(map.clusterVersion >= SINCE.shardLimits ? shardLimitsChanges(known, limits) : []),
+    ];
+    if (changes(map).length > 0)
+      await control.settings.change((shared) => changes({ shared }), options.requestTimeoutMs);
   }
 
   #run(work: Promise<unknown>): void {
@@ -121,65 +132,61 @@ export class AutoSplit {
     ]);
     const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
     reports.set(nodeId, this.#ownReport());
-    const limits = mostCautious([...reports.values()].flatMap((report) => report.limits ?? []));
+    const limits = mostCautious(
+      [...reports.values()].flatMap((report) => report.limits ?? []),
+      shardLimitsOf(map),
+    );
     const lacking =
       shardModeOf(map) === "auto"
         ? undefined
         : aliveIn(map).find((member) => reports.get(member)?.limits?.hasFlag !== true);
-    if (shardModeOf(map) === undefined && lacking === undefined && map.clusterVersion >= SINCE.shardMode)
-      await this.#storeMode();
-    const fleet = fleetOf(map, usage);
-    const loads = [...reports.values()].flatMap((report) => report.load ?? []);
-    const sample = { fleet, sizes: usage.shards, loads };
+    if (lacking === undefined && map.clusterVersion >= SINCE.shardMode) await this.#store(map, limits);
     if (map.split !== undefined) {
-      await this.#reviewMerge(map, sample, limits);
+      await this.#reviewMerge(map, usage, limits);
       return false;
     }
-    const need =
-      expected === null
-        ? this.#policy.need(sample, limits, clock.nowMs())
-        : immediateNeed({ fleet, sizes: expected }, limits);
-    const mayMerge =
-      expected === null && shardModeOf(map) === "auto" && map.clusterVersion >= SINCE.shardMerges;
-    const bounds = {
-      fewestShards: fewestShardsOf(map),
-      hasRelapsed: map.shards.some(({ generation }) => generation !== undefined),
-    };
-    const fewer = mayMerge ? this.#mergePolicy.need(sample, limits, bounds, clock.nowMs()) : null;
-    if (need === null) {
-      if (fewer === null) this.#logged = null;
-      else await this.#merge(map, fewer, reports);
+    const loads = [...reports.values()].flatMap((report) => report.load ?? []);
+    const policy = { ...policyOf(map, limits), ...this.#timer.measure(loads, limits, clock.nowMs()) };
+    const sizes = expected === null ? usage : { machines: usage.machines, shards: expected };
+    const isGrowing = expected !== null || control.history.isGrowing(usage);
+    const proposals = placementPlan(map, sizes, { isGrowing }).reshardings(policy);
+    const need = this.#timer.due(map.shardCount, proposals, clock.nowMs());
+    if (need === null) this.#logged = null;
+    if (need === null || need.shards < map.shardCount) {
+      const mayMerge =
+        expected === null && shardModeOf(map) === "auto" && map.clusterVersion >= SINCE.shardMerges;
+      if (need !== null && mayMerge) await this.#merge(map, need, reports);
       return false;
     }
-    let target = need.wanted;
+    let target = need.shards;
     while (target > map.shardCount && target > limits.shardsMax) target /= 2;
     const obstacles =
       target === map.shardCount
         ? [`--shards-max is ${limits.shardsMax}`]
         : await this.#obstacles(map, target, reports, lacking);
-    if (obstacles.length === 0) return this.#start(map, { ...need, wanted: target });
-    this.#log("warn", `not splitting into ${need.wanted} shards automatically: ${obstacles.join("; ")}`);
+    if (obstacles.length === 0) return this.#start(map, { ...need, shards: target });
+    this.#log("warn", `not splitting into ${need.shards} shards automatically: ${obstacles.join("; ")}`);
     return false;
   }
 
-  async #merge(map: ClusterMap, need: SplitNeed, reports: ReadonlyMap<NodeId, GrowthReport>): Promise<void> {
+  async #merge(map: ClusterMap, need: Proposal, reports: ReadonlyMap<NodeId, GrowthReport>): Promise<void> {
     const { clock } = this.#node;
     if (clock.nowMs() < this.#nextMergeMs) return;
-    const obstacles = [...(await this.#obstacles(map, need.wanted, reports, undefined))];
+    const obstacles = [...(await this.#obstacles(map, need.shards, reports, undefined))];
     if (obstacles.length === 0) obstacles.push(...(await this.#deps.splits.mergeProgress(map)).obstacles);
     if (obstacles.length === 0) await this.#start(map, need);
     else {
       this.#nextMergeMs = clock.nowMs() + MERGE_RETRY_MS;
-      this.#log("info", `not merging into ${need.wanted} shards automatically: ${obstacles.join("; ")}`);
+      this.#log("info", `not merging into ${need.shards} shards automatically: ${obstacles.join("; ")}`);
     }
   }
 
   /** A merge that waits would keep the cluster from splitting. */
-  async #reviewMerge(map: ClusterMap, sample: ClusterSample, limits: AutoSplitLimits): Promise<void> {
+  async #reviewMerge(map: ClusterMap, usage: FleetUsage, limits: ShardLimits): Promise<void> {
     const { control, options, clock } = this.#node;
     const { target, mergePhase } = splitOf(map);
     if (mergePhase === "halving" || shardModeOf(map) !== "auto") return;
-    const [reason] = holdsData(sample, limits, target, 1)
+    const [reason] = placementPlan(map, usage).suffices(target, limits)
       ? (await this.#deps.splits.mergeProgress(map)).obstacles
       : ["the data has grown"];
     if (reason === undefined) return;
@@ -208,7 +215,7 @@ export class AutoSplit {
     return [`member ${other} ${reports.has(other) ? "does not have --shards auto" : "does not respond"}`];
   }
 
-  async #start({ shardCount }: ClusterMap, { wanted: target, reason }: SplitNeed): Promise<boolean> {
+  async #start({ shardCount }: ClusterMap, { shards: target, reason }: Proposal): Promise<boolean> {
     const { control, options } = this.#node;
     const { map } = control;
     // An operator may have acted during the round. The map version guards against later changes.
@@ -232,7 +239,7 @@ export class AutoSplit {
     this.#logged = message;
   }
 
-  #ownReport(): GrowthReport {
+  #ownReport(): GrowthReport & { readonly limits: MemberLimits } {
     const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
     return {
       limits: {

@@ -1,14 +1,36 @@
 /** What a member tells the leader of the system group for automatic splits. */
 import { SHARD_OPTIONS } from "../config/shard-options.ts";
+import type { ShardLimits } from "../placement/planner.ts";
 import { WireError } from "../wire/wire-error.ts";
-import type { MemberLimits } from "./auto-split-policy.ts";
 import type { MemberLoad } from "./load-meter.ts";
+
+/** The options of `--shards auto` that one member has. */
+export interface MemberLimits extends ShardLimits {
+  /** The member has `--shards auto`. Otherwise only its values that differ from the defaults count. */
+  readonly hasFlag: boolean;
+}
 
 export interface GrowthReport {
   /** null: a member of an earlier release without `--shards auto`. */
   readonly limits: MemberLimits | null;
   /** null: a member of an earlier release. */
   readonly load: MemberLoad | null;
+}
+
+/** Of the limits that members name, those that split latest and least. A limit that no member names keeps its `stored` value. */
+export function mostCautious(all: readonly MemberLimits[], stored?: ShardLimits): ShardLimits {
+  const given = (name: keyof ShardLimits): readonly number[] => {
+    const standard = SHARD_OPTIONS[name].default;
+    const values = all.flatMap((member) => (member.hasFlag || member[name] !== standard ? member[name] : []));
+    return values.length > 0 ? values : [stored?.[name] ?? standard];
+  };
+  return {
+    shardsMin: Math.max(...given("shardsMin")),
+    shardsMax: Math.min(...given("shardsMax")),
+    splitSizeBytes: Math.max(...given("splitSizeBytes")),
+    splitAfterMs: Math.max(...given("splitAfterMs")),
+    mergeAfterMs: Math.max(...given("mergeAfterMs")),
+  };
 }
 
 /** Earlier releases take limits in the first field for the flag. They split by `ledSizes`, the bytes and keys of the shards led here. */

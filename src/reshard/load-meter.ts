@@ -2,6 +2,7 @@
 import { fitsKeyLimit } from "../base/databases.ts";
 import { SHARDS_MAX, type ShardId } from "../base/ids.ts";
 import type { Member } from "../contracts/member.ts";
+import { SATURATED } from "../placement/planner.ts";
 import { type HashModulo, ShardMap } from "../placement/shard-map.ts";
 import type { RequestListener, ShardService } from "../replica/shard-service.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
@@ -11,8 +12,6 @@ import { logOpSpec } from "../shard/log-op-table.ts";
 import type { Query } from "../shard/query.ts";
 import { querySpec } from "../shard/query-table.ts";
 
-/** The share of its time from which an event loop counts as saturated. */
-export const SATURATED = 0.85;
 /** The event loop's share is measured over at least this time. */
 const WINDOW_MS_MIN = 400;
 const SAMPLE_REQUESTS = 128;

@@ -11,13 +11,14 @@ import type { ClusterMap } from "../cluster/cluster-map.ts";
 import { holdersIn } from "../cluster/holders.ts";
 import { sizeText } from "../cluster/loss.ts";
 import { machineCount } from "../cluster/machine-members.ts";
-import { placementPlan } from "../cluster/rebalancing/placement-moves.ts";
+import { placementPlan } from "../cluster/rebalancing/placement-plan.ts";
 import { isRestoring } from "../cluster/settings/restore-state.ts";
 import { fewestShardsOf, splitOf, withShards } from "../cluster/split-commands.ts";
 import type { ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import type { ClusterStatus, MemberStatus } from "../contracts/status.ts";
+import { sizesAt } from "../placement/shard-sizes.ts";
 import { isDoubled } from "../placement/shard-tree.ts";
-import { addUsage, NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
+import { NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
 import { memoryShortages } from "./merge-obstacles.ts";
 
 /** Obstacles of one kind that are listed. The others are counted. */
@@ -40,12 +41,9 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
     items[shard % map.shardCount] as Item;
   const all = Array.from({ length: shardCount }, (_, shard) => shard);
   const placements = all.map((shard) => parentOf(map.shards, shard));
-  const { machines, shards: wholeSizes } = fleetUsage(map, situation.usages);
-  const sizes = all.map((shard) =>
-    shareOf(parentOf(wholeSizes, shard), Math.min(1, map.shardCount / shardCount)),
-  );
-  for (const [child, size] of wholeSizes.entries())
-    if (child >= shardCount) sizes[child % shardCount] = addUsage(size, sizes[child % shardCount]);
+  const usage = fleetUsage(map, situation.usages);
+  const { machines, shards: wholeSizes } = usage;
+  const sizes = sizesAt(usage, shardCount).map(roundedDown);
   const startsMerge =
     shardCount < Math.min(map.shardCount, splitOf(map).target) && map.split?.mergePhase === undefined;
   const changed = { ...withShards(map, shardCount), replicationFactor, shardCount, shards: placements };
@@ -69,10 +67,15 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
       amount.bytes += replicas * bytes;
     }
   }
+  // A split alone adds no data. If its plan overfills a member, the cause is a repair, which the split makes easier.
+  const onlySplits = replicationFactor === map.replicationFactor && shardCount > map.shardCount;
   const risks = [
     ...abridged(unhealthyMembers(situation), "members are not healthy"),
     ...abridged(unhealthyShards(situation), "shards are not healthy"),
-    ...abridged(exceededLimits(situation, planned, sizes, wholeSizes), "members would exceed their limits"),
+    ...abridged(
+      onlySplits ? [] : exceededLimits(situation, planned, sizes, wholeSizes),
+      "members would exceed their limits",
+    ),
     ...abridged(
       startsMerge ? memoryShortages(map, situation.usages) : [],
       "members lack memory for the copies",
@@ -107,12 +110,8 @@ export function eligibleCount(map: ClusterMap): number {
 }
 
 /** Rounded down, so that the parts never exceed the whole. */
-function shareOf({ bytes, entries, heapBytes }: Usage, share: number): Usage {
-  return {
-    bytes: Math.floor(bytes * share),
-    entries: Math.floor(entries * share),
-    heapBytes: Math.floor(heapBytes * share),
-  };
+function roundedDown({ bytes, entries, heapBytes }: Usage): Usage {
+  return { bytes: Math.floor(bytes), entries: Math.floor(entries), heapBytes: Math.floor(heapBytes) };
 }
 
 function impossibleCount(map: ClusterMap, shards: number): readonly string[] {

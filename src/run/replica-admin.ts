@@ -62,12 +62,11 @@ export function replicaInterfaces(
     },
     notReadyReason: () => replica.refusal?.message ?? null,
     problems: () => replica.status().problems,
-    unsafeToStopReason: async () => {
+    safeToStop: async () => {
       const { state, stored } = replica.status();
       const mayBeLast = !stored && (state === "disconnected" || state === "source-replaced");
-      return mayBeLast
-        ? "the source is unreachable, and this copy is not stored: it may be the only one"
-        : null;
+      const reason = "the source is unreachable, and this copy is not stored: it may be the only one";
+      return { reason: mayBeLast ? reason : null };
     },
     clusterStatus: async () => statusOf(replica, nodeId),
     position: async () => replica.position(),

@@ -429,7 +429,10 @@ export class RunningNode {
       notReadyReason: () =>
         this.#named(this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null),
       problems,
-      unsafeToStopReason: async () => this.#named(await this.node.view.unsafeToStopReason()),
+      safeToStop: async () => {
+        const verdict = await this.node.view.safeToStop();
+        return { ...verdict, reason: this.#named(verdict.reason) };
+      },
       clusterStatus: async () => {
         const status = await this.node.view.status();
         const all = [...(status.problems ?? []), ...(worker?.machineState.problems ?? [])];

@@ -13,7 +13,7 @@ import type { ClockMarks } from "../store/clock-marks.ts";
 import type { ComputedKeys } from "../store/computed-index.ts";
 import type { HeatMeter } from "../store/heat.ts";
 import type { ExpiryItem } from "../store/keyspace.ts";
-import { costsAt, type MemoryCosts } from "../store/memory-cost.ts";
+import { costsAt, entryBytes, type MemoryCosts } from "../store/memory-cost.ts";
 import { BlockedClients } from "./blocking/blocked-clients.ts";
 import type { Change } from "./change.ts";
 import { applyRecord } from "./changes/apply-record.ts";
@@ -315,6 +315,17 @@ export class CacheMachine {
   mayGrow(command: LogOp): boolean {
     const spec = logOpSpec(command);
     return spec.mayGrow?.(command, this.commands) ?? spec.growth !== neverGrows;
+  }
+
+  /** Visits keys in an order that is independent of their names and sizes, with their accounted bytes, until `visit` returns false. */
+  sampleKeys(visit: (key: string, bytes: number) => boolean): void {
+    const { keyspace, costs } = this.#shard;
+    let position = 0;
+    do {
+      position = keyspace.sample(position, (key, { valueBytes, hasExpiry }) =>
+        visit(key, entryBytes(costs, key, valueBytes, hasExpiry)),
+      );
+    } while (position > 0);
   }
 
   /** Every change after `revision`, or "compacted" if some of them are no longer kept. */

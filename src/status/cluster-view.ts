@@ -8,17 +8,24 @@ import { formatAddress } from "../base/address.ts";
 import type { ClusterVersion } from "../base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
 import { capacityStatus } from "../cluster/capacity/capacity-status.ts";
-import { fleetOf, memoryNeed } from "../cluster/capacity/split-relief.ts";
 import { type ClusterMap, findMember, type MapMember } from "../cluster/cluster-map.ts";
 import type { GroupReport } from "../cluster/group-report.ts";
 import { workersWith } from "../cluster/machine-members.ts";
 import { replicasInPlace } from "../cluster/rebalancing/group-movement.ts";
+import { suggestedSplit } from "../cluster/rebalancing/placement-plan.ts";
 import { timelineOf } from "../cluster/recovery/timeline.ts";
 import { discardReports } from "../cluster/settings/discard-reports.ts";
 import { shardModeOf } from "../cluster/settings/shard-mode.ts";
 import { isMerge } from "../cluster/split-commands.ts";
-import type { ClusterStatus, GroupStatus, MemberState, MemberStatus } from "../contracts/status.ts";
+import type {
+  ClusterStatus,
+  GroupStatus,
+  MemberState,
+  MemberStatus,
+  StopVerdict,
+} from "../contracts/status.ts";
 import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
+import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import type { Rpc } from "../transport/rpc.ts";
@@ -28,7 +35,7 @@ import type { HealthReports } from "./health/health-reports.ts";
 import { type HealthSurvey, surveyHealth, withoutTransients } from "./health/health-survey.ts";
 import { assessedMember, assessedReports, healthProblems, unsafeByHealth } from "./health/health-verdicts.ts";
 import { MemberTroubles, type ServingMember } from "./health/member-health.ts";
-import { unsafeToStop } from "./health/safe-to-stop.ts";
+import { stopVerdict, unsafeToStop } from "./health/safe-to-stop.ts";
 import { isDown } from "./health/status-problems.ts";
 import type { MemberReleases } from "./member-releases.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
@@ -41,6 +48,7 @@ export interface ReportingMember extends ServingMember {
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
   readonly shards: ShardService;
+  readonly capacity: Pick<Capacity, "limits">;
   readonly automaticBackups: Pick<AutomaticBackups, "status">;
   readonly exportProblems: ExportProblems;
   readonly health: HealthReports;
@@ -119,7 +127,7 @@ export class ClusterView {
     const discarded = discardReports(map?.shared, this.#node.clock.wallMs());
     const recovery = timelineOf(map ?? {});
     const isFixed = map !== null && usage !== null && shardModeOf(map) !== "auto" && map.split === undefined;
-    const splitNeed = isFixed ? memoryNeed(fleetOf(map, usage), usage.shards) : null;
+    const splitNeed = isFixed ? suggestedSplit(map, usage) : null;
     const problems = [
       this.#node.problems(),
       backup?.problem ?? [],
@@ -151,10 +159,28 @@ export class ClusterView {
 
   /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
   async unsafeToStopReason(): Promise<string | null> {
-    const { map } = this.#node.control;
-    if (map === null) return null;
+    return (await this.safeToStop()).reason;
+  }
+
+  /** Whether this node may be stopped now, and how much data would then not fit on the other machines. */
+  async safeToStop(): Promise<StopVerdict> {
+    const { control, nodeId, durable, options, capacity } = this.#node;
+    const { map } = control;
+    if (map === null) return { reason: null };
+    const [survey, usage] = await Promise.all([
+      surveyHealth(this.#node, this.#troubles),
+      control.usage.gather(map),
+    ]);
+    const reason = this.#unsafeForGroups(map, survey);
+    if (reason !== null) return { reason };
+    return stopVerdict(map, usage, nodeId, {
+      isExpectedBack: durable && !options.leaveOnStop,
+      evicts: capacity.limits.policy !== "none",
+    });
+  }
+
+  #unsafeForGroups(map: ClusterMap, survey: HealthSurvey): string | null {
     const { shards, durable } = this.#node;
-    const survey = await surveyHealth(this.#node, this.#troubles);
     const { reports, quarantined } = survey;
     for (const shard of quarantined.keys()) {
       const replica = shards.group(shard);

@@ -145,7 +145,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "replica contracts cluster host transport ports wire shard raft swim placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/headroom.ts base",
+    "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/planner.ts placement/shard-sizes.ts base",
   ),
   contracts: deterministic("config cluster host transport ports shard placement/shard-map.ts base"),
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),

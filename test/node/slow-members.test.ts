@@ -55,6 +55,31 @@ test("a process that pauses now and then soon stays without leaderships, but one
   expect(ledBeforePauses).toEqual([true, true, true, true, false, false]);
 });
 
+test("the equally slow replicas of a shard keep their leadership beside idle members", async () => {
+  const { fleet, machines } = await balancedFleet(6, { shards: 1 });
+  const holders = machines.filter(({ life }) => life.node.shards.group(0) !== undefined);
+  const termOf = () => holders[0].life.node.shards.group(0).raft.term;
+  const term = termOf();
+  for (let second = 0; second < 20; second++)
+    for (const { life } of holders) {
+      fleet.pause(life, 250);
+      await fleet.clock.runFor(333);
+    }
+  expect(fleet.events.filter(({ type }) => type === "node-slow")).toEqual([]);
+  expect(termOf()).toBe(term);
+});
+
+test("the replica of a member that stays slow moves to a member that holds nothing", async () => {
+  const { fleet, machines } = await balancedFleet(4, { shards: 1 });
+  const holds = ({ life }) => life.node.shards.group(0) !== undefined;
+  const slow = machines.find(holds);
+  fleet.network.slowDown(slow.address, 150);
+  await fleet.clock.runFor(20_000);
+  expect(holds(slow)).toBe(true);
+  await fleet.until(() => !holds(slow), 40_000);
+  expect(machines.filter(holds)).toHaveLength(3);
+});
+
 test("of two machines the one that stalls becomes the standby", async () => {
   const { fleet, machines } = await balancedFleet(2);
   for (let pause = 0; pause < 8; pause++) {

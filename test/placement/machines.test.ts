@@ -4,7 +4,7 @@ import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../
 import type { ClusterMap, MapMember } from "../../src/cluster/cluster-map.ts";
 import { machineOfNode } from "../../src/cluster/machine-members.ts";
 import { MemberFacts } from "../../src/cluster/rebalancing/member-facts.ts";
-import { placementPlan } from "../../src/cluster/rebalancing/placement-moves.ts";
+import { placementPlan } from "../../src/cluster/rebalancing/placement-plan.ts";
 import { repairOnly } from "../../src/cluster/rebalancing/replica-lists.ts";
 import { BRANCHES, Owners } from "../../src/eventual/owners.ts";
 import { DEFAULT_SETTINGS } from "../../src/eventual/settings.ts";

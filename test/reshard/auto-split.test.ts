@@ -88,6 +88,49 @@ test("the founder's flag applies to members without one, and outlives the founde
   expect(await cluster.until(() => node.control.map.shardCount === 8, 30_000)).toBe(true);
 });
 
+test("the founder's --shards-min outlives it", async () => {
+  const cluster = new VirtualCluster(12);
+  const founder = cluster.start(1, [], { ...AUTO, shardsMin: 4 });
+  for (const machine of [2, 3, 4]) cluster.start(machine, [1], { splitAfterMs: 1_000 });
+  await cluster.until(() => cluster.ready, 30_000);
+  await cluster.settle(founder.node.leave(async () => {}));
+  cluster.kill(founder);
+  await cluster.run(20_000);
+  expect(cluster.members[1].node.control.map).toMatchObject({ shardCount: 4 });
+});
+
+test("a shard with several hash tags splits for memory, and one with a single tag does not", async () => {
+  for (const tags of [["a"], ["a", "b", "c", "d"]]) {
+    const { cluster, node } = await small(13, { shards: "auto" });
+    for (let at = 0; at < 140; at++)
+      await cluster.settle(node.cache.put(`{${tags[at % tags.length]}}${at}`, "x".repeat(10_000)));
+    await cluster.run(10_000);
+    const fullest = Math.max(...cluster.members.map((member) => member.node.capacity.usedShare));
+    if (tags.length === 1) expect(node.control.map.shardCount).toBe(1);
+    else expect(fullest).toBeLessThan(0.4);
+  }
+});
+
+test("pacing delays growth alone, and keeps the order of a node's writes", async () => {
+  const { cluster, node, load } = await small(14, { shards: "auto", shardsMax: 1 });
+  await load(110);
+  await cluster.run(500);
+  const leader = cluster.members.find((member) => member.node.shards.group(0)?.isLeader).node;
+  const other = cluster.members.find((member) => member.node !== node && member.node !== leader).node;
+  await cluster.settle(other.cache.put("other", "1"));
+  const done = [];
+  const burst = Array.from({ length: 30 }, (_, at) => node.cache.put(`burst-${at}`, "x".repeat(10_000)));
+  const removal = node.cache.delete("burst-29").finally(() => done.push("removal"));
+  await cluster.until(() => leader.capacity.gate.counters.delays > 0, 1_000);
+  expect(leader.capacity.gate.counters.delays).toBeGreaterThan(0);
+  const beganMs = cluster.clock.nowMs();
+  await cluster.settle(other.cache.put("other", "2"));
+  expect(cluster.clock.nowMs() - beganMs).toBeLessThan(50);
+  expect(done).toEqual([]);
+  await cluster.settle(Promise.all([...burst, removal]), 30_000);
+  expect(await cluster.settle(node.cache.consistentGet("burst-29"))).toBeNull();
+});
+
 test("reshard turns automatic splits on, and a number ends them whatever the flags say", async () => {
   const { cluster, node, split } = await fleet(6, { options: { shardsMin: 4 } });
   const status = () => cluster.settle(node.resharding.status());

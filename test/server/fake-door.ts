@@ -459,9 +459,9 @@ export class FakeAdmin implements AdminApi {
     return "position";
   }
 
-  async unsafeToStopReason(): Promise<string | null> {
+  async safeToStop() {
     if (this.failure !== null) throw this.failure;
-    return this.unsafeToStop;
+    return { reason: this.unsafeToStop };
   }
 
   async clusterStatus(): Promise<ClusterStatus> {

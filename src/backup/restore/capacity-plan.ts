@@ -3,7 +3,7 @@ import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
 import { fleetUsage } from "../../cluster/capacity/fleet-usage.ts";
 import type { MemberUsage } from "../../cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
-import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
+import { placementPlan } from "../../cluster/rebalancing/placement-plan.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { entryBytes, type MemoryCosts } from "../../store/memory-cost.ts";
 import { bytesOf, isString } from "../../store/value-table.ts";

@@ -1,13 +1,14 @@
 /** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
 
-import { groupOfShard, type NodeId, shardId } from "../../base/ids.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { Fit } from "../../placement/limited-replicas.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
-import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
+import { addUsage, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";
 import { holdersIn } from "../holders.ts";
 import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
-import { placementPlan } from "../rebalancing/placement-moves.ts";
+import { placementPlan } from "../rebalancing/placement-plan.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
 import { MoveBudget } from "./move-budget.ts";
 
@@ -30,6 +31,12 @@ export interface MachineUsage {
  */
 export type LossOutcome = "safe" | "no-room" | "no-majority";
 
+/** An estimate of the data that would exceed the limits of the machines, counted once. It is evicted, or else writes are refused. */
+export interface ExcessData {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
 /** The memory of a cluster, and its reserves. */
 export interface CapacityStatus {
   /** The machines that responded. */
@@ -38,6 +45,8 @@ export interface CapacityStatus {
   readonly hosts?: number;
   /** The result of losing any one host, with all members on it. */
   readonly machineLoss: LossOutcome;
+  /** The most data that would not fit after the loss of one host. Absent if all would fit, and before release 0.6.0. */
+  readonly machineLossExcess?: ExcessData;
   /** The result of losing any one zone. null if no member has a zone. */
   readonly zoneLoss: LossOutcome | null;
   /** Human-readable goals of placement that cannot be met for lack of memory. */
@@ -45,6 +54,8 @@ export interface CapacityStatus {
 }
 
 type Reports = ReadonlyMap<number, GroupReport>;
+/** The machines of each host or zone. */
+type Domains = ReadonlyMap<string, ReadonlySet<NodeId>>;
 
 /** Counts only on the machines in `usage`: the others have not responded. */
 export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Reports): CapacityStatus {
@@ -59,10 +70,17 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
     const shards = usage.members.get(member.nodeId)?.shards.values();
     if (shards !== undefined) used.set(machine, [...shards].reduce(addUsage, used.get(machine) ?? NO_USAGE));
   }
-  const worstOf = (domains: readonly ReadonlySet<NodeId>[]): LossOutcome => {
-    if (!keepsMajorities(map, usage, reports, domains)) return "no-majority";
-    return hasRoomToRepair(map, usage, reports, domains) ? "safe" : "no-room";
+  const plan = placementPlan(map, usage);
+  const fitsOf = (domains: Domains): readonly Fit[] =>
+    plan.fitsAfter([...domains.values()].map((lost) => [...lost]));
+  const worstOf = (domains: Domains, fits: readonly Fit[]): LossOutcome => {
+    if (!keepsMajorities(map, usage, reports, [...domains.values()])) return "no-majority";
+    return fits.some((fit) => fit.lacking > 0 || excessOf(fit) !== null) ? "no-room" : "safe";
   };
+  const hostFits = fitsOf(hosts);
+  const [excess] = hostFits
+    .flatMap((fit) => excessOf(fit) ?? [])
+    .sort((left, right) => right.bytes - left.bytes);
   const finite = (limit = Number.POSITIVE_INFINITY) => (Number.isFinite(limit) ? Math.floor(limit) : null);
   return {
     machines: [...used].map(([machine, { bytes, entries }]) => {
@@ -76,8 +94,9 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
       };
     }),
     hosts: hosts.size,
-    machineLoss: worstOf([...hosts.values()]),
-    zoneLoss: holdersIn(map).some(({ zone }) => zone !== "") ? worstOf([...zones.values()]) : null,
+    machineLoss: worstOf(hosts, hostFits),
+    ...(excess === undefined ? {} : { machineLossExcess: excess }),
+    zoneLoss: holdersIn(map).some(({ zone }) => zone !== "") ? worstOf(zones, fitsOf(zones)) : null,
     unmetGoals: unmetGoals(map, usage),
   };
 }
@@ -130,50 +149,8 @@ function keepsMajorities(
   });
 }
 
-/** Whether the replicas of any one of the failure `domains` fit on the other machines, as far as there are machines without a copy. */
-function hasRoomToRepair(
-  map: ClusterMap,
-  usage: FleetUsage,
-  reports: Reports,
-  domains: readonly ReadonlySet<NodeId>[],
-): boolean {
-  const alive = [
-    ...new Set(
-      holdersIn(map)
-        .filter(({ state }) => state === "alive")
-        .map(machineOf),
-    ),
-  ];
-  const held = new Map(holdersIn(map).map((member) => [machineOf(member), new Set<number>()]));
-  for (const shard of map.shards.keys())
-    for (const node of reports.get(groupOfShard(shardId(shard)))?.voters ?? [])
-      held.get(machineOfNode(map, node))?.add(shard);
-  const used = new Map<NodeId, Usage>();
-  for (const [machine, shards] of held) {
-    const reserved = usage.machines.get(machine)?.reserved ?? NO_USAGE;
-    used.set(
-      machine,
-      [...shards].reduce((sum, shard) => addUsage(sum, usage.shards[shard]), reserved),
-    );
-  }
-  return domains.every((lost) => {
-    const grown = new Map<NodeId, Usage>();
-    const takers = new Map<number, readonly NodeId[]>();
-    return [...lost]
-      .flatMap((machine) => [...(held.get(machine) ?? [])])
-      .every((shard) => {
-        const taken = takers.get(shard) ?? [];
-        const isFree = (machine: NodeId) =>
-          !lost.has(machine) && !held.get(machine)?.has(shard) && !taken.includes(machine);
-        const after = (machine: NodeId) =>
-          addUsage(grown.get(machine) ?? used.get(machine) ?? NO_USAGE, usage.shards[shard]);
-        const taker = alive.find(
-          (machine) => isFree(machine) && fillOf(after(machine), usage.machines.get(machine)?.limit) <= 1,
-        );
-        if (taker === undefined) return !alive.some(isFree);
-        grown.set(taker, after(taker));
-        takers.set(shard, [...taken, taker]);
-        return true;
-      });
-  });
+/** The data that would not fit, rounded for people; null if everything fits. */
+export function excessOf({ excess }: Fit): ExcessData | null {
+  const [bytes, keys] = [Math.ceil(excess.bytes), Math.ceil(excess.entries)];
+  return bytes + keys > 0 ? { bytes, keys } : null;
 }

@@ -1,6 +1,13 @@
 /** The reports of the members, combined into the sizes of shards and the limits of machines. */
-import type { NodeId } from "../../base/ids.ts";
-import { addUsage, type FleetSizes, type MachineCapacity, NO_USAGE } from "../../placement/usage.ts";
+import { type NodeId, shardId } from "../../base/ids.ts";
+import type { ShardSample } from "../../placement/shard-sizes.ts";
+import {
+  addUsage,
+  type FleetSizes,
+  type MachineCapacity,
+  NO_USAGE,
+  scaleUsage,
+} from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { machineOf, workersWith } from "../machine-members.ts";
 import type { MemberUsage } from "./member-usage.ts";
@@ -25,9 +32,19 @@ export function fleetUsage(
   cannotReport: (node: NodeId) => boolean = () => false,
 ): FleetUsage {
   const shards = map.shards.map(() => NO_USAGE);
+  const samples = new Map<number, ShardSample>();
   for (const usage of members.values())
-    for (const [shard, size] of usage.shards)
+    for (const [shard, size] of usage.shards) {
       if (size.bytes > (shards[shard]?.bytes ?? NONE)) shards[shard] = size;
+      if (size.sample !== undefined) samples.set(shard, size.sample);
+    }
+  if (map.split?.isDoubling === true) {
+    // The keys of a child that does not exist yet are still in its parent.
+    const half = map.shardCount / 2;
+    for (const [parent, size] of shards.slice(0, half).entries())
+      if (![...members.values()].some((usage) => usage.shards.has(shardId(parent + half))))
+        shards[parent] = shards[parent + half] = scaleUsage(size, 0.5);
+  }
   const machines = new Map<NodeId, MachineCapacity>();
   for (const member of map.members) {
     const usage = members.get(member.nodeId);
@@ -41,9 +58,13 @@ export function fleetUsage(
       limit: { ...own.limit, heapBytes: own.limit.heapBytes + (siblings?.limit.heapBytes ?? 0) },
       reserved: addUsage(own.reserved, siblings?.reserved),
       fatalBytes: own.fatalBytes,
+      workers: 1 + (siblings === undefined ? 0 : (siblings.workers ?? 1)),
     });
   }
-  return { shards, machines, members };
+  const isCache = [...members.values()].some((usage) =>
+    [...usage.shards.values()].some(({ evictions }) => evictions > 0),
+  );
+  return { shards, machines, samples, members, isCache };
 }
 
 /** A worker of release 0.3.0 reports only its part of the limits, which follows its part of the machine's shards. */

@@ -1,5 +1,6 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
 import { type ShardId, shardId } from "../../base/ids.ts";
+import type { ShardSample } from "../../placement/shard-sizes.ts";
 import { type MachineCapacity, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
 import { WireError } from "../../wire/wire-error.ts";
 
@@ -11,6 +12,8 @@ export interface ReplicaUsage extends Usage {
   /** Keys that the replica has evicted for lack of memory. */
   readonly evictions: number;
   readonly revision: number;
+  /** How a split would divide the shard. Only its leader reports that, from release 0.6.0. */
+  readonly sample?: ShardSample | undefined;
 }
 
 export interface MemberUsage {
@@ -25,7 +28,15 @@ export function encodeUsage({ limit, shards, machine }: MemberUsage): unknown {
   const numbers = (usage: Usage) => USAGE_UNITS.map((unit) => Math.min(usage[unit], UNLIMITED));
   const own = [
     numbers(limit),
-    [...shards].map(([shard, usage]) => [shard, numbers(usage), usage.evictions, usage.revision]),
+    [...shards].map(([shard, usage]) => [
+      shard,
+      numbers(usage),
+      usage.evictions,
+      usage.revision,
+      usage.sample === undefined
+        ? null
+        : [usage.sample.explained, usage.sample.groups.map(({ position, share }) => [position, share])],
+    ]),
   ];
   if (machine === undefined) return own;
   // Release 0.3.0 ignores further fields.
@@ -36,10 +47,15 @@ export function encodeUsage({ limit, shards, machine }: MemberUsage): unknown {
 export function decodeUsage(value: unknown): MemberUsage {
   const [limit, shards, machineLimit, reserved, fatalBytes] = list(value);
   const entries = list(shards).map((entry) => {
-    const [shard, usage, evictions = 0, revision = 0] = list(entry);
+    const [shard, usage, evictions = 0, revision = 0, sample = null] = list(entry);
     return [
       shardId(amount(shard)),
-      { ...usageOf(usage), evictions: amount(evictions), revision: amount(revision) },
+      {
+        ...usageOf(usage),
+        evictions: amount(evictions),
+        revision: amount(revision),
+        ...(sample === null ? {} : { sample: sampleOf(sample) }),
+      },
     ] as const;
   });
   const own = { limit: usageOf(limit), shards: new Map(entries) };
@@ -47,6 +63,18 @@ export function decodeUsage(value: unknown): MemberUsage {
   return {
     ...own,
     machine: { limit: usageOf(machineLimit), reserved: usageOf(reserved), fatalBytes: amount(fatalBytes) },
+  };
+}
+
+function sampleOf(value: unknown): ShardSample {
+  const [explained, groups] = list(value);
+  const share = (number: unknown): number => Math.min(1, amount(number));
+  return {
+    explained: share(explained),
+    groups: list(groups).map((group) => {
+      const [position, bytes] = list(group);
+      return { position: shardId(amount(position)), share: share(bytes) };
+    }),
   };
 }
 

@@ -3,7 +3,7 @@
  * are moving away, and each of its workers has only a part of its limit.
  */
 import type { NodeId } from "../../base/ids.ts";
-import { addUsage, fillOf, NO_USAGE, type Usage } from "../../placement/usage.ts";
+import { addUsage, fillOf, NO_USAGE, scaleUsage, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { machineOfNode, workersWith } from "../machine-members.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
@@ -43,6 +43,19 @@ export class MoveBudget {
       // @see replica/capacity/worker-share.ts
       return isRepair || parts.every((part) => fillOf(this.#sizeOf(part), limit) <= part.length / all.length);
     });
+  }
+
+  /** The share of its limit that the machine of `node` uses with the replicas that it is about to receive, and with `copies` of `shard`. */
+  fillOf(node: NodeId, shard = 0, copies = 0): number {
+    const held = new Set(
+      workersWith(this.#map, node).flatMap((worker) => [...(this.#shards.get(worker) ?? [])]),
+    );
+    const { limit, reserved } = this.#usage.machines.get(machineOfNode(this.#map, node)) ?? {};
+    return fillOf(
+      addUsage(this.#sizeOf([...held]), reserved),
+      limit,
+      scaleUsage(this.#usage.shards[shard] ?? NO_USAGE, copies),
+    );
   }
 
   #sizeOf(shards: readonly number[]): Usage {

@@ -11,8 +11,10 @@ import { hostOf } from "../machine-members.ts";
 export class MemberFacts {
   readonly #members: ReadonlyMap<NodeId, MapMember>;
   readonly #gossip: ControlSituation["gossip"];
+  readonly #trends: ControlSituation["trends"];
 
-  constructor({ map, gossip }: Pick<ControlSituation, "map" | "gossip">) {
+  constructor({ map, gossip, trends }: Pick<ControlSituation, "map" | "gossip" | "trends">) {
+    this.#trends = trends;
     this.#members = new Map(
       map.members.map((member) => [member.nodeId, { ...member, state: placementState(member) }]),
     );
@@ -39,6 +41,21 @@ export class MemberFacts {
   isLive(node: NodeId): boolean {
     const state = this.#gossip.get(node)?.state;
     return !this.isDead(node) && state !== "dead" && state !== "left";
+  }
+
+  /** Whether `node` is alive by the map, and gossip does not even suspect it. */
+  isHealthy(node: NodeId): boolean {
+    return this.isAlive(node) && this.#gossip.get(node)?.state === "alive";
+  }
+
+  /** Whether `node` has passed the probation of a newcomer. */
+  isProven(node: NodeId): boolean {
+    return this.#trends?.unproven.has(node) !== true;
+  }
+
+  /** Whether `node` is anything but a newcomer that has only just joined after others died. */
+  isTrusted(node: NodeId): boolean {
+    return this.#trends?.distrusted.has(node) !== true;
   }
 
   hasLiveMajority(voters: readonly NodeId[]): boolean {

@@ -4,29 +4,18 @@
  */
 import { unreachable } from "../../base/assert.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../base/ids.ts";
-import { planWithinLimits, type SizedPlan } from "../../placement/plan.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
-import { planSystemVoters } from "../../placement/system-voters.ts";
-import type { FleetSizes } from "../../placement/usage.ts";
+import { FILL_MAX, FULL } from "../../placement/usage.ts";
 import { MoveBudget } from "../capacity/move-budget.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
 import { type GroupReport, standbysOf } from "../group-report.ts";
-import { machinesOf } from "../machine-members.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
 import { isSplitting } from "../split-commands.ts";
 import { CopyLimit } from "./copy-limit.ts";
-import { isPair } from "./electorate.ts";
 import { type GroupMovement, groupMovement } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
+import { isMakingRoom, placementPlan } from "./placement-plan.ts";
 import { repairOnly, sameSet, withLeader } from "./replica-lists.ts";
-
-/** Where everything should end up. */
-export interface PlacementPlan extends Omit<SizedPlan, "rows"> {
-  /** Nodes per shard, the preferred leader first. */
-  readonly shards: readonly (readonly NodeId[])[];
-  readonly systemVoters: readonly NodeId[];
-}
 
 /** A group's change of replicas: `free` when it takes up no more room than the group takes already. */
 interface Change {
@@ -48,21 +37,37 @@ interface Move {
 /** Among shards with equally many copies, the dead are replaced before missing replicas are added, then the draining go, then comes balance. */
 const URGENCY = { dead: 3, lacking: 2, draining: 1, balance: 0 };
 
-/** A plan depends on its map and the sizes alone, and is asked for many times. */
-const plans = new WeakMap<
-  ClusterMap,
-  { readonly sizes: FleetSizes | undefined; readonly plan: PlacementPlan }
->();
+/** A shard that splits while it is copied takes this multiple of its size for a while: its child may arrive before it has split. */
+const COPY_IN_SPLIT = 1.5;
+/** A copy that would fill a machine waits at most this long for a split that makes room for it. */
+const SPLIT_WAIT_MS_MAX = 120_000;
+/** From this fill, a machine with growing data hands replicas even to members on probation, because it would soon run out of memory. */
+const URGENT_FILL = 0.75;
+/** With this many voters, the system group survives a failure. Further voters are added like moves for balance. */
+const SYSTEM_VOTERS_NEEDED = 3;
 
 /** The next change of the placement; null when there is none, or no room for it yet. */
 export function planPlacement(situation: ControlSituation, movesMax: number): SetPlacement | null {
   const { map, reports } = situation;
   const usage = situation.usage ?? undefined;
-  const plan = placementPlan(map, usage);
+  const plan = placementPlan(map, usage, situation.trends);
   const memory = usage === undefined ? null : new MoveBudget(map, usage);
-  const fits = ({ shard, wanted, urgency }: Move): boolean =>
-    plan.overfilling.has(shard) || (memory?.has(shard, wanted, urgency > URGENCY.balance) ?? true);
   const facts = new MemberFacts(situation);
+  const awaitsSplit = ({ shard, current, wanted, remaining }: Move): boolean =>
+    wanted.some(
+      (node) => !current.includes(node) && (memory?.fillOf(node, shard, COPY_IN_SPLIT) ?? 0) > FILL_MAX,
+    ) &&
+    situation.nowMs - situation.membersChangedAtMs < SPLIT_WAIT_MS_MAX &&
+    remaining > 0 &&
+    facts.hasLiveMajority(current) &&
+    isMakingRoom(map, plan);
+  const fits = (move: Move): boolean =>
+    !awaitsSplit(move) &&
+    (plan.overfilling.has(move.shard) ||
+      (memory?.has(move.shard, move.wanted, move.urgency > URGENCY.balance) ?? true));
+  const urgentFill = situation.trends?.isGrowing === true ? URGENT_FILL : FULL;
+  const isShortOfMemory = (node: NodeId): boolean =>
+    usage?.isCache !== true && (memory?.fillOf(node) ?? 0) >= urgentFill;
   const shards: WantedReplicas[] = [];
   const moves: Move[] = [];
   const copies = new CopyLimit();
@@ -80,7 +85,11 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
     }
     const row = plan.shards[shard] ?? current;
     const isDisplaced = plan.displaced.has(shard);
-    const planned = isDisplaced ? row : intended(current, row, map, facts);
+    const allowed = intended(current, row, map, facts);
+    const safe = keepsTolerance(current, allowed, facts, isShortOfMemory)
+      ? allowed
+      : repairOnly(current, allowed, facts, repairedCount(current, allowed, map));
+    const planned = isDisplaced && row.every((node) => facts.isHealthy(node)) ? row : safe;
     const change = changeOf(current, planned, movement, facts);
     const move = {
       shard,
@@ -122,44 +131,6 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
   return { type: "set-placement", shards, systemVoters };
 }
 
-/** The plan for the members of `map`, whether or not rebalancing is paused. */
-export function placementPlan(map: ClusterMap, sizes?: FleetSizes): PlacementPlan {
-  const cached = plans.get(map);
-  let plan = cached?.sizes === sizes ? cached?.plan : undefined;
-  if (plan === undefined) {
-    const machines = machinesOf(map);
-    const { members } = machines;
-    const current = map.shards.map(({ wanted }) => wanted);
-    const voters = planSystemVoters(members, machines.of(map.systemVoters));
-    const { rows: shards, ...limits } = planWithinLimits({
-      sizes,
-      shards: shardsOf(map).count,
-      replicationFactor: map.replicationFactor,
-      members,
-      current: current.map((row) => machines.of(row)),
-    });
-    const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
-    const rows = shards.map((row) => ledTogether(row, voters, living));
-    const [systemVoters = []] = machines.assign([voters], [map.systemVoters]);
-    plan = { ...limits, shards: machines.assign(rows, current), systemVoters };
-    plans.set(map, { sizes, plan });
-  }
-  return plan;
-}
-
-/**
- * Where two machines live, the one that decides for the system group decides for every shard: then the other may die, and nothing
- * stops. Were the shards shared out, the death of either would stop half of them. @see electorate.ts
- */
-function ledTogether(
-  row: readonly NodeId[],
-  [first]: readonly NodeId[],
-  living: readonly NodeId[],
-): readonly NodeId[] {
-  const isShared = isPair(living) && living.every((node) => row.includes(node));
-  return isShared && first !== undefined && living.includes(first) ? withLeader(row, first) : row;
-}
-
 function nextSystemVoters(
   { map, reports }: ControlSituation,
   planned: readonly NodeId[],
@@ -167,8 +138,35 @@ function nextSystemVoters(
 ): readonly NodeId[] | null {
   const current = map.systemVoters;
   const movement = groupMovement(reports.get(SYSTEM_GROUP), current, facts);
-  const target = map.settings.rebalancePaused ? repairOnly(current, planned, facts, planned.length) : planned;
+  const isGrowing = planned.length > Math.max(current.length, SYSTEM_VOTERS_NEEDED);
+  const isSafe = isGrowing
+    ? planned.every((node) => facts.isHealthy(node) && (current.includes(node) || facts.isProven(node)))
+    : keepsTolerance(current, planned, facts, () => false);
+  const copies = isSafe || !isGrowing ? planned.length : Math.max(current.length, SYSTEM_VOTERS_NEEDED);
+  const target =
+    map.settings.rebalancePaused || !isSafe ? repairOnly(current, planned, facts, copies) : planned;
   return changeOf(current, target, movement, facts)?.wanted ?? withLiveLeader(current, target, facts);
+}
+
+/**
+ * Whether a group may go from `current` to `planned` at once. A change that takes no vote from a living member is a repair, and always
+ * may. Any other change waits until the group needs no repair, and until its new members have proved stable. Only a member that
+ * `isShortOfMemory` does not wait for that proof, unless newcomers have recently died.
+ */
+function keepsTolerance(
+  current: readonly NodeId[],
+  planned: readonly NodeId[],
+  facts: MemberFacts,
+  isShortOfMemory: (node: NodeId) => boolean,
+): boolean {
+  const givers = current.filter((node) => facts.isAlive(node) && !planned.includes(node));
+  if (givers.length === 0) return true;
+  if (!current.every((node) => facts.isAlive(node)) || !planned.every((node) => facts.isHealthy(node)))
+    return false;
+  const isUrgent = givers.some(isShortOfMemory);
+  return planned.every(
+    (node) => current.includes(node) || (isUrgent ? facts.isTrusted(node) : facts.isProven(node)),
+  );
 }
 
 /** What is planned for a shard, or as much of it as may be done while rebalancing is paused or shards split or merge. */

@@ -17,7 +17,8 @@ import type { GroupReport, LearnerProgress } from "../group-report.ts";
 import { leaderOrder } from "../leader-order.ts";
 import { groupMovement, replicasInPlace } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
-import { intended, placementPlan } from "./placement-moves.ts";
+import { intended } from "./placement-moves.ts";
+import { placementPlan } from "./placement-plan.ts";
 import { sameSet } from "./replica-lists.ts";
 
 /**

@@ -1,9 +1,13 @@
-/** Who chooses the number of shards, as a shared setting. Needs `SINCE.shardMode`. */
+/** Who chooses the number of shards and within which limits, as shared settings. */
+import type { ShardLimits } from "../../placement/planner.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange } from "./shared-settings.ts";
 
+/** This setting needs `SINCE.shardMode`. */
 const NAME = "shard-mode";
+/** This setting needs `SINCE.shardLimits`. Its value is five numbers, separated by commas. */
+const LIMITS_NAME = "shard-limits";
 
 /** `auto`: the cluster does. `pinned`: an operator has ended that. */
 export type ShardMode = "auto" | "pinned";
@@ -16,4 +20,22 @@ export function shardModeOf(map: Pick<ClusterMap, "shared"> | null): ShardMode |
 
 export function shardModeChange(mode: ShardMode): SettingChange {
   return restoreSetting(NAME, mode);
+}
+
+/** The options of `--shards auto` that members have last named; undefined if none were stored. */
+export function shardLimitsOf(map: Pick<ClusterMap, "shared">): ShardLimits | undefined {
+  const numbers = map.shared?.restore.get(LIMITS_NAME)?.split(",").map(Number);
+  if (numbers === undefined) return undefined;
+  const [shardsMin = 0, shardsMax = 0, splitSizeBytes = 0, splitAfterMs = 0, mergeAfterMs = 0] = numbers;
+  return { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs };
+}
+
+/** The change that stores `limits`; none if `map` has them already. */
+export function shardLimitsChanges(
+  map: Pick<ClusterMap, "shared">,
+  limits: ShardLimits,
+): readonly SettingChange[] {
+  const { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = limits;
+  const value = [shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs].join();
+  return map.shared?.restore.get(LIMITS_NAME) === value ? [] : [restoreSetting(LIMITS_NAME, value)];
 }

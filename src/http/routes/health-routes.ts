@@ -38,8 +38,10 @@ export function healthRoutes({ admin, metrics }: HttpServices): readonly Route[]
       path: "/safe-to-stop",
       right: "nothing",
       async run(request) {
-        const reason = toldTo(request, await admin.unsafeToStopReason());
-        return { status: reason === null ? 200 : 409, body: { safe: reason === null, reason } };
+        const verdict = await admin.safeToStop();
+        const reason = toldTo(request, verdict.reason);
+        const body = { safe: reason === null, ...(request.caller.mayKnow ? verdict : {}), reason };
+        return { status: reason === null ? 200 : 409, body };
       },
     },
     {

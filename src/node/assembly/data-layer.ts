@@ -5,7 +5,6 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { generationOf } from "../../base/generations.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { groupOfShard, SHARDS_MAX, term } from "../../base/ids.ts";
-import { splitRelief } from "../../cluster/capacity/split-relief.ts";
 import type { MapMember } from "../../cluster/cluster-map.ts";
 import { holdersIn } from "../../cluster/holders.ts";
 import { lacksCopy } from "../../cluster/rebalancing/group-movement.ts";
@@ -16,7 +15,8 @@ import type { EventualMember } from "../../eventual/owners.ts";
 import { Replica } from "../../eventual/replica.ts";
 import { SnapshotTransfer } from "../../host/snapshot-transfer.ts";
 import { Capacity } from "../../replica/capacity/capacity.ts";
-import { ownUsage } from "../../replica/capacity/own-usage.ts";
+import { splitRelief } from "../../replica/capacity/growth-pace.ts";
+import { OwnUsage } from "../../replica/capacity/own-usage.ts";
 import { workerShare } from "../../replica/capacity/worker-share.ts";
 import { ShardClocks } from "../../replica/clocks/shard-clocks.ts";
 import { Quarantines } from "../../replica/quarantine/quarantines.ts";
@@ -67,7 +67,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
     emit: (event) => node.events.emit(event),
   });
-  node.control.usage.serve(() => ownUsage(groups, capacity));
+  const usage = new OwnUsage(groups, capacity, ports.keyHash.modulo);
+  node.control.usage.serve(() => usage.report(node.control.map, clock.nowMs()));
   shards.gate = capacity.gate;
   shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);

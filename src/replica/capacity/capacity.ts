@@ -9,11 +9,10 @@
 
 import { type ClusterVersion, SINCE } from "../../base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
-import type { Relief } from "../../cluster/capacity/split-relief.ts";
 import type { NodeOptions } from "../../config/options.ts";
 import type { NodeEvent } from "../../contracts/node-events.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
-import { SPLIT_FILL } from "../../placement/headroom.ts";
+import { SPLIT_FILL } from "../../placement/planner.ts";
 import type { MachineCapacity } from "../../placement/usage.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { DataBounds } from "../../ports/machine.ts";
@@ -39,7 +38,7 @@ import {
 import { ExpiringKeys } from "./expiring-keys.ts";
 import { fairShare } from "./fair-share.ts";
 import { GrowthGate } from "./growth-gate.ts";
-import { GrowthPace } from "./growth-pace.ts";
+import { GrowthPace, type Relief } from "./growth-pace.ts";
 import { IdleRemoval } from "./idle-removal.ts";
 import { type HeldBytes, MemoryHeadroom } from "./memory-headroom.ts";
 import { ShardEvictions } from "./shard-evictions.ts";
@@ -284,8 +283,14 @@ export class Capacity {
     if (allowed === null) return;
     const grown = (size: Holding, unit: keyof Holding): number =>
       Math.max(0, size[unit] + (allowed[unit] - this.held[unit]) / this.held.replicaCount);
+    const { shards, self } = this.#node;
+    // A learner has only a part of its shard yet. A pace at that size would stop all writes until it has caught up.
     for (const [shard, size] of this.held.all())
-      yield [shard, { bytes: grown(size, "bytes"), entries: grown(size, "entries") }];
+      if (
+        shards.canReadLocally(shard) &&
+        shards.group(shard)?.raft.configuration.voters.includes(self) === true
+      )
+        yield [shard, { bytes: grown(size, "bytes"), entries: grown(size, "entries") }];
   }
 
   #keepLimit(): void {

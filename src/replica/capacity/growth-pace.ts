@@ -5,7 +5,13 @@
  * Pacing begins when the node passes the fill at which the cluster splits. The allowed fill then rises towards the limit, ever more slowly,
  * and reaches it after a time in which the data can be divided and moved. So pacing ends by itself if no split comes.
  */
-import { SPLIT_FILL } from "../../placement/headroom.ts";
+import type { NodeId } from "../../base/ids.ts";
+import type { ClusterMap } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
+import { machineCount, workersWith } from "../../cluster/machine-members.ts";
+import { mayReshard } from "../../cluster/rebalancing/placement-plan.ts";
+import { isRestoring } from "../../cluster/settings/restore-state.ts";
+import { GAIN_MIN, SPLIT_FILL } from "../../placement/planner.ts";
 import type { Holding } from "./capacity-limits.ts";
 
 /** A node that is this full is a cache at its limit, which evicts rather than waits. */
@@ -14,14 +20,39 @@ const FULL = 0.9;
 const RESET_FILL = 0.4;
 /** The share of the remaining memory that a burst may take at once. */
 const BURST_SHARE = 0.25;
+/** Paced writes do not exceed the allowed fill by this much. Only a replica that has arrived does. */
+const OVERSHOOT_MAX = 0.02;
 const DURATION_MS_MIN = 30_000;
 /** Cautious rates for dividing keys and for copying shards. */
 const KEYS_PER_MS = 25;
 const BYTES_PER_MS = 20_000;
 
+/** What automatic splits can do for one node, as far as the cluster map tells. */
+export interface Relief {
+  /** Its machine holds more of the shards than an even spread would give it. */
+  readonly hasSpareMachines: boolean;
+  /** Changes with the number of shards and of machines. */
+  readonly layout: string;
+}
+
+/** `replicas`: of shards on `self`, also those that are moving away. null: the cluster does not split by itself now. */
+export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
+  if (map === null || !mayReshard(map) || isRestoring(map)) return null;
+  const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
+  const assignedTo = (nodes: readonly NodeId[]): number =>
+    map.shards.filter(({ wanted }) => nodes.some((node) => wanted.includes(node))).length;
+  const movingAway = Math.max(0, replicas - assignedTo([self]));
+  const share = (assignedTo(workersWith(map, self)) + movingAway) / map.shardCount;
+  return {
+    hasSpareMachines: share * machines >= GAIN_MIN * map.replicationFactor,
+    layout: `${map.shardCount} ${machines}`,
+  };
+}
+
 interface Episode {
   readonly layout: string;
-  readonly fromFill: number;
+  /** The share of the limit that is withheld at the beginning. */
+  withheld: number;
   readonly fromMs: number;
   readonly durationMs: number;
 }
@@ -39,10 +70,14 @@ export class GrowthPace {
     if (this.#episode === null || (this.#episode.layout !== layout && this.#progress(nowMs) >= 1)) {
       if (fill >= FULL) return null;
       const durationMs = DURATION_MS_MIN + held.entries / KEYS_PER_MS + held.bytes / BYTES_PER_MS;
-      this.#episode = { layout, fromFill: fill, fromMs: nowMs, durationMs };
+      this.#episode = { layout, withheld: (1 - fill) * (1 - BURST_SHARE), fromMs: nowMs, durationMs };
     }
     const left = 1 - this.#progress(nowMs);
-    return left <= 0 ? null : (1 - (1 - this.#episode.fromFill) * (1 - BURST_SHARE) * left ** 2) / fill;
+    if (left <= 0) return null;
+    const episode = this.#episode;
+    // Writers must not wait until the allowed fill has caught up with data that they have not written.
+    if (fill > 1 - episode.withheld * left ** 2 + OVERSHOOT_MAX) episode.withheld = (1 - fill) / left ** 2;
+    return episode.withheld <= 0 ? null : (1 - episode.withheld * left ** 2) / fill;
   }
 
   #progress(nowMs: number): number {

@@ -5,7 +5,7 @@
  */
 import { type NodeId, randomNodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
-import { placementPlan } from "../../cluster/rebalancing/placement-moves.ts";
+import { placementPlan } from "../../cluster/rebalancing/placement-plan.ts";
 import { handOverReplicas } from "../../node/lifecycle/retirement.ts";
 import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";

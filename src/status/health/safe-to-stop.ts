@@ -8,14 +8,20 @@
  */
 
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
+import { excessOf } from "../../cluster/capacity/capacity-status.ts";
+import type { FleetUsage } from "../../cluster/capacity/fleet-usage.ts";
 import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
 import { holdersIn, isWithoutData } from "../../cluster/holders.ts";
-import { machineCount, workersWith } from "../../cluster/machine-members.ts";
+import { sizeText } from "../../cluster/loss.ts";
+import { machineCount, machineOfNode, workersWith } from "../../cluster/machine-members.ts";
 import { isPair, withoutLost } from "../../cluster/rebalancing/electorate.ts";
 import { replicasInPlace } from "../../cluster/rebalancing/group-movement.ts";
+import { isMakingRoom, placementPlan } from "../../cluster/rebalancing/placement-plan.ts";
 import { sameSet } from "../../cluster/rebalancing/replica-lists.ts";
+import type { StopVerdict } from "../../contracts/status.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
+import { FILL_MAX, FULL } from "../../placement/usage.ts";
 
 const NOBODY: ReadonlySet<NodeId> = new Set();
 
@@ -52,6 +58,38 @@ export function unsafeToStop(
   const [first] = problems;
   if (first === undefined) return null;
   return problems.length === 1 ? first : `${first} (and ${problems.length - 1} more groups are not safe)`;
+}
+
+/**
+ * Whether the replicas of the machine of `node` fit on the others. A stop that would overfill them is refused, with two exceptions that
+ * get a warning instead: a cluster that is full anyway, and a node that `isExpectedBack` with its disk before anything is copied.
+ */
+export function stopVerdict(
+  map: ClusterMap,
+  usage: FleetUsage,
+  node: NodeId,
+  { isExpectedBack, evicts }: { readonly isExpectedBack: boolean; readonly evicts: boolean },
+): StopVerdict {
+  const plan = placementPlan(map, usage);
+  const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]]);
+  const excess = excessOf(fit);
+  if (excess === null) {
+    if (fit.peak > FILL_MAX && isMakingRoom(map, plan))
+      return { reason: "the other machines would be nearly full; the shards are splitting to make room" };
+    const warning = `${fit.lacking} shards would lack a copy until a machine with more memory joins`;
+    return fit.lacking === 0 ? { reason: null } : { reason: null, warning };
+  }
+  const amount = `${sizeText(excess.bytes)} (about ${excess.keys} keys)`;
+  const cost = evicts
+    ? `the other machines would evict ${amount}`
+    : `the other machines would exceed their limits by ${amount}, and refuse writes`;
+  if (isMakingRoom(map, plan)) return { reason: `${cost}; the shards are splitting to make room`, excess };
+  if (isExpectedBack)
+    return { reason: null, warning: `unless the node returns within --dead-grace, ${cost}`, excess };
+  const isFull = usage.isCache === true || plan.fit.peak >= FULL;
+  return isFull
+    ? { reason: null, warning: cost, excess }
+    : { reason: `${cost}; add a machine first, or raise their limits`, excess };
 }
 
 function problemOf(

@@ -34,8 +34,8 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       {
         file: "src/cluster/capacity/fleet-usage.ts",
-        find: "return { shards, machines, members };",
-        replace: "return { shards: [], machines, members };",
+        find: "return { shards, machines, samples,",
+        replace: "return { shards: [], machines, samples,",
       },
     ],
     world: "unequal-machines",
@@ -44,7 +44,7 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "balance-counts-only-replicas",
     what: "A machine keeps several large shards as long as it has its number of replicas.",
-    edits: [{ file: "src/placement/limited-replicas.ts", find: "this.#relieveOverloaded();", replace: "" }],
+    edits: [{ file: "src/placement/limited-replicas.ts", find: "this.#relieve();", replace: "" }],
     world: "unequal-shards",
     caughtBy: ["scenario"],
   },

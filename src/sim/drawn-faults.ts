@@ -44,6 +44,8 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "stalls",
   "slow-member",
   "without-data",
+  "restarting-joiner",
+  "unequal-fleet",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -59,6 +61,8 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   "auto-shards": 2,
   "slow-member": 3,
   "without-data": 2,
+  "restarting-joiner": 3,
+  "unequal-fleet": 3,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

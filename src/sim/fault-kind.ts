@@ -105,6 +105,9 @@ export const FAULT_KINDS = [
   "slow-member",
   // Members of weight 0 serve clients, and are killed in groups.
   "without-data",
+  // After the storm: a program joins and dies again and again; machines of unequal sizes fill up, join and go.
+  "restarting-joiner",
+  "unequal-fleet",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

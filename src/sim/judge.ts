@@ -28,7 +28,7 @@ const WITHOUT_HISTORY = [
 ];
 
 /** The checks that hold although the fleet has several clusters, or several timelines of one. */
-const WITH_FORKS = ["one-history", "group-alive", "liveness", "crash"];
+const WITH_FORKS = ["one-history", "room", "group-alive", "liveness", "crash"];
 
 export class Judge {
   /** null: all checks count. */

@@ -4,12 +4,16 @@ import type { Episode } from "./episode.ts";
 import { playJoiningPrograms } from "./joining-programs.ts";
 import { OneHistory, RunOver } from "./one-history.ts";
 import { playRecoveries } from "./recoveries.ts";
+import { playRestartingJoiner } from "./restarting-joiner.ts";
 import { playSlowMember } from "./slow-member.ts";
 import { playTurnover } from "./turnover.ts";
+import { playUnequalFleet } from "./unequal-fleet.ts";
 
 const EPISODES = [
   ["slow-member", playSlowMember],
+  ["restarting-joiner", playRestartingJoiner],
   ["turnover", playTurnover],
+  ["unequal-fleet", playUnequalFleet],
   ["recoveries", playRecoveries],
   ["joining-programs", playJoiningPrograms],
 ] as const;

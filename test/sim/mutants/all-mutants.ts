@@ -22,6 +22,7 @@ import { MERGE_MUTANTS } from "./merge-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
+import { PLANNER_MUTANTS } from "./planner-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
@@ -67,6 +68,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,
   ...DRAIN_MUTANTS,
+  ...PLANNER_MUTANTS,
   ...SLOW_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -20,6 +20,8 @@ const OTHER_FINDERS = [
   "restorable-times",
   "one-history",
   "slow-member",
+  "fault-tolerance",
+  "room",
   "linearizability",
   "liveness",
   "local-reads",

@@ -211,7 +211,7 @@ describe("map commands as bytes", () => {
     const bytes = Uint8Array.from(encodeMapCommand({ type: "remove-member", nodeId: idOf(1) }));
     bytes[0] = CLUSTER_VERSION_MAX + 1;
     expect(() => decodeMapCommand(bytes)).toThrow(
-      /cluster version 6, which needs release newer than 0\.5\.0; this release reads up to version 5/,
+      /cluster version 7, which needs release newer than 0\.6\.0; this release reads up to version 6/,
     );
   });
 });

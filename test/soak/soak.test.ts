@@ -9,7 +9,7 @@ import { LONG, Stopwatch, tell } from "../chaos/figures.ts";
 import { itOnHosts } from "../chaos/hosts.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
-import { oldRelease } from "../upgrade/old-release.ts";
+import { LAST_RELEASE, oldRelease } from "../upgrade/old-release.ts";
 import { Dataset } from "./dataset.ts";
 import { COPY_MS, Fleet } from "./fleet.ts";
 import { JobQueue } from "./job-queue.ts";
@@ -24,10 +24,11 @@ const PAUSE_MS = LONG ? 50 : 200;
 /** Between the full comparisons, every 47th key is compared. A prime reaches all types. */
 const SAMPLE_STRIDE = 47;
 const SHORT_RUN = ["stop all old machines together", "break a link"];
-/** The 16 shards that release 0.4.0 founds split once, when the second half of the data has arrived. */
+/** The cluster begins with 16 shards. They split once, when the second half of the data has arrived. */
 const SPLIT_FLAGS = {
   "split-size": `${Math.ceil(DATA_MIB / 18)}mib`,
   "split-after": "30s",
+  "shards-min": "16",
   "shards-max": "32",
 };
 
@@ -42,7 +43,7 @@ itOnHosts(
     const growTo = (mib) => fleet.withClient(fleet.machines[0].node, (client) => dataset.growTo(client, mib));
 
     tell(`soak: seed ${SEED}`);
-    await fleet.start(undefined, oldRelease(context, "0.4.0"));
+    await fleet.start(undefined, oldRelease(context, LAST_RELEASE));
     await fleet.createUsers();
     await fleet.crema(["placement", "add", "bull:*:"]);
     await fleet.untilSettled();
@@ -69,7 +70,7 @@ itOnHosts(
       return usage;
     };
 
-    await step("upgrade from 0.4.0", upgrade);
+    await step(`upgrade from ${LAST_RELEASE}`, upgrade);
     const usages = [await step("double the data", () => growTo(DATA_MIB))];
     const transitions = random.shuffle(
       Object.entries(TRANSITIONS).filter(([name]) => LONG || SHORT_RUN.includes(name)),

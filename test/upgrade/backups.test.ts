@@ -20,7 +20,7 @@ import {
   testFolder,
 } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
-import { OLD_RELEASES, oldRelease } from "./old-release.ts";
+import { OLD_RELEASES, oldRelease, releasesSince } from "./old-release.ts";
 
 const KEYS = 600;
 
@@ -41,7 +41,7 @@ it("the backup command of 0.2.0 gets every key of a cluster that splits meanwhil
   await backUp("after");
 });
 
-it.for(["0.3.0", "0.4.0"])(
+it.for(releasesSince("0.3.0"))(
   "a backup location passes from %s to this release and back",
   async (name, context) => {
     const old = oldRelease(context, name);
@@ -58,7 +58,7 @@ it.for(["0.3.0", "0.4.0"])(
   },
 );
 
-it.for(["0.3.0", "0.4.0"])(
+it.for(releasesSince("0.3.0"))(
   "nodes of %s and of this release continue each other's backup, and each moment is restored",
   async (name, context) => {
     const old = oldRelease(context, name);

@@ -15,12 +15,14 @@ import * as first from "./release-0.1.0.ts";
 import * as second from "./release-0.2.0.ts";
 import * as third from "./release-0.3.0.ts";
 import * as fourth from "./release-0.4.0.ts";
+import * as fifth from "./release-0.5.0.ts";
 
 const RELEASES = [
   { release: "0.1.0", ...first },
   { release: "0.2.0", ...second },
   { release: "0.3.0", ...third },
   { release: "0.4.0", ...fourth },
+  { release: "0.5.0", ...fifth },
 ];
 
 it.for(RELEASES)(

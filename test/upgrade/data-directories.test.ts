@@ -6,6 +6,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import { readCheckpoint } from "../../src/disk/checkpoint-file.ts";
 import { decodeSnapshotChunk } from "../../src/wire/snapshot-codec.ts";
 import { crema } from "../integration/durability/backup-process.ts";
@@ -105,7 +106,11 @@ it.for(OLD_RELEASES)(
         const node = await tenant.live(undefined);
         expect(formatOf(folder)).toBe(VERSION_OF[release]);
         expect(await crema(node, "upgrade")).toMatchObject({ code: 0, errors: "" });
-        await waitUntil("the directory says so", 5_000, () => formatOf(folder) === 5 || null);
+        await waitUntil(
+          "the directory says so",
+          5_000,
+          () => formatOf(folder) === CLUSTER_VERSION_MAX || null,
+        );
         await node.terminate();
         // The first of these writes checkpoints with key blocks, and the second starts from them.
         await (await tenant.live(undefined)).kill();
@@ -114,7 +119,9 @@ it.for(OLD_RELEASES)(
         const refused = tenant.launch(old);
         expect(await refused.exited).toMatchObject({ code: 1 });
         expect(refused.lines.join("\n")).toMatch(
-          /CREMA_STORE_FORMAT.*(has format|at version) 5.*use the release that wrote it/,
+          new RegExp(
+            `CREMA_STORE_FORMAT.*(has format|at version) ${CLUSTER_VERSION_MAX}.*use the release that wrote it`,
+          ),
         );
       }),
     );

@@ -7,11 +7,11 @@ import { expect, test, vi } from "vitest";
 import { LocalStore } from "../../src/local/index.ts";
 import { fillWithAllTypes } from "../local/all-types.ts";
 import { contentsOfStore } from "../local/model.ts";
-import { oldRelease } from "./old-release.ts";
+import { oldRelease, releasesSince } from "./old-release.ts";
 
 const OPTIONS = [{}, { part: { index: 0, count: 1 } }];
 
-test.for(["0.3.0", "0.4.0"].flatMap((release) => OPTIONS.map((options) => [release, options])))(
+test.for(releasesSince("0.3.0").flatMap((release) => OPTIONS.map((options) => [release, options])))(
   "a directory of %s with %j opens whole, and again in that release",
   async ([release, options], context) => {
     const old = createRequire(import.meta.url)(join(oldRelease(context, release), "lib/cjs/local.js"));

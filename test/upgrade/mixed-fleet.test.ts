@@ -4,14 +4,21 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
+import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import * as current from "../../src/client-index.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
-import { oldRelease, oldReleaseWithPlainLinks, VERSION_OF } from "./old-release.ts";
+import {
+  NEW_RELEASE,
+  oldRelease,
+  oldReleaseWithPlainLinks,
+  releasesSince,
+  VERSION_OF,
+} from "./old-release.ts";
 
 const KEYS = 100;
-const RECENT = ["0.2.0", "0.3.0", "0.4.0"] as const;
+const RECENT = releasesSince("0.2.0");
 const FLAGS = { shards: "4" };
 
 it("a new member among old ones does what they know, and refuses the rest", async (context) => {
@@ -64,7 +71,9 @@ it.for(RECENT)(
     await cluster.add({ seed, ...FLAGS });
     await cluster.untilSettled();
     expect((await member.status()).clusterVersion).toBe(VERSION_OF[name]);
-    expect((await crema(member, "upgrade")).errors).toContain("must run release 0.5.0 or newer first");
+    expect((await crema(member, "upgrade")).errors).toContain(
+      `must run release ${NEW_RELEASE} or newer first`,
+    );
     const clients = await Promise.all([member, old].map(({ respPort }) => RespClient.open(respPort)));
     for (const client of clients)
       for (const write of WRITES) expect(await client.send(...write), write[0]).not.toBeInstanceOf(RespError);
@@ -120,7 +129,7 @@ it.for(RECENT)(
     const [newer, older] = [await connect(current, seed), await connect(released, seed)];
     await old.terminate();
     await expect.poll(async () => (await crema(member, "upgrade")).code).toBe(0);
-    expect((await member.status()).clusterVersion).toBe(5);
+    expect((await member.status()).clusterVersion).toBe(CLUSTER_VERSION_MAX);
     const late = await connect(released, member.ready.cluster);
     for (const [at, client] of [newer, older, late].entries()) {
       expect(await client.increment("count")).toBe(at + 2);

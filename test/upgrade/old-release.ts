@@ -2,6 +2,7 @@
  * The releases that the present one is upgraded from.
  */
 import type { TestContext } from "vitest";
+import { CLUSTER_VERSION_MAX, firstRelease } from "../../src/base/cluster-version.ts";
 import { skipWithout } from "../support/requirements.ts";
 import { RELEASES, type Release, releasedBuild } from "./releases.ts";
 
@@ -13,7 +14,18 @@ export const VERSION_OF: Readonly<Record<Release, number>> = {
   "0.2.0": 2,
   "0.3.0": 3,
   "0.4.0": 4,
+  "0.5.0": 5,
 };
+
+export const LAST_RELEASE = OLD_RELEASES.at(-1) as Release;
+
+/** The release of this checkout. */
+export const NEW_RELEASE = firstRelease(CLUSTER_VERSION_MAX);
+
+/** Returns `first` and all later releases. */
+export function releasesSince(first: Release): Release[] {
+  return OLD_RELEASES.filter((release) => VERSION_OF[release] >= VERSION_OF[first]);
+}
 
 /** The folder of the package of `release`. Where it cannot be built, the test is skipped, or fails in CI. */
 export function oldRelease(context: TestContext, release: Release = "0.1.0"): string {

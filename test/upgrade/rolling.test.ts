@@ -3,6 +3,7 @@
  * and then the old release is refused in words that say what to do.
  */
 import { expect, it } from "vitest";
+import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import type { TestCluster } from "../integration/harness.ts";
@@ -11,14 +12,13 @@ import type { NodeProcess } from "../integration/node-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { amount } from "../support/amount.ts";
-import { OLD_RELEASES, oldReleaseWithPlainLinks } from "./old-release.ts";
+import { NEW_RELEASE, OLD_RELEASES, oldReleaseWithPlainLinks } from "./old-release.ts";
 import { ReadBackLoad } from "./read-back-load.ts";
 
-const NEW = "0.5.0";
 /** Small and quiet: there are many starts, and two cores for all. */
 const FLAGS = { shards: "4", "log-level": "info" };
 const LARGE_BYTES = 300_000;
-const NEEDED = `need release ${NEW} or newer`;
+const NEEDED = `need release ${NEW_RELEASE} or newer`;
 
 /** Clients of all nodes; each moves on when its node hangs up, and repeats what had no answer, as Redis clients do. */
 class Clients {
@@ -108,7 +108,7 @@ it.for(OLD_RELEASES)(
     await roll(fleet, clients, old, back);
     await roll(fleet, clients, undefined, back);
     expect(ids()).toEqual(before);
-    expect(await releasesAt(fleet.node(0))).toEqual([NEW, NEW, NEW]);
+    expect(await releasesAt(fleet.node(0))).toEqual([NEW_RELEASE, NEW_RELEASE, NEW_RELEASE]);
     expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
     await clients.goOn();
 
@@ -120,7 +120,7 @@ it.for(OLD_RELEASES)(
     fleet.folder = undefined;
     await fleet.launch(2).untilReady();
     await fleet.cluster.untilSettled();
-    expect((await fleet.node(2).status()).clusterVersion).toBe(5);
+    expect((await fleet.node(2).status()).clusterVersion).toBe(CLUSTER_VERSION_MAX);
     await clients.end(members.map((member) => fleet.node(member)));
   },
 );
@@ -134,10 +134,10 @@ it.for(OLD_RELEASES)(
     expect(await fleet.stop(0)).toMatchObject({ code: 0 });
     fleet.folder = undefined;
     await fleet.startStopped();
-    expect(await releasesAt(fleet.node(0))).toEqual([release, release, NEW]);
+    expect(await releasesAt(fleet.node(0))).toEqual([release, release, NEW_RELEASE]);
     const early = await crema(fleet.node(0), "upgrade");
     expect(early.code).toBe(1);
-    expect(early.errors).toContain(`must run release ${NEW} or newer first`);
+    expect(early.errors).toContain(`must run release ${NEW_RELEASE} or newer first`);
     await roll(fleet, clients, undefined);
     expect(await crema(fleet.node(1), "upgrade")).toMatchObject({ code: 0, errors: "" });
     await clients.goOn();

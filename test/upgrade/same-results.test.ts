@@ -13,7 +13,7 @@ import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
 import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";
 import { openRespDoor } from "../server/resp-fixture.ts";
 import { amount } from "../support/amount.ts";
-import { oldRelease, VERSION_OF } from "./old-release.ts";
+import { oldRelease, releasesSince, VERSION_OF } from "./old-release.ts";
 
 const LOOP = "for i = 1, 3 do redis.pcall(unpack(ARGV)) end return redis.pcall(unpack(ARGV))";
 const ofData = TEMPLATES.filter(
@@ -28,7 +28,10 @@ async function oldMachine(folder: string, release: string) {
   const scripts = new LuaScripts(() => shardId(0));
   if (release === "0.2.0") return new (await load("node/shard-machine.js")).ShardMachine(null, null, scripts);
   const { SHARD_COMMANDS } = await load("commands/command-table.js");
-  return new (await load("replica/shard-machine.js")).ShardMachine(null, null, scripts, SHARD_COMMANDS);
+  const { ShardMachine } = await load("replica/shard-machine.js");
+  return VERSION_OF[release] < 5
+    ? new ShardMachine(null, null, scripts, SHARD_COMMANDS)
+    : new ShardMachine({ scripts, commands: SHARD_COMMANDS });
 }
 
 /** Sends `requests` to this release, whose entries `release` applies too. The digest includes the last reply. */
@@ -49,7 +52,7 @@ async function compare(context, release, requests: Iterable<readonly string[]>):
   }
 }
 
-it.for(["0.2.0", "0.3.0", "0.4.0"])(
+it.for(releasesSince("0.2.0"))(
   "generated commands have the results of %s in entries of its version",
   async (release, context) => {
     for (let seed = 1; seed <= amount(4, 100); seed++) {
@@ -88,7 +91,7 @@ it("a HyperLogLog has the bytes of 0.2.0 on its way from sparse to dense", async
   await compare(context, "0.2.0", requests);
 });
 
-it.for(["0.3.0", "0.4.0"])(
+it.for(releasesSince("0.3.0"))(
   "scripts and transactions end at the limits of %s in entries of its version",
   async (release, context) => {
     const scripts = [

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient } from "../integration/resp-client.ts";
-import { oldRelease } from "./old-release.ts";
+import { NEW_RELEASE, oldRelease } from "./old-release.ts";
 
 const SOURCES = ["2", "{a}1", "{a}2", "AGGREGATE", "COUNT"];
 const SCRIPT = "return redis.call('ZUNIONSTORE', KEYS[1], unpack(ARGV))";
@@ -46,7 +46,7 @@ it("version 4 is refused until the upgrade, also in scripts, and all replicas ag
   await expectOrderedScripts(client);
   const addUser = () => crema(member, "user", "set", "app", "on", "nopass", "~città:*");
   expect((await addUser()).errors).toContain("needs cluster version 4");
-  expect((await crema(member, "upgrade")).errors).toContain("must run release 0.5.0 or newer first");
+  expect((await crema(member, "upgrade")).errors).toContain(`must run release ${NEW_RELEASE} or newer first`);
 
   for (const old of [other, founder]) expect(await old.terminate()).toMatchObject({ code: 0 });
   await expectRefusals();

@@ -36,6 +36,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     /^npx crema reshard/,
     "needs five nodes, or a split in progress; test/integration/reshard.test.ts runs it",
   ],
+  [/^npm run test:changed/, "it would run this test; test/architecture/changed.test.ts checks its selection"],
   [/^npx crema promote/, "test/integration/read-replica.test.ts runs it"],
   [
     /^npx crema(-node)? .*(--backup-to|--from|backup list|backup verify) s3:/,

@@ -26,7 +26,9 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       "api/ changes/stream/ eventual/ logging/ node/ placement-rules/ reshard/ services/ sim/ status/",
     ),
     // Compilers and other child processes that only compute.
-    ...entries("architecture/purity architecture/tiers cli/sim-run docs/snippets lua/stack"),
+    ...entries(
+      "architecture/changed architecture/purity architecture/tiers cli/sim-run docs/snippets lua/stack",
+    ),
   ],
   "main-timing": [
     // Servers and clients on loopback, and short-lived child processes.
@@ -80,9 +82,13 @@ export function matches(entry: string, file: string): boolean {
   return entry.endsWith("/") ? file.startsWith(`test/${entry}`) : file === `test/${entry}${SUFFIX}`;
 }
 
+/** `file` is relative to the repository. */
+export function projectOf(file: string): string {
+  return TIER_ENTRIES.find(([entry]) => matches(entry, file))?.[1] ?? "unit";
+}
+
 /** The test files of a project, relative to the repository. */
 export function filesOf(project: Project): string[] {
-  const projectOf = (file: string) => TIER_ENTRIES.find(([entry]) => matches(entry, file))?.[1] ?? "unit";
   return testFiles("").filter((file) => projectOf(file) === project);
 }
 

@@ -1,0 +1,86 @@
+/** What `npm run test:changed` selects, in a small repository. */
+import { execFileSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { beforeEach, expect, test } from "vitest";
+import { Checkout } from "../support/changed/selection.ts";
+
+const FILES = {
+  ".gitignore": "ignored.ts",
+  "src/a.ts": 'import "./b.ts"; import type { T } from "./types.ts";',
+  "src/b.ts": "",
+  "src/c.ts": "",
+  "src/types.ts": "",
+  "src/sim/checker.ts": 'export const name = "checker";',
+  "manual/guide.md": "",
+  "test/imports.test.ts": 'import "../src/a.ts"; const key = "manual";',
+  "test/reads.test.ts": 'import "node:fs"; readdirSync("manual");',
+  "test/starts.test.ts": 'import "./process.ts";',
+  "test/process.ts": 'spawn("lib/crema-node.js");',
+  "test/forks.test.ts": 'fork(new URL("./child.mjs", import.meta.url));',
+  "test/child.mjs": 'import "../dist/src/c.js";',
+};
+const MUTANTS = [{ name: "bug", edits: [{ file: "src/b.ts" }], world: "world", caughtBy: ["checker"] }];
+
+let root: string;
+
+function write(file: string, text: string): void {
+  mkdirSync(dirname(join(root, file)), { recursive: true });
+  writeFileSync(join(root, file), text);
+}
+
+function commit(): void {
+  const identity = [
+    "-c",
+    "user.name=test",
+    "-c",
+    "user.email=test@example.com",
+    "-c",
+    "commit.gpgsign=false",
+  ];
+  for (const args of [["init"], ["add", "."], [...identity, "commit", "-m", "test"]])
+    execFileSync("git", args, { cwd: root, stdio: "pipe" });
+}
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), "crema-changed-"));
+  for (const [file, text] of Object.entries(FILES)) write(file, text);
+  commit();
+  return () => rmSync(root, { recursive: true });
+});
+
+test.for([
+  ["src/b.ts", "imports starts", 1],
+  ["src/c.ts", "forks starts", 0],
+  ["src/types.ts", "starts", 0],
+  ["src/sim/checker.ts", "starts", 1],
+  ["manual/guide.md", "reads", 0],
+  ["manual/new.md", "reads", 0],
+  ["test/forks.test.ts", "forks", 0],
+  ["vitest.config.ts", "forks imports reads starts", 0],
+  ["LICENSE", "", 0],
+])("%s reaches the tests '%s' and %d planted bugs", ([file, names, mutants]) => {
+  const checkout = new Checkout(root);
+  const reached = checkout
+    .testsReachedBy([file])
+    .map((path) => path.slice("test/".length, -".test.ts".length));
+  expect(reached.join(" ")).toBe(names);
+  expect(checkout.mutantsReachedBy([file], MUTANTS)).toHaveLength(mutants);
+});
+
+test("edited, deleted and untracked files are changes, and committed ones only since an earlier revision", () => {
+  write("src/c.ts", "// committed");
+  commit();
+  write("src/a.ts", "// edited");
+  rmSync(join(root, "src/b.ts"));
+  write("src/new.ts", "");
+  write("ignored.ts", "");
+  const checkout = new Checkout(root);
+  expect(checkout.changedSince("HEAD")).toEqual(["src/a.ts", "src/b.ts", "src/new.ts"]);
+  expect(checkout.changedSince("HEAD~")).toEqual(["src/a.ts", "src/b.ts", "src/c.ts", "src/new.ts"]);
+});
+
+test.for(["nowhere", "HEAD~9", "src/a.ts", "--all"])("the revision %s is refused", (revision) => {
+  expect(() => new Checkout(root).changedSince(revision)).toThrow(`'${revision}' is not a commit`);
+});

@@ -1,6 +1,7 @@
 /** BITOP: strings combined bit by bit. */
 
 import { SINCE } from "../../base/cluster-version.ts";
+import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { events } from "../../shard/effects/key-events.ts";
 import { VERBATIM } from "../../shard/effects/replication.ts";
@@ -10,7 +11,6 @@ import type { ShardContext } from "../../shard/execution/shard-context.ts";
 import { valueBytes } from "../../shard/growth.ts";
 import { scanSteps } from "../../shard/metering/prices.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
-import { bytesOfText, textOfBytes } from "../../store/byte-text.ts";
 import { PagedString } from "../../store/collections/paged-string.ts";
 import type { StringValue } from "../../store/value-table.ts";
 import type { Work } from "../../store/work.ts";
@@ -20,11 +20,11 @@ const PIECE_BYTES = 128 * 1024;
 /** A member that is told takes as long as some hundred of these. */
 const EFFORT_OF_BYTE = 1 / 128;
 
-/** How one more byte is added to the result. */
-const OPERATIONS: Readonly<Record<string, (result: number, byte: number) => number>> = Object.freeze({
-  AND: (result, byte) => result & byte,
-  OR: (result, byte) => result | byte,
-  XOR: (result, byte) => result ^ byte,
+/** How one more word is added to the result. */
+const OPERATIONS: Readonly<Record<string, (result: number, word: number) => number>> = Object.freeze({
+  AND: (result, word) => result & word,
+  OR: (result, word) => result | word,
+  XOR: (result, word) => result ^ word,
 });
 
 /** Operations of Redis 8.2, by the bits of the first source, of any other, and of at least two. */
@@ -116,15 +116,18 @@ function bytesCombined(context: ShardContext): number {
 function combined(
   [first = "", ...others]: readonly string[],
   length: number,
-  operation: ((result: number, byte: number) => number) | undefined,
+  operation: ((result: number, word: number) => number) | undefined,
 ): string {
-  const result = bytesOfText(first.padEnd(length, "\0"));
-  if (operation === undefined) for (let at = 0; at < length; at++) result[at] = ~(result[at] as number);
+  const result = wordsOf(first, length);
+  if (operation === undefined)
+    for (let at = 0; at < result.length; at++) result[at] = ~(result[at] as number);
   else
-    for (const source of others)
-      for (let at = 0; at < length; at++)
-        result[at] = operation(result[at] as number, at < source.length ? source.charCodeAt(at) : 0);
-  return textOfBytes(result);
+    for (const source of others) {
+      const words = wordsOf(source, length);
+      for (let at = 0; at < result.length; at++)
+        result[at] = operation(result[at] as number, words[at] as number);
+    }
+  return textOfWords(result, length);
 }
 
 /** As {@link combined}, for one of {@link SELECTIONS}. */
@@ -133,16 +136,29 @@ function selected(
   length: number,
   select: (typeof SELECTIONS)[string],
 ): string {
-  const result = bytesOfText(first.padEnd(length, "\0"));
-  const others = new Uint8Array(length);
-  const repeated = new Uint8Array(length);
-  for (const source of rest)
-    for (let at = 0; at < source.length; at++) {
-      const byte = source.charCodeAt(at);
-      repeated[at] = (repeated[at] as number) | (byte & ((others[at] as number) | (result[at] as number)));
-      others[at] = (others[at] as number) | byte;
+  const result = wordsOf(first, length);
+  const others = new Int32Array(result.length);
+  const repeated = new Int32Array(result.length);
+  for (const source of rest) {
+    const words = wordsOf(source, source.length);
+    for (let at = 0; at < words.length; at++) {
+      const word = words[at] as number;
+      repeated[at] = (repeated[at] as number) | (word & ((others[at] as number) | (result[at] as number)));
+      others[at] = (others[at] as number) | word;
     }
-  for (let at = 0; at < length; at++)
+  }
+  for (let at = 0; at < result.length; at++)
     result[at] = select(result[at] as number, others[at] as number, repeated[at] as number);
-  return textOfBytes(result);
+  return textOfWords(result, length);
+}
+
+/** Returns `text`, padded with zeros to `length` bytes, as words of four bytes. Bitwise operations do not depend on the byte order. */
+function wordsOf(text: string, length: number): Int32Array {
+  const words = new Int32Array(Math.ceil(length / 4));
+  writeLatin1(new Uint8Array(words.buffer), 0, text);
+  return words;
+}
+
+function textOfWords(words: Int32Array, length: number): string {
+  return readLatin1(new Uint8Array(words.buffer), 0, length);
 }

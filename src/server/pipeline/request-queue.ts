@@ -5,6 +5,7 @@
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Request, RequestOwner } from "../request.ts";
 import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
+import { CopyWindow } from "./copy-window.ts";
 import type { Footprint, Path } from "./footprint.ts";
 import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
 import { commandFootprint, footprintOf } from "./request-footprint.ts";
@@ -61,6 +62,7 @@ export class RequestQueue implements RequestOwner {
   /** The reads among them that have their reply. */
   #settledReads = 0;
   readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
+  readonly #copies = new CopyWindow(() => this.turnTimeMs());
   #isExclusiveRunning = false;
   /** The request at the cursor has had to wait for a conflict. */
   #hasWaited = false;
@@ -131,6 +133,7 @@ export class RequestQueue implements RequestOwner {
   }
 
   settled(request: Request): void {
+    this.#copies.settled(request);
     const bytes = request.answerBytes;
     this.noteAnswerSize(bytes);
     this.#answerBytes += bytes;
@@ -222,7 +225,10 @@ export class RequestQueue implements RequestOwner {
       this.#head = request.next;
       // A request that the garbage collector has promoted would keep all later ones alive.
       request.next = null;
-      if (this.#head === null) this.#tail = null;
+      if (this.#head === null) {
+        this.#tail = null;
+        this.#copies.reset();
+      }
       this.#size--;
       this.#running--;
       this.#isExclusiveRunning = false;
@@ -252,7 +258,7 @@ export class RequestQueue implements RequestOwner {
   /** Starts the next request if it may start, and returns whether it did. */
   #startNext(): boolean {
     const request = this.#cursor;
-    if (request === null || this.#isExclusiveRunning) return false;
+    if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
     if (!this.#hasRoom(this.#running) || !this.#turnHasTime() || this.#mustWait(request)) return false;
     const { footprint } = request;
     this.#isExclusiveRunning = footprint.path === "exclusive";
@@ -264,6 +270,7 @@ export class RequestQueue implements RequestOwner {
     this.#running++;
     this.#footprints.add(footprint);
     this.#spendOn(request);
+    this.#copies.started(request);
     this.#handler.start(request);
     return true;
   }

@@ -1,6 +1,6 @@
 /** Order and concurrency of one connection's requests, without sockets. */
 import fc from "fast-check";
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
 import type { Client } from "../../../src/server/client.ts";
 import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
@@ -109,6 +109,38 @@ describe("a line that waited", () => {
     expect(queue.size).toBe(0);
   });
 });
+
+describe.for(["BITOP XOR a1 a2 a3", "ZUNIONSTORE a1 1 a2", "SINTERSTORE a1 a2 a3"])(
+  "a pipeline of %s",
+  (command) => {
+    let nowMs = 0;
+
+    /** Answers all running requests after `latencyMs`, until 100 are done. Returns how many ran in each round. */
+    function rounds(latencyMs: number): number[] {
+      const sizes = [];
+      for (let count = 0; count < 100; count++) push(command);
+      while (queue.size > 0) {
+        const running = handler.started.splice(0);
+        sizes.push(running.length);
+        nowMs += latencyMs;
+        for (const request of running) request.reply(1);
+        turn();
+      }
+      return sizes;
+    }
+
+    beforeEach(() => void vi.spyOn(allowance, "turnTimeMs").mockImplementation(() => nowMs));
+
+    test("has ever more in flight while they are fast", () => {
+      expect(rounds(1)).toEqual([2, 4, 8, 16, 32, 38]);
+    });
+
+    test("has one in flight while they are slow, also after a fast pipeline, so that other clients of the shard get their turn", () => {
+      rounds(1);
+      expect(rounds(300)).toEqual([2, ...Array(98).fill(1)]);
+    });
+  },
+);
 
 describe("answers", () => {
   test("leave in the order of the requests, whatever order they come in", () => {

@@ -96,3 +96,8 @@ export class CremaError extends Error {
     this.retryAfterMs = options.retryAfterMs;
   }
 }
+
+/** Whether `error` is the refusal of a write for lack of memory or disk space. */
+export function isOutOfSpace(error: unknown): error is CremaError {
+  return error instanceof CremaError && (error.code === "CREMA_CAPACITY" || error.code === "CREMA_DISK_FULL");
+}

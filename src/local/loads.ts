@@ -14,6 +14,7 @@ import {
   loadTermsOf,
   loadTimedOut,
 } from "../api/computed/load-wait.ts";
+import { isOutOfSpace } from "../base/errors.ts";
 import { checkOptions, NO_OPTIONS } from "../contracts/call-options.ts";
 import type { Timer } from "../ports/clock.ts";
 import type { Key } from "./engine/key.ts";
@@ -69,11 +70,11 @@ export function storeLoadTermsOf(options: StoreLoadOptions = NO_OPTIONS): StoreL
   checkOptions(options, OPTIONS);
   const { ttlMs } = options;
   if (ttlMs !== undefined) checkedTtl(ttlMs);
-  const { nullTtlMs, loadTimeoutMs, signal, timeoutMs } = loadTermsOf(options);
+  const { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull } = loadTermsOf(options);
   if (signal?.aborted) throw gaveUp("a value");
   const acceptsMiss = options.nullTtlMs !== undefined;
   const abortsLoader = options.loadTimeoutMs !== undefined;
-  return { nullTtlMs, loadTimeoutMs, signal, timeoutMs, ttlMs, acceptsMiss, abortsLoader };
+  return { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull, ttlMs, acceptsMiss, abortsLoader };
 }
 
 /** Loaders of release 0.4.0 and earlier got no argument, and may have default parameters. */
@@ -86,7 +87,10 @@ export function callLoader<Value>(
 
 type Wait = LoadWait<StoreLoadTerms>;
 /** `value` is null for a missing row. */
-type Outcome = { readonly value: Uint8Array | null } | { readonly error: unknown };
+type Outcome =
+  | { readonly value: Uint8Array | null }
+  /** `unstored` is the result of a load that has succeeded, if the store had no space for it. */
+  | { readonly error: unknown; readonly unstored?: Uint8Array | null | undefined };
 
 /** The loads of one key since it was last written. */
 interface Generation {
@@ -134,6 +138,7 @@ export class Loads {
       const outcome = await flight.join(wait);
       wait.throwIfEnded();
       if (outcome !== null && "error" in outcome) {
+        if (terms.loadIfFull && outcome.unstored) return outcome.unstored.slice();
         // The loader may have failed because it obeyed the signal of the call that began it.
         if (flight.owner.ended === null) throw outcome.error;
       } else if (outcome?.value) return outcome.value.slice();
@@ -290,7 +295,7 @@ class Flight {
     try {
       this.#listener.end(loaded);
     } catch (error) {
-      final = { error };
+      final = { error, unstored: isOutOfSpace(error) ? loaded?.value : null };
     }
     for (const answer of this.#waiting.values()) answer(final);
   }

@@ -167,6 +167,31 @@ describe.each([
     expect(store.getMany(["a", "b", "c"])).toEqual(["a", "b", null]);
   });
 
+  test("returns a loaded value that does not fit, to the callers with loadIfFull", async () => {
+    const store = create({ maxEntries: 1, eviction: "none" });
+    store.set("a", "1");
+    const [tolerant, strict] = [{ loadIfFull: true }, {}].map((options) =>
+      store.getOrSet("b", () => "2", options),
+    );
+    await expect(strict).rejects.toMatchObject({ code: "CREMA_CAPACITY" });
+    expect([await tolerant, store.has("b")]).toEqual(["2", false]);
+  });
+
+  test.for([
+    ["hash", (hash, name) => hash.set(name, "v")],
+    ["valueSet", (set, name) => set.add(name)],
+    ["sortedSet", (set, name) => set.add(name, 1)],
+  ])("lets the members of a %s be deleted when it is full", ([kind, add]) => {
+    const store = create({ maxBytes: 2 * MIB, eviction: "none" });
+    const collection = store[kind]("collection");
+    for (const at of range(200)) add(collection, `member:${at}`);
+    untilFull((at) => store.set(`long:${at}`, Buffer.alloc(20_000)));
+    for (const prefix of "abcdefgh") untilFull((at) => store.set(prefix + at, ""));
+    const count = 200 + untilFull((at) => add(collection, `member:${200 + at}`));
+    for (const at of range(count)) collection.delete(`member:${at}`);
+    expect(store.has("collection")).toBe(false);
+  });
+
   test("lets a queue be drained when it is full", () => {
     const store = create({ maxBytes: 2 * MIB, eviction: "none" });
     const queue = store.list("queue");

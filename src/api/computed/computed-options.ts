@@ -67,6 +67,8 @@ export interface GetOrSetOptions {
   readonly unreachableAfterMs?: number;
   /** With `loadIfUnreachable`: receives the error that the call would have rejected with, for each key. */
   readonly onUnreachable?: (error: CremaError) => void;
+  /** Returns the loader's result without storing it, if memory or disk is full. Default false: the call rejects. */
+  readonly loadIfFull?: boolean;
   /** Called when the refresh of a stale value fails. The next read tries again. Default: the error is ignored. */
   readonly onRefreshError?: (error: unknown) => void;
 }
@@ -104,7 +106,7 @@ const UNREACHABLE_AFTER_MS = 1_000;
 export function termsOf(options: GetOrSetOptions): Terms {
   checkOptions(options, OPTIONS);
   const { ttlMs, staleMs = 0, earlyMs = 0, jitter = 0, tags = [] } = options;
-  const { nullTtlMs, loadTimeoutMs, signal, timeoutMs } = loadTermsOf(options);
+  const { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull } = loadTermsOf(options);
   if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
   for (const [name, value] of Object.entries({ staleMs, earlyMs }))
     if (!(value >= 0)) throw new RangeError(`${name} must be >= 0, got ${value}`);
@@ -127,6 +129,7 @@ export function termsOf(options: GetOrSetOptions): Terms {
     loadTimeoutMs,
     signal,
     timeoutMs,
+    loadIfFull,
     consistency,
     unreachableAfterMs: unreachableAfterMsOf(options),
     onUnreachable,

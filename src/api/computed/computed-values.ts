@@ -5,6 +5,7 @@
  * @see docs/decisions/0046-computed-values.md
  */
 
+import { isOutOfSpace } from "../../base/errors.ts";
 import type { DataSource } from "../data-source.ts";
 import { ComputedCall, isOutage } from "./computed-call.ts";
 import { type Look, look, lookNear, type Place, valueFor } from "./computed-lookup.ts";
@@ -22,7 +23,7 @@ type Flights = Map<string, LoadFlight<unknown>>;
 export class ComputedValues {
   readonly #source: () => DataSource;
   readonly #flights: Flights = new Map();
-  /** Loads that run without the cluster, because it is unreachable. */
+  /** Loads that run without the cluster, because it is unreachable or full. */
   readonly #fallbacks: Flights = new Map();
   #ticks = 0;
   readonly #tick = (): number => ++this.#ticks;
@@ -140,7 +141,7 @@ export class ComputedValues {
     return seen;
   }
 
-  /** The flight under way for `place`, or a new one that `call` owns. `seen` is null when the cluster is unreachable. */
+  /** The flight under way for `place`, or a new one that `call` owns. `seen` is null when the cluster is unreachable or full. */
   #flightFor<Value>(
     call: ComputedCall<Value>,
     place: Place<Value>,
@@ -160,8 +161,9 @@ export class ComputedValues {
   }
 }
 
-/** Whether `call` goes on without the cluster after `error`. Reports the error if so. */
+/** Whether `call` goes on without the cluster after `error`. Reports the error if it is an outage. */
 function fallsBack<Value>({ terms }: ComputedCall<Value>, error: unknown): boolean {
+  if (terms.loadIfFull && isOutOfSpace(error)) return true;
   if (terms.unreachableAfterMs === undefined || !isOutage(error)) return false;
   terms.onUnreachable?.(error);
   return true;

@@ -16,6 +16,8 @@ export interface LoadOptions {
   readonly signal?: AbortSignalLike;
   /** Stops this caller's wait after this many milliseconds. Default: no limit. */
   readonly timeoutMs?: number;
+  /** Returns the loader's result without storing it, if memory or disk is full. Default false: the call rejects. */
+  readonly loadIfFull?: boolean;
 }
 
 /** {@link LoadOptions} with their defaults. */
@@ -24,6 +26,7 @@ export interface LoadTerms {
   readonly loadTimeoutMs: number;
   readonly signal: AbortSignalLike | undefined;
   readonly timeoutMs: number | undefined;
+  readonly loadIfFull: boolean;
 }
 
 export const LOAD_OPTIONS: Readonly<Record<keyof LoadOptions, true>> = Object.freeze({
@@ -31,14 +34,16 @@ export const LOAD_OPTIONS: Readonly<Record<keyof LoadOptions, true>> = Object.fr
   loadTimeoutMs: true,
   signal: true,
   timeoutMs: true,
+  loadIfFull: true,
 });
 const LOAD_TIMEOUT_MS = 30_000;
 /** A timer cannot wait longer. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
-/** Throws `RangeError` for an invalid duration. */
+/** Throws `RangeError` for an invalid duration, and `TypeError` for an invalid flag. */
 export function loadTermsOf(options: LoadOptions): LoadTerms {
-  const { nullTtlMs = 0, loadTimeoutMs = LOAD_TIMEOUT_MS, signal, timeoutMs } = options;
+  const { nullTtlMs = 0, loadTimeoutMs = LOAD_TIMEOUT_MS, signal, timeoutMs, loadIfFull = false } = options;
+  if (typeof loadIfFull !== "boolean") throw new TypeError("loadIfFull must be true or false");
   if (!(nullTtlMs >= 0)) throw new RangeError(`nullTtlMs must be >= 0, got ${nullTtlMs}`);
   if (!(loadTimeoutMs > 0)) throw new RangeError(`loadTimeoutMs must be > 0, got ${loadTimeoutMs}`);
   if (timeoutMs !== undefined && !(timeoutMs > 0))
@@ -48,6 +53,7 @@ export function loadTermsOf(options: LoadOptions): LoadTerms {
     loadTimeoutMs: Math.min(loadTimeoutMs, TIMER_MS_MAX),
     signal,
     timeoutMs: timeoutMs && Math.min(timeoutMs, TIMER_MS_MAX),
+    loadIfFull,
   };
 }
 

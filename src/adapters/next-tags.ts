@@ -8,6 +8,7 @@
  */
 import { createHash, randomInt } from "node:crypto";
 import type { SortedSet } from "../api/collections/sorted-set.ts";
+import { isOutOfSpace } from "../base/errors.ts";
 import type { CremaCache } from "../crema-cache.ts";
 
 /** `stale`: an entry may be served while a new one is rendered. `expired`: it may not be served. */
@@ -55,11 +56,13 @@ function slotOf(name: string): string {
 }
 
 export class NextTags {
+  readonly #cache: CremaCache;
   readonly #records: SortedSet<string>;
   /** The epoch that this process saw last. */
   #epoch: number | null = null;
 
   constructor(cache: CremaCache, prefix: string) {
+    this.#cache = cache;
     this.#records = cache.sortedSet(`${prefix}:tags`);
   }
 
@@ -95,6 +98,16 @@ export class NextTags {
 
   async revalidate(tags: readonly string[], durations: Durations | undefined): Promise<void> {
     if (tags.length === 0) return;
+    try {
+      await this.#record(tags, durations);
+    } catch (error) {
+      if (!isOutOfSpace(error)) throw error;
+      // Ending the epoch needs no memory, and expires every entry of the site.
+      await this.#cache.delete(this.#records.key);
+    }
+  }
+
+  async #record(tags: readonly string[], durations: Durations | undefined): Promise<void> {
     const members = [...new Set(tags)].map(membersOf);
     const nowMs = Date.now();
     const [{ scores }] = await Promise.all([

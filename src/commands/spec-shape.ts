@@ -44,6 +44,7 @@ export function withOneShape<Spec extends object>(spec: Spec): Spec {
     makes: undefined,
     optionsSince: undefined,
     copies: undefined,
+    moves: undefined,
     asQuery: undefined,
     waits: undefined,
     effort: undefined,

@@ -25,6 +25,7 @@ import type { EvictOp } from "../shard/ops/evict.ts";
 import type { LockNewsQuery, WaitNewsQuery } from "../shard/queries/long-polls.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
+import { markedShortOfMemory } from "../shard/scripts/short-of-memory.ts";
 import type { LocalStringSink } from "../shard/shard-api.ts";
 import type { SplitOp } from "../shard/split/split-ops.ts";
 import { isRefusedWhenRetired } from "../shard/split/split-routing.ts";
@@ -138,7 +139,7 @@ export class ShardService {
     if (this.#awaitsEra(group)) this.#beginTokenEra(group);
     const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
     const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
-    if (admitted == null) sink.dropped("capacity");
+    if (admitted == null) this.#proposeWithoutRoom(shard, command, sink);
     else if (machine instanceof ShardMachine && mayTakeLong(command)) {
       const decoded = commandIn(command);
       if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
@@ -146,6 +147,19 @@ export class ShardService {
       const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
       group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
     } else group.submit(command, admitted);
+  }
+
+  /** Refuses a command that does not fit, unless it has scripts, which may turn out to remove data. */
+  #proposeWithoutRoom(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
+    const sent = decodeSessionOp(new ByteReader(command));
+    const marked = markedShortOfMemory(sent.command);
+    if (marked === null) {
+      sink.dropped("capacity");
+      return;
+    }
+    const writer = new ByteWriter(command.length);
+    encodeSessionOp(writer, { ...sent, command: marked });
+    this.propose(shard, writer.view(), sink);
   }
 
   /** As {@link propose} for each of `commands`. */

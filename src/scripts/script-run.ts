@@ -34,6 +34,7 @@ import {
   isRedisCommand,
   type ScriptCommand,
 } from "./script-commands.ts";
+import { ScriptRation } from "./script-ration.ts";
 import type { ScriptRights } from "./script-rights.ts";
 import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
 
@@ -91,6 +92,8 @@ export class ScriptRun {
   readonly #limits: RunLimits;
   readonly #shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
+  /** null if memory is not short, or if every command that needs memory is refused. */
+  readonly #ration: ScriptRation | null;
 
   constructor(
     command: ScriptOrder,
@@ -107,6 +110,10 @@ export class ScriptRun {
     this.#shardApi = shardApi;
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
+    // A cross-shard script runs on copies, whose size says nothing about the shards.
+    const isRationed =
+      !limits.mayGrow && command.execute === undefined && shardApi.allows(SINCE.removalsAtLimit);
+    this.#ration = isRationed ? new ScriptRation(shardApi.shard) : null;
   }
 
   /** Carries out a command, and answers a value or an error. `ignoresReply`: the script cannot see the value. */
@@ -172,6 +179,7 @@ export class ScriptRun {
     const named = database === 0 ? args : argumentsIn(database, spec, args);
     const refusal = this.#refusalOf(command, args, named);
     if (refusal !== null) return new ScriptFailure(refusal);
+    this.#ration?.limit(command);
     interpreter.spend(COMMAND_STEPS);
     for (const arg of args) interpreter.allocate(arg.length);
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
@@ -183,6 +191,8 @@ export class ScriptRun {
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
+    if (this.#ration !== null && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
+      return new ScriptFailure(SHORT_OF_MEMORY);
     if (call.errorText !== null)
       return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
     this.#hasWritten ||= writes;
@@ -337,7 +347,7 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     // Redis refuses a command for lack of memory only before the first write.
-    if (!this.#limits.mayGrow && command.needsMemory)
+    if (!this.#limits.mayGrow && command.needsMemory && this.#ration === null)
       return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
     if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
     if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {

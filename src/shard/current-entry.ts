@@ -15,6 +15,8 @@ export interface EntryLimits {
   readonly keysMax: number;
   /** Memory that the unacknowledged replies of one session may take before its next command is refused. */
   readonly replyBytesMax: number;
+  /** How much of the reserve above the limits is in use; absent if none is. Needs `SINCE.removalsAtLimit`. @see metering/reserve.ts */
+  readonly excess?: { readonly bytes: number; readonly entries: number } | undefined;
 }
 
 /** The rules by which all replicas apply one entry. */

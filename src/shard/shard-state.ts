@@ -387,6 +387,12 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
     this.#remove(key, entry, "evict");
   }
 
+  /** Treats every tag without a mark as invalidated now, if `key` is a tag mark that is being deleted. This takes no memory. */
+  forgetMark(key: string): void {
+    if (key.startsWith(TAG_MARK_PREFIX))
+      this.marksCompleteSinceMs = Math.max(this.marksCompleteSinceMs, this.machineTimeMs);
+  }
+
   /**
    * Ends the load guard of `key`, which cancels a load in flight or forgets a remembered miss. Every write does this by itself; a command calls
    * it when it deletes an absent key.

@@ -77,22 +77,31 @@ function readCommands(reader: ByteReader, count: number, entry: Uint8Array | nul
   }));
 }
 
+/** Set in the version byte if the rules end with an excess, which only a full node has. */
+const HAS_EXCESS = 0x80;
+
 /** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
 export function encodeRules(
   writer: ByteWriter,
-  { version, scriptSteps, limitScale, bytesMax, keysMax, replyBytesMax }: EntryRules,
+  { version, scriptSteps, limitScale, bytesMax, keysMax, replyBytesMax, excess }: EntryRules,
 ): void {
-  writer.u8(version);
+  const hasExcess = excess !== undefined && version >= SINCE.removalsAtLimit;
+  writer.u8(hasExcess ? version | HAS_EXCESS : version);
   // 0 stands for no limit.
   for (const limit of [bytesMax, keysMax, replyBytesMax])
     writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
   if (version >= SINCE.largerScripts) writer.varint(scriptSteps);
   if (version >= SINCE.scaledLimits) writer.u8(limitScale);
+  if (!hasExcess) return;
+  writer.varint(excess.bytes);
+  writer.varint(excess.entries);
 }
 
 function decodeRules(reader: ByteReader): EntryRules {
-  const version = reader.u8();
-  if (version < SINCE.meteredEntries || version > CLUSTER_VERSION_MAX)
+  const first = reader.u8();
+  const version = first & ~HAS_EXCESS;
+  const hasExcess = first !== version;
+  if (version < (hasExcess ? SINCE.removalsAtLimit : SINCE.meteredEntries) || version > CLUSTER_VERSION_MAX)
     reader.fail(`entry of cluster version ${version}`);
   const readLimit = (): number => {
     const encoded = reader.varint();
@@ -105,6 +114,7 @@ function decodeRules(reader: ByteReader): EntryRules {
     replyBytesMax: readLimit(),
     scriptSteps: version >= SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
     limitScale: version >= SINCE.scaledLimits ? readLimitScale(reader) : 1,
+    excess: hasExcess ? { bytes: reader.varint(), entries: reader.varint() } : undefined,
   };
 }
 

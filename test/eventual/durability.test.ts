@@ -316,6 +316,26 @@ describe("a client", () => {
   });
 });
 
+test("values, counters and members of sets are deleted at the memory limit", async () => {
+  await start(1);
+  const { eventual, version, clock, options } = member(0).node;
+  let hasMemory = true;
+  const capacity = { hasMemoryFor: () => hasMemory };
+  const keyspace = new EventualKeyspace(
+    "ks",
+    new LocalKeyspaces(() => ({ eventual, version, clock, options, capacity })),
+  );
+  await cluster.settle(
+    Promise.all([keyspace.put("key", "v"), keyspace.counter("c").add(1), keyspace.set("s").add("m")]),
+  );
+  hasMemory = false;
+  expect(await failure(keyspace.put("more", "v"))).toMatchObject({ code: "CREMA_CAPACITY" });
+  expect(await cluster.settle(keyspace.delete("key"))).toBe(true);
+  expect(await cluster.settle(keyspace.set("s").delete("m"))).toBe(1);
+  await cluster.settle(keyspace.counter("c").delete());
+  expect(await cluster.settle(keyspace.counter("c").value())).toBe(0);
+});
+
 test("a batch that exceeds the memory limit halfway fails as ambiguous, and a single write does not", async () => {
   await start(1);
   const { eventual, version, clock, options } = member(0).node;

@@ -121,9 +121,12 @@ test.each(["'setbit', 'bits', 2^30, 1", "'bitfield', 'bits', 'set', 'u8', 2^30, 
   },
 );
 
-test("a script on a full shard does not remove what it then cannot store", () => {
+test.for([
+  ["at cluster version 5", unlimitedRules(5)],
+  ["without reserve", { ...NEWEST_RULES, excess: { bytes: 2 ** 30, entries: 0 } }],
+])("a script on a full shard %s does not remove what it then cannot store", ([, rules]) => {
   const move = script("redis.call('rpush', 'other', redis.call('lpop', 'list'))");
-  expect(replyWithoutTrace(move, { ...NEWEST_RULES, bytesMax: 1 }).text).toMatch(/^OOM/);
+  expect(replyWithoutTrace(move, { ...rules, bytesMax: 1 }).text).toMatch(/^OOM/);
 });
 
 test.each([

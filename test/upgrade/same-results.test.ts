@@ -35,10 +35,12 @@ async function oldMachine(folder: string, release: string) {
 }
 
 /** Sends `requests` to this release, whose entries `release` applies too. The digest includes the last reply. */
-async function compare(context, release, requests: Iterable<readonly string[]>): Promise<void> {
+async function compare(context, release, requests: Iterable<readonly string[]>, limits?): Promise<void> {
   const old = await oldMachine(oldRelease(context, release), release);
   const rules = release === "0.2.0" ? UNVERSIONED_RULES : unlimitedRules(VERSION_OF[release]);
-  const pair = new ReplicaPair(rules, (index, data) => old.apply(logIndex(index), data));
+  const pair = new ReplicaPair(limits === undefined ? rules : { ...rules, ...limits }, (index, data) =>
+    old.apply(logIndex(index), data),
+  );
   const server = await openRespDoor({ shards: 1, createShard: () => pair });
   server.door.clusterVersion = rules.version;
   try {
@@ -129,6 +131,20 @@ it("strings that change in place have the results and prices of 0.4.0 in entries
   // Only at the former price does it run out of steps.
   const loop = "for i = 1, 30000 do redis.call('setbit', 'bits', i, 1) end";
   await compare(context, "0.4.0", [...commands, ["EVAL", loop, "0"]]);
+});
+
+it("scripts on a full shard are refused as on 0.5.0 in entries of its version", async (context) => {
+  const scripts = [
+    "return redis.call('set', 'lock', 'token', 'px', 90000)",
+    "redis.call('del', 'lock') return redis.call('hset', 'done', 'job', 1)",
+    "return redis.pcall('rpoplpush', 'wait', 'active')",
+  ];
+  const requests = [
+    ["SET", "lock", "token", "PX", "90000"],
+    ["RPUSH", "wait", "job"],
+    ...scripts.map((source) => ["EVAL", source, "0"]),
+  ];
+  await compare(context, "0.5.0", requests, { bytesMax: 0, excess: { bytes: 1, entries: 0 } });
 });
 
 it("scripts learn as little of their server as on 0.3.0 in entries of its version", async (context) => {

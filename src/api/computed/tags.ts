@@ -13,7 +13,7 @@ import {
   TAG_RECORD_PREFIX,
   tagScoreOf,
 } from "../../base/computed-keys.ts";
-import { CremaError } from "../../base/errors.ts";
+import { CremaError, isOutOfSpace } from "../../base/errors.ts";
 import { afterWrites } from "../../base/partial-writes.ts";
 import { type CallOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
 import { tagIndexOf } from "../../placement/tag-indexes.ts";
@@ -110,10 +110,7 @@ export async function invalidateTag(
   options: CallOptions = NO_OPTIONS,
 ): Promise<number> {
   const { cache, router } = source;
-  await cache.transaction(
-    [{ type: "put", key: TAG_MARK_PREFIX + tag, value: "", ttlMs: TAG_MARK_MS }],
-    options,
-  );
+  await markInvalidation(source, tag, options);
   const record = binaryFromText(TAG_RECORD_PREFIX + tag);
   let removed = 0;
   let cursor = "0";
@@ -137,6 +134,24 @@ export async function invalidateTag(
     throw afterWrites(error);
   }
   return removed;
+}
+
+/** Records the time of an invalidation, for loads in flight that add `tag` later. */
+async function markInvalidation(
+  { cache, router }: DataSource,
+  tag: string,
+  options: CallOptions,
+): Promise<void> {
+  const key = TAG_MARK_PREFIX + tag;
+  try {
+    await cache.transaction([{ type: "put", key, value: "", ttlMs: TAG_MARK_MS }], options);
+  } catch (error) {
+    // A shard with all the keys that it can hold reports that it is busy.
+    const isFull = isOutOfSpace(error) || (error instanceof CremaError && error.code === "CREMA_BUSY");
+    if (!isFull || !router.allows(SINCE.removalsAtLimit)) throw error;
+    // A deletion always fits, and makes the shard report a new invalidation for every tag without a mark.
+    await cache.transaction([{ type: "delete", key }], options);
+  }
 }
 
 /** Changes the tag index on the shard of `key`. */

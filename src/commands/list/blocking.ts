@@ -106,6 +106,7 @@ function moving(
     arity,
     flags: ["write", "denyoom", "blocking"],
     keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
+    moves: true,
     group: "list",
     categories: ["list", "blocking"],
     syntax,

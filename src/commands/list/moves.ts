@@ -21,6 +21,7 @@ export const LMOVE = defineCommand({
   arity: 5,
   flags: ["write", "denyoom"],
   keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
+  moves: true,
   group: "list",
   syntax: "source:key destination:key (LEFT|RIGHT) (LEFT|RIGHT)",
   summary:
@@ -38,6 +39,7 @@ export const RPOPLPUSH = defineCommand({
   arity: 3,
   flags: ["write", "denyoom"],
   keys: { first: 1, last: 2, flags: ["RW access delete", "RW insert"] },
+  moves: true,
   group: "list",
   syntax: "source:key destination:key",
   summary:

@@ -15,6 +15,8 @@ import type { AttemptSink } from "../../contracts/attempt.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { EntryLimits } from "../../shard/current-entry.ts";
 import { type Growth, NO_GROWTH } from "../../shard/growth.ts";
+import type { LogOp } from "../../shard/log-op.ts";
+import { withReserve } from "../../shard/metering/reserve.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { ByteReader } from "../../wire/byte-reader.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
@@ -43,6 +45,8 @@ export class GrowthGate {
   readonly #nowMs: () => number;
   /** Shards that other nodes asked not to let grow, and until when. */
   readonly #holds = new Map<ShardId, Map<NodeId, number>>();
+  /** The size of each of these shards at its first and its latest entry during the hold. */
+  readonly #sizesOnHold = new Map<ShardId, { readonly first: Holding; readonly now: Holding }>();
   /** By shard and node, the size beyond which writes wait, and until when. @see growth-pace.ts */
   readonly #paces = new Map<ShardId, Map<NodeId, { readonly allowed: Holding; readonly untilMs: number }>>();
   /** By shard and session, the sequence number of a write that was delayed since the last sweep. */
@@ -83,7 +87,9 @@ export class GrowthGate {
   release(shard: ShardId, node: NodeId): void {
     const holders = this.#holds.get(shard);
     holders?.delete(node);
-    if (holders?.size === 0) this.#holds.delete(shard);
+    if (holders?.size !== 0) return;
+    this.#holds.delete(shard);
+    this.#sizesOnHold.delete(shard);
   }
 
   /** For `forMs`, writes wait while `shard` holds more than `node` has `allowed`. */
@@ -144,10 +150,11 @@ export class GrowthGate {
   admit(shard: ShardId, machine: ShardMachine, command: Uint8Array, sink: AttemptSink): AttemptSink | null {
     if (this.admitsAll(shard)) return sink;
     const onHold = this.#isOnHold(shard);
-    const growth = machine.cache.growthOf(decodeSessionOp(new ByteReader(command)).command);
+    const op = decodeSessionOp(new ByteReader(command)).command;
+    const growth = machine.cache.growthOf(op);
     if (growth.bytes <= 0 && growth.entries <= 0) return sink;
     const hasRoom = this.#hasRoom(growth);
-    if (onHold || !hasRoom) {
+    if ((onHold || !hasRoom) && !this.#movesWithinReserve(shard, machine.cache, op, growth)) {
       this.counters.refusals++;
       if (!hasRoom) this.onFull();
       return null;
@@ -175,14 +182,16 @@ export class GrowthGate {
     const sharers = Math.max(1, Math.min(SHARERS_MAX, this.#held.replicaCount));
     const share = Math.max(SHARE_BYTES_MIN, this.#processMemory.freeBytes / sharers);
     const replyBytesMax = Math.max(SHARE_BYTES_MIN, share / 2);
+    const excess = this.#excess(shard, size);
     if (this.#isOnHold(shard))
-      return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax };
+      return { bytesMax: size.accountedBytes, keysMax: size.entryCount, replyBytesMax, excess };
     const foreseen = (this.#expected.get(shard) ?? 0) + pendingBytes * ACCOUNTED_PER_PENDING_BYTE;
     const bytes = Math.min(ceiling.bytes - this.#held.bytes, this.#memory.freeBytes, share + foreseen);
     return {
       bytesMax: size.accountedBytes + Math.max(0, bytes),
       keysMax: size.entryCount + Math.max(0, ceiling.entries - this.#held.entries),
       replyBytesMax,
+      excess,
     };
   }
 
@@ -202,6 +211,35 @@ export class GrowthGate {
       this.release(shard, node);
     }
     return false;
+  }
+
+  /**
+   * How far this node is above its ceiling; undefined if it is not. The excess of another node that is full is unknown, so the growth of the
+   * shards that are on hold stands for it.
+   */
+  #excess(shard: ShardId, { accountedBytes, entryCount }: ShardSize): Holding | undefined {
+    const { ceiling } = this.limits;
+    let bytes = Math.max(0, this.#held.bytes - ceiling.bytes, -this.#memory.freeBytes);
+    let entries = Math.max(0, this.#held.entries - ceiling.entries);
+    if (this.#isOnHold(shard)) {
+      const now = { bytes: accountedBytes, entries: entryCount };
+      this.#sizesOnHold.set(shard, { first: this.#sizesOnHold.get(shard)?.first ?? now, now });
+      const sizes = [...this.#sizesOnHold].filter(([each]) => this.#isOnHold(each));
+      const grown = (unit: keyof Holding): number =>
+        sizes.reduce((sum, [, size]) => sum + size.now[unit] - size.first[unit], 0);
+      bytes = Math.max(bytes, grown("bytes"));
+      entries = Math.max(entries, grown("entries"));
+    }
+    return bytes > 0 || entries > 0 ? { bytes: Math.ceil(bytes), entries } : undefined;
+  }
+
+  #movesWithinReserve(shard: ShardId, cache: CacheMachine, op: LogOp, growth: Growth): boolean {
+    if (!("args" in op) || cache.commands.find(op.args[0] ?? "")?.moves !== true) return false;
+    const { bytesMax, keysMax } = withReserve(this.limitsOf(shard, cache, 0));
+    return (
+      cache.accountedBytes + this.#pendingBytes + growth.bytes <= bytesMax &&
+      cache.entryCount + this.#pendingEntries + growth.entries <= keysMax
+    );
   }
 
   #hasRoom(growth: Growth): boolean {

@@ -102,6 +102,8 @@ export interface ShardExecution {
   readonly optionsSince?: (args: readonly string[]) => number | undefined;
   /** It may add as much as all values of its keys take. */
   readonly copies?: boolean;
+  /** The command takes what it adds from another key, so a full node lets it use the reserve. @see metering/reserve.ts */
+  readonly moves?: boolean;
   /** Of a call that writes: the one that reads the same, if it changes nothing with such arguments. */
   readonly asQuery?: (args: readonly string[]) => readonly string[] | null;
   readonly waits?: Waiting;

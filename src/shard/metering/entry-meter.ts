@@ -14,6 +14,7 @@ import { legacyBudgetOf } from "../legacy/budgets.ts";
 import type { CacheOptions } from "../options.ts";
 import { type ErrorReply, refusal } from "../reply.ts";
 import { BUDGET, type Budget, budgetWith } from "./budget.ts";
+import type { SizeLimits } from "./reserve.ts";
 
 /** The size of the shard, which is the same on all replicas. */
 export interface MeteredShard {
@@ -213,6 +214,12 @@ export class EntryMeter {
     if (this.entry.allows(SINCE.meteredEntries))
       this.reserve(SCRIPT_GROWTH_BYTES_MIN + 2 * argumentBytes, SCRIPT_GROWTH_KEYS_MIN + keys);
     else this.#bytesMax = this.#shard.accountedBytes + this.memoryBytesMax;
+  }
+
+  /** Replaces the growth limits of the running script. */
+  limitScript({ bytesMax, keysMax }: SizeLimits): void {
+    this.#bytesMax = bytesMax;
+    this.#keysMax = keysMax;
   }
 
   /** The script calls a Redis command and has paid `steps` for it. Only work beyond them is charged again. */

@@ -36,6 +36,7 @@ export const deleteOp: LogOpSpec<DeleteOp> = {
     let removed = 0;
     for (const key of keys) {
       shard.dropGuard(key);
+      shard.forgetMark(key);
       const entry = shard.live(key);
       if (entry === undefined) continue;
       shard.remove(key, entry);

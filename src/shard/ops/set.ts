@@ -1,5 +1,6 @@
 import type { ArgumentBytes, SpanWriter } from "../../base/argument-bytes.ts";
 import { unreachable } from "../../base/assert.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
@@ -11,6 +12,7 @@ import { growthOfValue } from "../growth.ts";
 import { leasedName } from "../locks/key-leases.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
 import { storeCarried } from "../store-value.ts";
 import { wholeString } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
@@ -73,7 +75,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   },
   growth(shard, { key, value, ttlMs }) {
     const { bytes, entries } = growthOfValue(shard, key, value.length);
-    return { bytes: bytes + (ttlMs > 0 ? shard.costs.expiryBytes : 0), entries };
+    return { bytes: bytes + (ttlMs > 0 && !renewsExpiry(shard, key) ? shard.costs.expiryBytes : 0), entries };
   },
   isPredictable: ({ condition }) => condition !== "if-version",
   notifies: [...events("string", "set"), ...events("generic", "expire")],
@@ -135,4 +137,10 @@ function conditionHolds(op: SetOp, entry: Entry | undefined): boolean {
     default:
       return unreachable(op.condition);
   }
+}
+
+/** Whether `key` has an expiry, so that another one takes no memory. Scripts are refused by this estimate, so it depends on the entry's version. */
+function renewsExpiry({ entry, keyspace }: ShardState, key: string): boolean {
+  if (entry.isApplying && !entry.allows(SINCE.removalsAtLimit)) return false;
+  return keyspace.get(key)?.hasExpiry === true;
 }

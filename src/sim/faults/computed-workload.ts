@@ -1,10 +1,12 @@
 /**
  * Programs cache the rows of a database with `getOrSet`, change rows, and then invalidate them by key, by tag or with their namespace. Checks that
- * no call returns a row older than an invalidation that was acknowledged before the call began, and that tag records end with their values.
+ * no call returns a row older than an invalidation that was acknowledged before the call began, that a full node refuses no invalidation,
+ * and that tag records end with their values.
  */
 
 import { sleep } from "../../api/data-source.ts";
 import type { Namespace } from "../../api/namespace.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Random } from "../../base/random.ts";
 import type { Program } from "../program.ts";
@@ -149,9 +151,17 @@ export class ComputedWorkload implements CheckedWorkload {
     };
   }
 
-  #invalidate({ cache }: Program, tag: string): Promise<void> {
+  #invalidate({ cache, source, name }: Program, tag: string): Promise<void> {
     const tagged = this.#rows.filter((row) => row.tag === tag || row.lateTag === tag);
-    return change(tagged, () => cache.invalidateTag(tag));
+    const mustFit = source.router.allows(SINCE.removalsAtLimit);
+    return change(tagged, () => {
+      const invalidation = cache.invalidateTag(tag);
+      invalidation.catch((error: unknown) => {
+        if (mustFit && error instanceof CremaError && error.code === "CREMA_CAPACITY")
+          this.#violation ??= `invalidateTag on ${name} was refused for lack of memory`;
+      });
+      return invalidation;
+    });
   }
 
   async #read(program: Program, row: Row): Promise<void> {

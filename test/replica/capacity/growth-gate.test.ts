@@ -128,6 +128,26 @@ describe("the limits of an entry", () => {
     expect(world.gate.limitsOf(SHARD, size, 0)).toMatchObject({ bytesMax: 1_000, keysMax: 10 });
   });
 
+  it("say how much of the reserve is in use, on this node or since the hold of another", () => {
+    const world = new World({ maxMemoryBytes: 10 * MIB, maxEntries: 100, evictionPolicy: "none" });
+    const excessAt = (shard, accountedBytes, entryCount) =>
+      world.gate.limitsOf(shard, { accountedBytes, entryCount }, 0).excess;
+    Object.assign(world.held, { bytes: 10 * MIB + 300, entries: 120 });
+    expect(excessAt(SHARD, 100, 1)).toEqual({ bytes: 300, entries: 20 });
+
+    Object.assign(world.held, { bytes: MIB, entries: 30 });
+    const other = shardId(3);
+    for (const shard of [SHARD, other]) {
+      world.gate.hold(shard, NODE, 2_000);
+      expect(excessAt(shard, 100, 1)).toBeUndefined();
+    }
+    expect(excessAt(SHARD, 300, 2)).toEqual({ bytes: 200, entries: 1 });
+    world.gate.hold(other, NODE, 2_000);
+    expect(excessAt(other, 400, 3)).toEqual({ bytes: 500, entries: 3 });
+    world.gate.release(SHARD, NODE);
+    expect(excessAt(other, 400, 3)).toEqual({ bytes: 300, entries: 2 });
+  });
+
   it("divide the memory of the process among the shards, and add what is expected until it is decided", () => {
     const world = new World({}, 160 * MIB);
     world.held.replicaCount = 16;

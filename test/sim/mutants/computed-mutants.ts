@@ -55,6 +55,11 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     find: "Math.max(this.marksCompleteSinceMs, setAtMs)",
     replace: "Math.min(this.marksCompleteSinceMs, setAtMs)",
   }),
+  mutant("full-node-refuses-invalidation", "A tag cannot be invalidated while its mark does not fit.", {
+    file: "src/api/computed/tags.ts",
+    find: "!isFull || !router.allows(SINCE.removalsAtLimit)",
+    replace: "isFull",
+  }),
   mutant("sweep-ignores-guards", "The tag sweep removes a key that is being loaded from its records.", {
     file: "src/replica/tag-sweep.ts",
     find: "versions?.[2 * at] === 0 && versions[2 * at + 1] === 0",

@@ -16,6 +16,7 @@ const FILES = {
   "manual/guide.md": "",
   "test/imports.test.ts": 'import "../src/a.ts"; const key = "manual";',
   "test/reads.test.ts": 'import "node:fs"; readdirSync("manual");',
+  "test/scans.test.ts": 'import "node:fs"; readdirSync("test");',
   "test/starts.test.ts": 'import "./process.ts";',
   "test/process.ts": 'spawn("lib/crema-node.js");',
   "test/forks.test.ts": 'fork(new URL("./child.mjs", import.meta.url));',
@@ -51,14 +52,14 @@ beforeEach(() => {
 });
 
 test.for([
-  ["src/b.ts", "imports starts", 1],
-  ["src/c.ts", "forks starts", 0],
-  ["src/types.ts", "starts", 0],
-  ["src/sim/checker.ts", "starts", 1],
+  ["src/b.ts", "imports scans starts", 1],
+  ["src/c.ts", "forks scans starts", 0],
+  ["src/types.ts", "scans starts", 0],
+  ["src/sim/checker.ts", "scans starts", 1],
   ["manual/guide.md", "reads", 0],
   ["manual/new.md", "reads", 0],
-  ["test/forks.test.ts", "forks", 0],
-  ["vitest.config.ts", "forks imports reads starts", 0],
+  ["test/forks.test.ts", "forks scans", 0],
+  ["vitest.config.ts", "forks imports reads scans starts", 0],
   ["LICENSE", "", 0],
 ])("%s reaches the tests '%s' and %d planted bugs", ([file, names, mutants]) => {
   const checkout = new Checkout(root);

@@ -34,11 +34,14 @@ export class FileGraph {
   }
 
   /** Returns `changed` and all files that depend on one of them, directly or not. */
-  reachedBy(changed: Iterable<string>): ReadonlySet<string> {
+  reachedBy(changed: readonly string[]): ReadonlySet<string> {
     const reached = new Set(changed);
-    for (const file of reached)
+    for (const file of reached) {
+      // Other files read only the text of a test file, so its dependencies do not concern them.
+      if (file.endsWith(".test.ts") && !changed.includes(file)) continue;
       for (let path = file; path !== "."; path = posix.dirname(path))
         for (const dependent of this.#dependents.get(path) ?? []) reached.add(dependent);
+    }
     return reached;
   }
 }

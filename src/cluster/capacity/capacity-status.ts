@@ -8,7 +8,7 @@ import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";
 import { holdersIn } from "../holders.ts";
 import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
-import { placementPlan } from "../rebalancing/placement-plan.ts";
+import { isMakingRoom, placementPlan } from "../rebalancing/placement-plan.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
 import { MoveBudget } from "./move-budget.ts";
 
@@ -105,7 +105,8 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
 export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
   if (holdersIn(map).some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
     return [];
-  const { unmet, shards, overfilling, displaced } = placementPlan(map, usage);
+  const plan = placementPlan(map, usage);
+  const { unmet, shards, overfilling, displaced } = plan;
   // Such a plan covers only the repair.
   if (displaced.size > 0) return [];
   const budget = new MoveBudget(map, usage);
@@ -121,6 +122,8 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
       : []),
   ];
   if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
+  // The cluster is about to help itself.
+  if (goals.length > 0 && isMakingRoom(map, plan)) return [];
   return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
 }
 

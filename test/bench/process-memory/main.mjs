@@ -29,7 +29,8 @@ const grow = (node, command, argsOf) =>
 
 const SCENARIOS = {
   keys: async () => fill(await start()),
-  evict: async () => fill(await start("--max-memory", "256mb")),
+  evict: async () =>
+    fill(await start(...(nodeFlags.includes("--max-memory") ? [] : ["--max-memory", "256mb"]))),
   async flush() {
     const node = await start();
     await fill(node);

@@ -48,3 +48,5 @@ process.on("message", () => {
   });
   longest = { turnMs: 0, gcMs: 0 };
 });
+// Otherwise the listener would keep a node alive that has refused its arguments.
+process.channel.unref();

@@ -2,14 +2,29 @@
  * The log of one replica, held in memory from its base on. The base is the position of the state machine's
  * checkpoint: entries at or below it are gone, and only its index and term are known. This class orders
  * entries. Which of them are durable, committed or applied is tracked elsewhere. Entries are held by
- * reference and never copied.
+ * reference until they are archived, which copies their data into reused memory.
  */
 import { assert } from "../base/assert.ts";
+import { ByteQueue, CHUNK_BYTES } from "../base/byte-queue.ts";
 import { type LogIndex, logIndex, type Term } from "../base/ids.ts";
 import type { Entry } from "./entry.ts";
 
 /** Counted for each entry besides its data, so that a million empty entries are not free. */
 export const ENTRY_OVERHEAD_BYTES = 32;
+
+/** A larger entry stays in its own buffer, because copying it would lengthen the turn noticeably. */
+const ARCHIVED_BYTES_MAX = 2 * 1024 * 1024;
+
+/** A data entry whose data lies in the archive. */
+interface ArchivedEntry {
+  readonly kind: "archived";
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly position: number;
+  readonly length: number;
+}
+
+type HeldEntry = Entry | ArchivedEntry;
 
 /** The bytes of one entry, for every limit in bytes. */
 export function entryBytes(entry: Entry): number {
@@ -20,7 +35,10 @@ export function entryBytes(entry: Entry): number {
 export class RaftLog {
   #baseIndex: LogIndex;
   #baseTerm: Term;
-  #entries: Entry[] = [];
+  #entries: HeldEntry[] = [];
+  readonly #archive = new ByteQueue();
+  /** The number of leading entries that {@link archiveTo} has passed. */
+  #archivedCount = 0;
   /**
    * For each entry, the bytes of the log up to and including it, counted from the first base. Sums are
    * differences of these.
@@ -87,6 +105,7 @@ export class RaftLog {
     const kept = index - this.#baseIndex - 1;
     this.#entries.length = kept;
     this.#bytesUpTo.length = kept;
+    this.#archivedCount = Math.min(this.#archivedCount, kept);
   }
 
   /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
@@ -102,7 +121,32 @@ export class RaftLog {
       if ((this.#bytesUpTo[middle - 1] as number) <= limit) low = middle;
       else high = middle - 1;
     }
-    return this.#entries.slice(first, low);
+    const entries = this.#entries.slice(first, low);
+    return first < this.#archivedCount ? entries.map((entry) => this.#restored(entry)) : (entries as Entry[]);
+  }
+
+  /**
+   * Releases the buffers of the entries up to `index`, which are unlikely to be read again, and keeps a copy of their data. The entries
+   * wait until they fill a chunk, so a quiet log allocates none.
+   */
+  archiveTo(index: LogIndex): void {
+    const waitingBytes =
+      this.#bytesThrough(index) - this.#bytesThrough(this.#baseIndex + this.#archivedCount);
+    if (waitingBytes < CHUNK_BYTES) return;
+    for (; this.#archivedCount < index - this.#baseIndex; this.#archivedCount++) {
+      const entry = this.#entries[this.#archivedCount] as Entry;
+      if (entry.kind !== "data" || entry.data.length > ARCHIVED_BYTES_MAX) continue;
+      const { buffer, byteOffset, length } = entry.data;
+      const position = this.#archive.end;
+      this.#archive.push(new DataView(buffer), byteOffset, length);
+      this.#entries[this.#archivedCount] = {
+        kind: "archived",
+        index: entry.index,
+        term: entry.term,
+        position,
+        length,
+      };
+    }
   }
 
   /** Bytes of the entries above `after` up to and including `to`. */
@@ -119,7 +163,7 @@ export class RaftLog {
     let high = Math.max(0, Math.min(index, this.lastIndex) - this.#baseIndex);
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if ((this.#entries[middle - 1] as Entry).term <= term) low = middle;
+      if ((this.#entries[middle - 1] as HeldEntry).term <= term) low = middle;
       else high = middle - 1;
     }
     return logIndex(this.#baseIndex + low);
@@ -132,6 +176,9 @@ export class RaftLog {
     const dropped = index - this.#baseIndex;
     this.#bytesAtBase = this.#bytesThrough(index);
     this.#entries = this.#entries.slice(dropped);
+    this.#archivedCount = Math.max(0, this.#archivedCount - dropped);
+    const oldest = this.#entries.find((entry) => entry.kind === "archived");
+    this.#archive.dropBefore(oldest?.position ?? this.#archive.end);
     this.#bytesUpTo = this.#bytesUpTo.slice(dropped);
     this.#baseIndex = index;
     this.#baseTerm = term;
@@ -140,6 +187,8 @@ export class RaftLog {
   /** Replaces the log by an empty one after a snapshot at (`baseIndex`, `baseTerm`). */
   reset(baseIndex: LogIndex, baseTerm: Term): void {
     this.#entries = [];
+    this.#archivedCount = 0;
+    this.#archive.dropBefore(this.#archive.end);
     this.#bytesUpTo = [];
     this.#bytesAtBase = 0;
     this.#baseIndex = baseIndex;
@@ -150,8 +199,14 @@ export class RaftLog {
    * Reading an array before its beginning would make V8 stop optimizing this line for good
    * (docs/internals/profiling.md).
    */
-  #at(position: number): Entry | undefined {
+  #at(position: number): HeldEntry | undefined {
     return position < 0 ? undefined : this.#entries[position];
+  }
+
+  #restored(entry: HeldEntry): Entry {
+    if (entry.kind !== "archived") return entry;
+    const { index, term, position, length } = entry;
+    return { kind: "data", index, term, data: this.#archive.read(position, length) };
   }
 
   #bytesThrough(index: number): number {

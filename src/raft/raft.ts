@@ -282,6 +282,7 @@ export class Raft {
   /** The state machine has applied everything up to `index`. */
   appliedTo(index: LogIndex): void {
     this.#state.appliedTo(index);
+    this.#state.log.archiveTo(index);
   }
 
   /** The link to `node` broke, so messages may be lost. */

@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../base/assert.ts";
+import { ByteQueue } from "../base/byte-queue.ts";
 import { readLatin1 } from "../base/latin1.ts";
 import type { StringValue } from "../store/value-table.ts";
 import type { Change } from "./change.ts";
@@ -16,17 +17,17 @@ const VALUE = 2;
 const EVENT = 3;
 /** Of key and value. With it, dropping a change does not touch its strings, which have long left the processor's cache. */
 const SIZE = 4;
-const FIELDS = 5;
-
-/** A change whose key is a log entry has offsets instead of strings: the start of the value, and the start of the key times this plus its length. */
-const KEY_LENGTHS = 128;
+/** The bytes that the change has in the queue. They begin with its key and end with its value, and those two fields hold lengths. */
+const QUEUED = 5;
+const FIELDS = 6;
 
 export class ChangeHistory {
   #capacity: number;
   #bytesMax: number;
   #scale = 1;
   /** The change of revision r is the (r % capacity)th. */
-  #ring: (StringValue | Uint8Array | number | null | undefined)[];
+  #ring: (StringValue | number | null | undefined)[];
+  readonly #queue = new ByteQueue();
   /** Revision of the last change ever recorded. */
   #last: number;
   /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
@@ -66,18 +67,20 @@ export class ChangeHistory {
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
   record(type: Change["type"], key: string, value: StringValue | null, event?: string): number {
-    return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length));
+    return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length), 0);
   }
 
-  /** Records a `put` whose key, shorter than 128 bytes, and value lie in `entry`. Its bytes must never change. */
+  /** Records a `put` whose key is followed by its value in `entry`. Both are copied, so that the history does not retain the entry. */
   recordPut(
-    entry: Uint8Array,
+    entry: DataView,
     keyStart: number,
     keyBytes: number,
     valueStart: number,
     valueBytes: number,
   ): void {
-    this.#add("put", entry, valueStart, keyStart * KEY_LENGTHS + keyBytes, keyBytes + valueBytes);
+    const queuedBytes = valueStart + valueBytes - keyStart;
+    this.#queue.push(entry, keyStart, queuedBytes);
+    this.#add("put", keyBytes, valueBytes, undefined, keyBytes + valueBytes, queuedBytes);
   }
 
   /** Replaces the change of the same revision, if that is still kept. */
@@ -85,27 +88,27 @@ export class ChangeHistory {
     if (revision <= this.#last - this.#count) return;
     const at = this.#placeOf(revision);
     this.#bytes -= this.#ring[at + SIZE] as number;
-    this.#ring.splice(at, FIELDS, type, key, value, event, 0);
+    this.#ring.splice(at, QUEUED, type, key, value, event, 0);
   }
 
   #add(
     type: Change["type"],
-    key: string | Uint8Array,
+    key: string | number,
     value: StringValue | number | null,
-    event: string | number | undefined,
+    event: string | undefined,
     size: number,
+    queuedBytes: number,
   ): number {
     const ring = this.#ring;
     const at = this.#placeOf(++this.#last);
-    if (this.#count === this.#capacity) {
-      this.#bytes -= ring[at + SIZE] as number;
-      this.#earlier = null;
-    } else this.#count++;
+    if (this.#count === this.#capacity) this.#release(at);
+    else this.#count++;
     ring[at + TYPE] = type;
     ring[at + KEY] = key;
     ring[at + VALUE] = value;
     ring[at + EVENT] = event;
     ring[at + SIZE] = size;
+    ring[at + QUEUED] = queuedBytes;
     this.#bytes += size;
     while (this.#bytes > this.#bytesMax) this.#forgetOldest();
     return this.#last;
@@ -121,24 +124,35 @@ export class ChangeHistory {
     const earlier = revision < start ? (this.#earlier?.since(revision) ?? "compacted") : [];
     if (earlier === "compacted") return earlier;
     const changes = [...earlier];
-    for (let at = Math.max(revision, start) + 1; at <= this.#last; at++) changes.push(this.#changeOf(at));
+    const first = Math.max(revision, start) + 1;
+    let position = this.#queue.end;
+    for (let at = first; at <= this.#last; at++) position -= this.#queuedBytesOf(at);
+    for (let at = first; at <= this.#last; at++) {
+      changes.push(this.#changeOf(at, position));
+      position += this.#queuedBytesOf(at);
+    }
     return changes;
   }
 
-  #changeOf(revision: number): Change {
+  #queuedBytesOf(revision: number): number {
+    return this.#ring[this.#placeOf(revision) + QUEUED] as number;
+  }
+
+  /** `position` is where the bytes of the change begin in the queue, if it has any. */
+  #changeOf(revision: number, position: number): Change {
     const ring = this.#ring;
     const at = this.#placeOf(revision);
     const type = ring[at + TYPE];
     assert(type !== undefined, "a kept revision has its change", { revision });
-    const entry = ring[at + KEY];
-    if (entry instanceof Uint8Array) {
-      const keySpan = ring[at + EVENT] as number;
-      const keyBytes = keySpan % KEY_LENGTHS;
+    const keyBytes = ring[at + KEY];
+    if (typeof keyBytes === "number") {
+      const bytes = this.#queue.read(position, ring[at + QUEUED] as number);
+      const valueBytes = ring[at + VALUE] as number;
       return {
         revision,
         type: "put",
-        key: readLatin1(entry, Math.floor(keySpan / KEY_LENGTHS), keyBytes),
-        value: readLatin1(entry, ring[at + VALUE] as number, (ring[at + SIZE] as number) - keyBytes),
+        key: readLatin1(bytes, 0, keyBytes),
+        value: readLatin1(bytes, bytes.length - valueBytes, valueBytes),
         event: undefined,
       };
     }
@@ -153,9 +167,16 @@ export class ChangeHistory {
 
   #forgetOldest(): void {
     const at = this.#placeOf(this.#last - this.#count + 1);
-    this.#bytes -= this.#ring[at + SIZE] as number;
+    this.#release(at);
     for (let field = 0; field < FIELDS; field++) this.#ring[at + field] = undefined;
     this.#count--;
+  }
+
+  /** Releases the bytes of the oldest change, whose fields begin at `at`. */
+  #release(at: number): void {
+    this.#bytes -= this.#ring[at + SIZE] as number;
+    const queuedBytes = this.#ring[at + QUEUED] as number;
+    if (queuedBytes > 0) this.#queue.dropBefore(this.#queue.start + queuedBytes);
     this.#earlier = null;
   }
 

@@ -45,3 +45,25 @@ describe("change history", () => {
     expect(machine.changesSince(4)).toBe("compacted");
   });
 });
+
+it("a history copies the puts of log entries, and returns them among other changes", () => {
+  const history = new ChangeHistory(5, 20_000, 0);
+  const entry = new Uint8Array(7_000);
+  const changes = [];
+  for (let revision = 1; revision <= 40; revision++) {
+    const [key, value] = [`key${revision}`, String(revision % 10).repeat((revision * 997) % 6_000)];
+    if (revision % 3 === 0) history.record("put", key, value);
+    else {
+      entry.set(Buffer.from(`..${key}.${value}`));
+      history.recordPut(new DataView(entry.buffer), 2, key.length, key.length + 3, value.length);
+    }
+    changes.push({ revision, type: "put", key, value });
+    if (revision % 7 === 0) {
+      changes[revision - 1] = { revision, type: "delete", key: "other", value: null };
+      history.overwrite(changes[revision - 1]);
+    }
+    if (revision === 20) history.scaleTo(2);
+    const from = Math.max(0, revision - 3);
+    expect(history.since(from)).toEqual(changes.slice(from));
+  }
+});

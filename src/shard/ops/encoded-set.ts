@@ -172,8 +172,8 @@ export class EncodedSets {
     return true;
   }
 
-  #recordPut({ data, keyStart, keyBytes, valueStart, valueBytes }: EncodedSet): void {
-    this.#shard.history.recordPut(data, keyStart, keyBytes, valueStart, valueBytes);
+  #recordPut({ keyStart, keyBytes, valueStart, valueBytes }: EncodedSet): void {
+    this.#shard.history.recordPut(this.#view as DataView, keyStart, keyBytes, valueStart, valueBytes);
   }
 
   #prefetch(first: number, view: DataView): void {

@@ -1,0 +1,78 @@
+/**
+ * A first-in, first-out queue of bytes in chunks that all queues of the process reuse.
+ *
+ * V8 frees a buffer that has survived two minor collections only in a full one. A window of recent data, such as the tail of a log,
+ * would therefore leave tens of megabytes of garbage behind it if it kept the buffers in which the data arrived. This queue copies the
+ * data in and out, so those buffers die young, and no caller ever holds a view of a chunk.
+ */
+import { copyBytes } from "./argument-bytes.ts";
+import { assert } from "./assert.ts";
+
+export const CHUNK_BYTES = 16 * 1024;
+/** The spare chunks can take what one compaction of the longest log releases. */
+const SPARE_CHUNKS_MAX = (12 * 1024 * 1024) / CHUNK_BYTES;
+
+const spareChunks: DataView[] = [];
+
+/** A position counts the bytes that were pushed before it, so it stays valid until its byte is dropped. */
+export class ByteQueue {
+  readonly #chunks: DataView[] = [];
+  /** The position at which the first chunk begins. */
+  #base = 0;
+  #start = 0;
+  #end = 0;
+  /** The unused bytes of the last chunk. */
+  #freeBytes = 0;
+
+  /** The position of the oldest byte. */
+  get start(): number {
+    return this.#start;
+  }
+
+  /** The position after the newest byte. */
+  get end(): number {
+    return this.#end;
+  }
+
+  /** Appends a copy of `length` bytes at offset `at` of `source`. */
+  push(source: DataView, at: number, length: number): void {
+    const chunks = this.#chunks;
+    for (let done = 0; done < length; ) {
+      if (this.#freeBytes === 0) {
+        chunks.push(spareChunks.pop() ?? new DataView(new ArrayBuffer(CHUNK_BYTES)));
+        this.#freeBytes = CHUNK_BYTES;
+      }
+      const bytes = Math.min(length - done, this.#freeBytes);
+      const last = chunks[chunks.length - 1] as DataView;
+      copyBytes(source, at + done, last, CHUNK_BYTES - this.#freeBytes, bytes);
+      this.#freeBytes -= bytes;
+      done += bytes;
+    }
+    this.#end += length;
+  }
+
+  /** Returns a copy of `length` bytes at `position`, which belongs to the caller. */
+  read(position: number, length: number): Uint8Array {
+    assert(position >= this.#start && position + length <= this.#end, "a read lies within the queue");
+    const copy = new Uint8Array(length);
+    for (let done = 0; done < length; ) {
+      const offset = position + done - this.#base;
+      const at = offset % CHUNK_BYTES;
+      const bytes = Math.min(length - done, CHUNK_BYTES - at);
+      const { buffer } = this.#chunks[(offset - at) / CHUNK_BYTES] as DataView;
+      copy.set(new Uint8Array(buffer, at, bytes), done);
+      done += bytes;
+    }
+    return copy;
+  }
+
+  /** Drops the bytes before `position`. */
+  dropBefore(position: number): void {
+    assert(position >= this.#start && position <= this.#end, "a drop lies within the queue");
+    this.#start = position;
+    for (; position - this.#base >= CHUNK_BYTES; this.#base += CHUNK_BYTES) {
+      const chunk = this.#chunks.shift() as DataView;
+      if (spareChunks.length < SPARE_CHUNKS_MAX) spareChunks.push(chunk);
+    }
+  }
+}

@@ -5,7 +5,7 @@
  * replicas and never leave the store.
  */
 import { assert } from "../../base/assert.ts";
-import { ARENAS, SLOT_BYTES, type Slot } from "./arenas.ts";
+import { ARENAS, PART_BYTES_MIN, SLOT_BYTES, type Slot } from "./arenas.ts";
 
 export const SEGMENT_BYTES = SLOT_BYTES;
 export const NO_ADDRESS = 0;
@@ -110,7 +110,7 @@ export class SegmentPool {
     while (bytes < SEGMENT_BYTES && (bytes < 4 * recordBytes || SEGMENTS_MIN * bytes < logBytes)) bytes *= 2;
     const id = this.#freeIds.pop() ?? this.#byId.length;
     assert(id < IDS_MAX, "the segments of a keyspace have addresses", { id });
-    const segment = new Segment(id, bytes, bytes === SEGMENT_BYTES ? this.#takeSlot() : null);
+    const segment = new Segment(id, bytes, bytes >= PART_BYTES_MIN ? this.#takeSlot(bytes) : null);
     this.#allocatedBytes += bytes;
     this.#byId[id] = segment;
     return segment;
@@ -125,12 +125,12 @@ export class SegmentPool {
     else if (this.#slots?.delete(segment.slot) === true) ARENAS.giveBack(segment.slot);
   }
 
-  #takeSlot(): Slot {
+  #takeSlot(bytes: number): Slot {
     if (this.#slots === null) {
       this.#slots = new Set();
       ARENAS.giveBackAfter(this, this.#slots);
     }
-    const slot = ARENAS.take();
+    const slot = ARENAS.take(bytes);
     this.#slots.add(slot);
     return slot;
   }

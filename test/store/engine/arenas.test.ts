@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { Arenas } from "../../../src/store/engine/arenas.ts";
+import { Arenas, SLOT_BYTES } from "../../../src/store/engine/arenas.ts";
 
 const ARENA_BYTES = 32 * 2 ** 20;
 const taken = (arenas, count) => Array.from({ length: count }, () => arenas.take());
@@ -38,4 +38,15 @@ test("the slots of an owner that has become garbage are given back", async () =>
   const arenas = new Arenas();
   arenas.giveBackAfter({}, new Set(taken(arenas, 3)));
   await expect.poll(() => collect() ?? arenas.mappedBytes).toBe(0);
+});
+
+test("small segments share a slot, which is whole again when they are free", () => {
+  const arenas = new Arenas();
+  const kept = arenas.take();
+  const parts = Array.from({ length: 5 }, () => arenas.take(SLOT_BYTES / 4));
+  const quarters = parts.map(({ offset }) => offset / (SLOT_BYTES / 4));
+  expect([kept.offset, quarters, arenas.usedBytes]).toEqual([0, [7, 6, 5, 4, 11], 3 * SLOT_BYTES]);
+  for (const part of parts.slice(0, 4)) arenas.giveBack(part);
+  expect(arenas.take().offset).toBe(SLOT_BYTES);
+  expect(arenas.take(SLOT_BYTES / 4).offset).toBe(2.5 * SLOT_BYTES);
 });

@@ -21,6 +21,19 @@ const MERGED_KEYS_MAX = PAGE_SLOTS / 4;
 /** Keeps the reads of a prefetch from being optimized away. */
 const prefetched = new Int32Array(1);
 
+/**
+ * The slots of the page that was replaced last, which the next new page takes. Without this a growing index would leave as much garbage as
+ * it has pages, and V8 frees old buffers only in a full collection.
+ */
+let spareSlots: Int32Array | null = null;
+
+function emptySlots(slotCount: number): Int32Array {
+  if (spareSlots?.length !== 2 * slotCount) return new Int32Array(2 * slotCount);
+  const slots = spareSlots.fill(NO_ADDRESS);
+  spareSlots = null;
+  return slots;
+}
+
 class Page {
   /** Hash and address of each slot in turn. */
   readonly slots: Int32Array;
@@ -31,7 +44,7 @@ class Page {
   count = 0;
 
   constructor(slotCount: number, depth: number) {
-    this.slots = new Int32Array(2 * slotCount);
+    this.slots = emptySlots(slotCount);
     this.mask = 2 * slotCount - 2;
     this.depth = depth;
   }
@@ -240,5 +253,6 @@ export class HashIndex {
       const hash = slots[at] as number;
       if (slots[at + 1] !== NO_ADDRESS) this.#pageOf(hash).add(hash, slots[at + 1] as number);
     }
+    spareSlots = slots;
   }
 }

@@ -35,6 +35,8 @@ export class MemoryWatch {
   #steadyLooks = 0;
   /** The first collection finds the dropped keyspaces, and the second frees the arenas that they have left empty. */
   #isSecondDue = false;
+  /** The number of looks that have found memory tight. */
+  #tightLooks = 0;
 
   constructor(growth: Pick<HeapGrowth, "isTight">, collect: () => void = collectGarbage) {
     this.#growth = growth;
@@ -52,8 +54,17 @@ export class MemoryWatch {
     this.#growth.isTight =
       (gauges.capacity_used_ratio ?? 0) >= TIGHT_USED_RATIO_MIN &&
       accountedBytes <= Math.min(TIGHT_BYTES_MAX, keys * TIGHT_ENTRY_BYTES_MAX);
-    if (this.#isSecondDue) this.#collect();
+    if (this.#isSecondDue || this.#hasBecomeTight(gauges)) this.#collect();
     this.#isSecondDue = this.#collectIfDropped(gauges);
+  }
+
+  /**
+   * V8 sets the limit of its heap only in a full collection, so one is due when memory first becomes tight. It waits for the second look, by
+   * which {@link HeapGrowth} has lowered the growth.
+   */
+  #hasBecomeTight(gauges: Gauges): boolean {
+    if (!this.#growth.isTight) return false;
+    return ++this.#tightLooks === 2 && (gauges.cache_heap_bytes ?? 0) <= HEAP_DATA_BYTES_MAX;
   }
 
   #collectIfDropped(gauges: Gauges): boolean {

@@ -45,3 +45,13 @@ test.each([
     expect(set).toEqual([percent]);
   },
 );
+
+test("one collection follows when memory first becomes tight, so that the lower growth applies", () => {
+  let collections = 0;
+  const watch = new MemoryWatch({ isTight: false }, () => collections++);
+  const counts = [0.5, 0.8, 0.9, 1, 0.7, 1, 1].map((ratio) => {
+    watch.look({ capacity_used_ratio: ratio, cache_accounted_bytes: 1_000, cache_replica_keys: 10 });
+    return collections;
+  });
+  expect(counts).toEqual([0, 0, 1, 1, 1, 1, 1]);
+});

@@ -14,6 +14,7 @@ import { READY_MESSAGE } from "./ready-line.ts";
 import { runReplica } from "./replica-daemon.ts";
 import type { DaemonSettings } from "./settings.ts";
 import { StopRequest } from "./stop-request.ts";
+import { limitYoungGeneration } from "./young-generation.ts";
 
 /** Most starts take no longer. */
 const SOON_MS = 2_000;
@@ -26,6 +27,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
 
   const growth = new HeapGrowth();
   growth.watch();
+  limitYoungGeneration(settings.node.maxMemoryBytes);
   const stop = new StopRequest(log);
   stop.watchSignals();
   stop.limitStop(settings.node);

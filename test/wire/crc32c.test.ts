@@ -14,6 +14,17 @@ describe("crc32c", () => {
     expect(crc32c(bytes)).toBe(expected);
   });
 
+  it.each([8_191, 8_192, 8_205, 65_536, 65_544, 67_000, 131_072, 200_003])(
+    "agrees with the definition for %i bytes, which are folded first",
+    (length) => {
+      const bytes = Uint8Array.from(
+        { length: length + 3 },
+        (_, at) => Math.imul(at * at + length, 0x9e37_79b1) >>> 24,
+      );
+      expect(crc32c(bytes, 3)).toBe(crcBitByBit(0x82f6_3b78, bytes.subarray(3)));
+    },
+  );
+
   it("agrees with the definition at every length and alignment", () => {
     const bytes = Uint8Array.from({ length: 80 }, (_, at) => (at * 197 + 31) & 0xff);
     for (let start = 0; start < 9; start++) {

@@ -341,7 +341,7 @@ export const NODE_OPTIONS = Object.freeze({
     group: "disk",
     meaning: "when to sync; always = before a write is acknowledged",
   }),
-  /** A shard is checkpointed when its log has grown by this many bytes, and by at least the size of its last checkpoint. */
+  /** A shard is checkpointed when its log has grown by this many bytes, and by at least the size of its last checkpoint; earlier if the disk use requires it. */
   checkpointLogBytes: bytes(16 * MIB, [64 * 1024, 2 ** 40], {
     flag: "checkpoint-log-bytes",
     group: "disk",

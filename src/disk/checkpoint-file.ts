@@ -9,11 +9,11 @@
  */
 
 import { closeSync, openSync, readSync } from "node:fs";
-import type { FileHandle } from "node:fs/promises";
+import { type FileHandle, open } from "node:fs/promises";
 import { freeBuffer } from "../base/free-buffer.ts";
 import { errorCode, isError } from "../base/system-error.ts";
 import { crc32c } from "../wire/crc32c.ts";
-import { lz4Compress, lz4Decompress } from "../wire/lz4.ts";
+import { lz4Compress, lz4Decompress, lz4Store } from "../wire/lz4.ts";
 
 export const CHECKPOINT_FORMAT = 1;
 const MAGIC = Buffer.from("CREMACKP", "latin1");
@@ -25,6 +25,10 @@ const END_MARK = 0xffff_ffff;
 const SLICE_BYTES_MAX = 64 * 1024 * 1024;
 /** So much is buffered before it is written. */
 const WRITE_BYTES_AIM = 1024 * 1024;
+/** After a large slice that did not shrink, this many are stored without an attempt to compress them. */
+const UNCOMPRESSED_SLICES = 15;
+const LARGE_SLICE_BYTES = 16 * 1024;
+const CHECKED_AT_ONCE_BYTES = 2 * 1024 * 1024;
 
 /** A file that cannot be believed. */
 export class CheckpointDamage extends Error {
@@ -37,6 +41,7 @@ export class CheckpointEncoder {
   #parts: Uint8Array[] = [];
   #partsBytes = 0;
   #blocks = 0;
+  #uncompressedLeft = 0;
   #checksums: number[] = [];
   /** Bytes of the file, once everything given so far is written. */
   bytes = 0;
@@ -50,7 +55,7 @@ export class CheckpointEncoder {
   }
 
   async write(slice: Uint8Array): Promise<void> {
-    const stored = lz4Compress(slice);
+    const stored = this.#packed(slice);
     const checksum = crc32c(stored);
     const header = Buffer.alloc(BLOCK_HEADER_BYTES);
     header.writeUInt32BE(stored.length, 0);
@@ -72,6 +77,17 @@ export class CheckpointEncoder {
     this.#add(end);
     await this.#flush();
     await this.#file.sync();
+  }
+
+  #packed(slice: Uint8Array): Uint8Array {
+    if (this.#uncompressedLeft > 0) {
+      this.#uncompressedLeft--;
+      return lz4Store(slice);
+    }
+    const stored = lz4Compress(slice);
+    if (slice.length >= LARGE_SLICE_BYTES && stored.length > 0.97 * slice.length)
+      this.#uncompressedLeft = UNCOMPRESSED_SLICES;
+    return stored;
   }
 
   #add(part: Uint8Array): void {
@@ -108,11 +124,37 @@ export function checkpointDamage(path: string): string | null {
     for (const block of readBlocks(path)) void block;
     return null;
   } catch (error) {
-    if (error instanceof CheckpointDamage) return error.message;
-    if (errorCode(error) === "ENOENT") return `${path} is missing`;
-    if (isError(error) && errorCode(error) === "EIO") return `${path}: ${error.message}`;
-    throw error;
+    return damageOf(path, error);
   }
+}
+
+/** Returns the same as {@link checkpointDamage}, but checks only a few megabytes in each turn of the event loop. */
+export async function checkpointDamageInSteps(path: string): Promise<string | null> {
+  const buffer = Buffer.allocUnsafeSlow(CHECKED_AT_ONCE_BYTES);
+  let file: FileHandle | null = null;
+  try {
+    file = await open(path, "r");
+    let [checkedBytes, cachedBytes] = [0, 0];
+    for (const { stored } of readBlocks(path)) {
+      checkedBytes += BLOCK_HEADER_BYTES + stored.length;
+      // This read fills the system's cache, so that the synchronous reads of the next blocks do not wait for the disk.
+      for (; cachedBytes < checkedBytes + buffer.length / 2; cachedBytes += buffer.length)
+        await file.read(buffer, 0, buffer.length, cachedBytes);
+    }
+    return null;
+  } catch (error) {
+    return damageOf(path, error);
+  } finally {
+    freeBuffer(buffer.buffer);
+    await file?.close();
+  }
+}
+
+function damageOf(path: string, error: unknown): string {
+  if (error instanceof CheckpointDamage) return error.message;
+  if (errorCode(error) === "ENOENT") return `${path} is missing`;
+  if (isError(error) && errorCode(error) === "EIO") return `${path}: ${error.message}`;
+  throw error;
 }
 
 interface Block {

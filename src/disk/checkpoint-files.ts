@@ -2,19 +2,31 @@
  * The checkpoints of one node: a folder of files that are whole or not there. A file is written under another name, synced, and
  * renamed, and the folder is synced, before a record of the log may name it; files that no record names are swept away.
  */
-import { open, readdir, rename, rm } from "node:fs/promises";
+import { createReadStream, renameSync } from "node:fs";
+import { open, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { GroupId } from "../base/ids.ts";
 import { isIncidentalFile } from "../base/incidental-files.ts";
 import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
 import type { CheckpointFile } from "../wire/log-store/store-record.ts";
-import { CheckpointEncoder, checkpointDamage, readCheckpoint } from "./checkpoint-file.ts";
+import {
+  CheckpointEncoder,
+  checkpointDamage,
+  checkpointDamageInSteps,
+  readCheckpoint,
+} from "./checkpoint-file.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 
 const UNFINISHED = ".tmp";
 const SUFFIX = ".ckpt";
+/** For this long after a file was written, reading it would test only the system's cache. */
+const CACHED_MS = 60_000;
+const COPIED_AT_ONCE_BYTES = 1024 * 1024;
 /** A writer wants no further slice while so much waits for the disk. */
 const WAITING_BYTES_MAX = 1024 * 1024;
+
+/** Returns the name of the copy of a checkpoint file. No record names a copy, so releases before 0.6.0 remove it. */
+export const copyOf = (file: string): string => `${file}.copy`;
 
 /** A finished file, which a record may name. */
 export class KeptFile implements KeptCheckpoint {
@@ -27,7 +39,7 @@ export class KeptFile implements KeptCheckpoint {
   }
 
   discard(): void {
-    this.#files.remove(this.checkpoint.file);
+    void this.#files.remove(this.checkpoint.file);
   }
 }
 
@@ -35,6 +47,8 @@ export class CheckpointFiles {
   readonly #folder: string;
   readonly #onFailure: (error: Error) => void;
   #next = 1;
+  /** The modification time of each file that this process has written, as it was then. */
+  readonly #writtenAtMs = new Map<string, number>();
   /** Removals and writers under way. */
   readonly #open = new Set<Promise<unknown>>();
 
@@ -44,19 +58,59 @@ export class CheckpointFiles {
     this.#onFailure = onFailure;
   }
 
-  /** Removes every file but those `named`, and takes new names behind all there are. */
-  async sweep(named: ReadonlySet<string>): Promise<void> {
+  /** Removes every file but those `named`, and takes new names behind all there are. Returns the files that remain. */
+  async sweep(named: ReadonlySet<string>): Promise<ReadonlySet<string>> {
     await makePrivateFolder(this.#folder);
-    for (const file of await readdir(this.#folder)) {
+    const files = await readdir(this.#folder);
+    for (const file of files) {
       const number = Number(/-(\d+)\.ckpt/.exec(file)?.[1] ?? 0);
       if (number >= this.#next) this.#next = number + 1;
       if (!named.has(file) && !isIncidentalFile(file)) await rm(join(this.#folder, file), { force: true });
     }
+    return new Set(files.filter((file) => named.has(file)));
   }
 
-  begin(group: GroupId): CheckpointWriter {
+  /** The file is created when `room` has resolved. `onEnded` is called once, when it is complete or given up. */
+  begin(group: GroupId, room: Promise<void> = Promise.resolve(), onEnded = (): void => {}): CheckpointWriter {
     const file = `group-${group}-${this.#next++}${SUFFIX}`;
-    return new FileWriter(this.#folder, file, (bytes) => new KeptFile(this, { file, bytes }), this.#open);
+    const keptOf = (bytes: number, modifiedAtMs: number): KeptFile => {
+      this.#writtenAtMs.set(file, modifiedAtMs);
+      return new KeptFile(this, { file, bytes });
+    };
+    return new FileWriter(this.#folder, file, keptOf, this.#open, room, onEnded);
+  }
+
+  /** Returns the same as {@link damage} without blocking the event loop. A file that was just written and is unchanged is not read. */
+  async verify({ file, bytes }: CheckpointFile): Promise<string | null> {
+    const path = join(this.#folder, file);
+    const writtenAtMs = this.#writtenAtMs.get(file);
+    if (writtenAtMs !== undefined && Date.now() - writtenAtMs < CACHED_MS) {
+      const [found] = await Promise.allSettled([stat(path)]);
+      if (found.status === "fulfilled" && found.value.size === bytes && found.value.mtimeMs === writtenAtMs)
+        return null;
+    }
+    return checkpointDamageInSteps(path);
+  }
+
+  /** Writes a durable copy. `copyFile` is not used, because some file systems would let both files share their blocks. */
+  async copy({ file }: CheckpointFile): Promise<void> {
+    const path = join(this.#folder, copyOf(file));
+    try {
+      const source = createReadStream(join(this.#folder, file), { highWaterMark: COPIED_AT_ONCE_BYTES });
+      await writeFile(path + UNFINISHED, source, { flush: true });
+      await rename(path + UNFINISHED, path);
+      await syncFolder(this.#folder);
+    } finally {
+      await rm(path + UNFINISHED, { force: true });
+    }
+  }
+
+  /** Replaces a damaged file by its copy, if it has an intact one. If a crash undoes the rename, the next start repeats it. */
+  repair({ file }: CheckpointFile): boolean {
+    const copy = join(this.#folder, copyOf(file));
+    if (checkpointDamage(copy) !== null) return false;
+    renameSync(copy, join(this.#folder, file));
+    return true;
   }
 
   /** Why a file is of no use, with its path; null when it can be read. */
@@ -68,8 +122,12 @@ export class CheckpointFiles {
     return readCheckpoint(join(this.#folder, file));
   }
 
-  remove(file: string): void {
-    this.#track(rm(join(this.#folder, file), { force: true }).catch(this.#onFailure));
+  /** Never rejects. */
+  remove(file: string): Promise<void> {
+    this.#writtenAtMs.delete(file);
+    const removal = rm(join(this.#folder, file), { force: true }).catch(this.#onFailure);
+    this.#track(removal);
+    return removal;
   }
 
   /** Waits for what is under way. */
@@ -87,25 +145,30 @@ export class CheckpointFiles {
 class FileWriter implements CheckpointWriter {
   readonly #folder: string;
   readonly #file: string;
-  readonly #keptOf: (bytes: number) => KeptFile;
+  readonly #keptOf: (bytes: number, modifiedAtMs: number) => KeptFile;
   readonly #open: Set<Promise<unknown>>;
+  readonly #onEnded: () => void;
   #encoder: Promise<{ readonly encoder: CheckpointEncoder; close(): Promise<void> }>;
   #tail: Promise<void> = Promise.resolve();
   #waitingBytes = 0;
+  #modifiedAtMs = 0;
   #ended = false;
   #abandoned = false;
 
   constructor(
     folder: string,
     file: string,
-    keptOf: (bytes: number) => KeptFile,
+    keptOf: (bytes: number, modifiedAtMs: number) => KeptFile,
     open: Set<Promise<unknown>>,
+    room: Promise<void>,
+    onEnded: () => void,
   ) {
     this.#folder = folder;
     this.#file = file;
     this.#keptOf = keptOf;
     this.#open = open;
-    this.#encoder = this.#create();
+    this.#onEnded = onEnded;
+    this.#encoder = room.then(() => this.#create());
     this.#chain(async () => void (await this.#encoder));
   }
 
@@ -121,9 +184,10 @@ class FileWriter implements CheckpointWriter {
 
   finish(done: (error: Error | null, kept: KeptCheckpoint | null) => void): void {
     this.#ended = true;
-    const finished = this.#chain(() => this.#finish());
+    const finished = this.#chain(() => this.#finish()).finally(this.#onEnded);
     finished.then(
-      () => void this.#encoder.then(({ encoder }) => done(null, this.#keptOf(encoder.bytes))),
+      () =>
+        void this.#encoder.then(({ encoder }) => done(null, this.#keptOf(encoder.bytes, this.#modifiedAtMs))),
       (error: unknown) => {
         this.#dispose();
         done(error instanceof Error ? error : new Error(String(error)), null);
@@ -135,6 +199,7 @@ class FileWriter implements CheckpointWriter {
     if (this.#ended) return;
     this.#ended = true;
     this.#abandoned = true;
+    this.#onEnded();
     this.#dispose();
   }
 
@@ -149,6 +214,7 @@ class FileWriter implements CheckpointWriter {
     await close();
     const path = join(this.#folder, this.#file);
     await rename(path + UNFINISHED, path);
+    this.#modifiedAtMs = (await stat(path)).mtimeMs;
     await syncFolder(this.#folder);
   }
 

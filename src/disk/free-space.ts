@@ -13,6 +13,7 @@ export class FreeSpace {
   readonly #directory: string;
   readonly #bytesMin: number;
   readonly #onLow: (reason: string | null) => void;
+  readonly #onLooked: () => void;
   #low = false;
   #timer: NodeJS.Timeout | null = null;
   #closed = false;
@@ -20,11 +21,27 @@ export class FreeSpace {
   /** Bytes that were free when it was looked last. */
   freeBytes = Number.POSITIVE_INFINITY;
 
-  /** `onLow`: there is less than `bytesMin` (why), or enough again (null). */
-  constructor(directory: string, bytesMin: number, onLow: (reason: string | null) => void) {
+  /** `onLow`: there is less than `bytesMin` (why), or enough again (null). `onLooked` is called after each measurement. */
+  constructor(
+    directory: string,
+    bytesMin: number,
+    onLow: (reason: string | null) => void,
+    onLooked: () => void,
+  ) {
     this.#directory = directory;
     this.#bytesMin = bytesMin;
     this.#onLow = onLow;
+    this.#onLooked = onLooked;
+  }
+
+  /** The free bytes beyond those with which a node resumes. It is negative near the minimum. */
+  get spareBytes(): number {
+    return this.freeBytes - this.#bytesMin * RECOVERED_FACTOR;
+  }
+
+  /** Measures now instead of at the next poll. A file system that is gone is reported by the next write. */
+  refresh(): Promise<void> {
+    return this.#look().catch(() => {});
   }
 
   /** Begins to watch. Rejects when the file system cannot be asked. */
@@ -46,13 +63,7 @@ export class FreeSpace {
 
   #arm(): void {
     if (this.#closed) return;
-    this.#timer = setTimeout(() => {
-      this.#look().then(
-        () => this.#arm(),
-        // A file system that is gone makes itself heard with the next write.
-        () => this.#arm(),
-      );
-    }, POLL_MS);
+    this.#timer = setTimeout(() => void this.refresh().then(() => this.#arm()), POLL_MS);
     this.#timer.unref();
   }
 
@@ -61,6 +72,7 @@ export class FreeSpace {
     this.#blockBytes ??= await blockBytes(this.#directory, found);
     this.freeBytes = found.bavail * this.#blockBytes;
     if (this.#closed) return;
+    this.#onLooked();
     const low = this.freeBytes < this.#bytesMin * (this.#low ? RECOVERED_FACTOR : 1);
     if (low === this.#low) return;
     this.#low = low;

@@ -6,7 +6,7 @@
  * the new one; both is done here.
  */
 
-import { open, readdir } from "node:fs/promises";
+import { open, readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { Level } from "level";
 import { errorCode } from "../base/system-error.ts";
@@ -31,6 +31,16 @@ export interface RecordDatabase {
   read(sequence: number): Promise<Uint8Array | undefined>;
   /** Removes the records `from` .. `to - 1`. Not synced: after a loss of power any of them may be there again. */
   remove(from: number, to: number): Promise<void>;
+  /** Returns the approximate size of the records before `sequence` that lie in tables, including removed ones. */
+  bytesBefore(sequence: number): Promise<number>;
+  /** Moves the records that were written so far into a table. Writes may go on meanwhile, but no compaction. */
+  flush(): Promise<void>;
+  /** Frees the space of the removed records before `sequence`. Writes may go on meanwhile. One call at a time. */
+  compact(sequence: number): Promise<void>;
+  /** Returns whether the files that shrink only when the database is opened have grown large. */
+  hasLongHistory(): Promise<boolean>;
+  /** Closes and opens the database. Reads wait for it, and nothing else may be under way. */
+  reopen(): Promise<void>;
   /** Idempotent. */
   close(): Promise<void>;
 }
@@ -41,11 +51,16 @@ const WRITE_BUFFER_BYTES = 16 * 1024 * 1024;
 const ENTRY_BYTES = 96;
 const SHARED_BLOCK_WASTE = 4 / 3;
 const SHARES_BLOCK_BYTES_MAX = 1_024;
+const HISTORY_BYTES_MAX = 2 * 1024 * 1024;
 const SEQUENCE_BYTES = 8;
 /** Sorts behind every sequence number. A log without a sync mark may contain it as a key. */
 const BEHIND_ALL = Buffer.from([0xff]);
 
-type Opened = Level<Uint8Array, Uint8Array>;
+/** In Node.js, `Level` is `ClassicLevel`, but its type omits the methods that browsers lack. */
+export type Opened = Level<Uint8Array, Uint8Array> & {
+  approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
+  compactRange(start: Uint8Array, end: Uint8Array): Promise<void>;
+};
 
 export class LevelDatabase implements RecordDatabase {
   readonly #directory: string;
@@ -55,6 +70,10 @@ export class LevelDatabase implements RecordDatabase {
   #namedLog: string | undefined;
   /** At most so much is in LevelDB's buffer, unless it has begun a new one since `#namedLog`. */
   #bufferedBytesMax = 0;
+  #reopened: Promise<unknown> = Promise.resolve();
+  #isCompacting = false;
+  /** A compaction begins a new log file, however little is in the buffer. */
+  #hasCompacted = false;
 
   /** `directory` is created when it is not there. */
   constructor(directory: string) {
@@ -63,13 +82,13 @@ export class LevelDatabase implements RecordDatabase {
 
   async open(): Promise<void> {
     await makePrivateFolder(this.#directory);
-    const level: Opened = new Level(this.#directory, {
+    const level = new Level<Uint8Array, Uint8Array>(this.#directory, {
       keyEncoding: "view",
       valueEncoding: "view",
       // Entries are what users store: compressing them again costs more turns than it saves bytes.
       compression: false,
       writeBufferSize: WRITE_BUFFER_BYTES,
-    });
+    }) as Opened;
     await level.open();
     this.#level = level;
     await this.#nameNewLog();
@@ -99,13 +118,50 @@ export class LevelDatabase implements RecordDatabase {
   }
 
   async read(sequence: number): Promise<Uint8Array | undefined> {
+    await this.#reopened;
     return this.#opened.get(keyOf(sequence));
   }
 
   async remove(from: number, to: number): Promise<void> {
     const isRest = to === Number.POSITIVE_INFINITY;
-    await this.#opened.clear({ gte: keyOf(from), lt: isRest ? BEHIND_ALL : keyOf(to) });
+    if (isRest || from === 0) {
+      await this.#opened.clear({ gte: keyOf(from), lt: isRest ? BEHIND_ALL : keyOf(to) });
+    } else {
+      // `clear` would read the records, which maps all their tables into memory.
+      const batch = this.#opened.batch();
+      for (let sequence = from; sequence < to; sequence++) batch.del(keyOf(sequence));
+      await batch.write();
+    }
     if (!isRest) await this.#buffered((to - from) * ENTRY_BYTES);
+  }
+
+  async bytesBefore(sequence: number): Promise<number> {
+    return this.#opened.approximateSize(keyOf(0), keyOf(sequence));
+  }
+
+  /** Each compaction begins with a flush, and no record has the sequence 0. */
+  flush(): Promise<void> {
+    return this.compact(1);
+  }
+
+  async compact(sequence: number): Promise<void> {
+    this.#isCompacting = true;
+    this.#hasCompacted = true;
+    try {
+      await this.#opened.compactRange(keyOf(0), keyOf(sequence - 1));
+    } finally {
+      this.#isCompacting = false;
+    }
+  }
+
+  hasLongHistory(): Promise<boolean> {
+    return hasLongHistory(this.#directory);
+  }
+
+  reopen(): Promise<void> {
+    const reopened = this.close().then(() => this.open());
+    this.#reopened = Promise.allSettled([reopened]);
+    return reopened;
   }
 
   async close(): Promise<void> {
@@ -117,8 +173,9 @@ export class LevelDatabase implements RecordDatabase {
   /** Where LevelDB may have begun a new log file with what was just written, at most `bytes` of its buffer, its name becomes durable. */
   async #buffered(bytes: number): Promise<void> {
     this.#bufferedBytesMax += bytes;
-    if (this.#bufferedBytesMax > WRITE_BUFFER_BYTES && (await this.#nameNewLog()))
-      this.#bufferedBytesMax = bytes;
+    const mayBeNew = this.#hasCompacted || this.#bufferedBytesMax > WRITE_BUFFER_BYTES;
+    this.#hasCompacted = this.#isCompacting;
+    if (mayBeNew && (await this.#nameNewLog())) this.#bufferedBytesMax = bytes;
   }
 
   /** Whether there is a new log file, whose name is durable from now on. */
@@ -146,6 +203,16 @@ export function logFiles(files: readonly string[]): readonly string[] {
   return files
     .filter((file) => /^\d+\.log$/.test(file))
     .sort((one, other) => Number.parseInt(one, 10) - Number.parseInt(other, 10));
+}
+
+/**
+ * Returns whether the database in `directory` should be reopened. LevelDB appends to its manifest and to the text file `LOG` for each
+ * table that it writes, and begins new ones only when it is opened.
+ */
+export async function hasLongHistory(directory: string): Promise<boolean> {
+  const files = (await readdir(directory)).filter((file) => /^(LOG|MANIFEST-\d+)$/.test(file));
+  const sizes = await Promise.all(files.map((file) => stat(join(directory, file))));
+  return sizes.some(({ size }) => size > HISTORY_BYTES_MAX);
 }
 
 /** One that is gone meanwhile has its content in a table, which is synced. */

@@ -1,7 +1,7 @@
 /**
  * The log store of durable nodes: one sequence of records in LevelDB for all groups, checkpoints in files beside it, and an
  * index in memory of what is still needed. What no index entry points to any more is dropped from the front; the few that hold
- * back the rest are written again at the end.
+ * back the rest are written again at the end. `StoreSize` decides when.
  *
  * Invariant: a record is dropped, and a file removed, only after the record that replaces it is as durable as any.
  */
@@ -17,14 +17,14 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
+  StoredReplicas,
 } from "../ports/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";
-import { type Holder, StoreIndex } from "../wire/log-store/store-index.ts";
+import { bytesOfSegments, type Holder, StoreIndex } from "../wire/log-store/store-index.ts";
 import {
   type CheckpointChange,
-  type CheckpointFile,
   decodeStoreRecord,
   type GroupChange,
   type NodeChange,
@@ -40,10 +40,13 @@ import { FreeSpace } from "./free-space.ts";
 import { LateSync } from "./late-sync.ts";
 import type { RecordDatabase } from "./level-database.ts";
 import { LOG_END_FILE, LogEnd } from "./log-end.ts";
+import { isFile } from "./named-checkpoints.ts";
 import { finishReplay, readLog } from "./read-log.ts";
 import { RecordQueue } from "./record-queue.ts";
 import { SlotFile } from "./slot-file.ts";
+import { RESTATED_BYTES_MAX } from "./space-plan.ts";
 import { logError } from "./store-error.ts";
+import { DEFAULT_TIDY_LIMITS, StoreSize, type TidyLimits } from "./store-size.ts";
 import { SyncMark } from "./sync-mark.ts";
 
 export interface LevelLogStoreParts {
@@ -53,39 +56,14 @@ export interface LevelLogStoreParts {
   readonly checkpointsPath: string;
   readonly options: DiskOptions;
   /** Default: as suits a disk. Tests tidy more often. */
-  readonly tidy?: TidyLimits;
+  readonly tidy?: Partial<TidyLimits>;
   /** Whether so many bytes more would fit. Default: the file system is asked. */
   readonly hasSpace?: (bytes: number) => Promise<boolean>;
   /** For people. */
   readonly log: (level: "info" | "warn" | "error", message: string) => void;
 }
 
-/** When the log is tidied. */
-export interface TidyLimits {
-  /** Records are dropped when they hold so many bytes, or are so many. */
-  readonly dropBytesMin: number;
-  readonly dropRecordsMin: number;
-  /** Below this the log is never cleaned. */
-  readonly cleanBytesMin: number;
-}
-
-const DEFAULT_TIDY_LIMITS: TidyLimits = Object.freeze({
-  dropBytesMin: 8 * 1024 * 1024,
-  dropRecordsMin: 4_096,
-  cleanBytesMin: 64 * 1024 * 1024,
-});
-/** Cleaned when it holds so many times what is needed of it. */
-const CLEAN_FACTOR = 3;
 const NOTHING_LASTING = Object.freeze({ record: false, votes: null });
-/** A group with more than this in its log is left to its next checkpoint. */
-const RESTATED_BYTES_MAX = 32 * 1024 * 1024;
-
-/** A file that is to go, and where it is named. */
-interface Outdated {
-  readonly named: Map<number, string>;
-  readonly index: number;
-  readonly file: string;
-}
 
 export class LevelLogStore implements LogStore {
   readonly durable = true;
@@ -104,10 +82,8 @@ export class LevelLogStore implements LogStore {
   readonly #queue: RecordQueue;
   readonly #space: FreeSpace;
   readonly #encoder = new StoreRecordEncoder();
-  readonly #limits: TidyLimits;
+  readonly #size: StoreSize;
   #index: StoreIndex;
-  /** Files that records name, by group and index of their base. */
-  readonly #named = new Map<GroupId, Map<number, string>>();
   #sequence = 0;
   #node: NodeChange | null = null;
   /** The newest record that each group was given, written or not: the index knows what is confirmed. */
@@ -115,23 +91,22 @@ export class LevelLogStore implements LogStore {
   #confirmedSequence = 0;
   #full: string | null = null;
   #low: string | null = null;
-  #tidying: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
-  readonly #counters = { checkpointsBegun: 0, recordsDropped: 0, groupsRestated: 0 };
+  readonly #counters = { checkpointsBegun: 0, groupsRestated: 0 };
 
   constructor(parts: LevelLogStoreParts) {
     const { options, log } = parts;
     this.#parts = parts;
     this.#database = parts.database;
-    this.#limits = parts.tidy ?? DEFAULT_TIDY_LIMITS;
     this.#index = new StoreIndex(options.checkpointsKept);
     this.#files = new CheckpointFiles(parts.checkpointsPath, (error) =>
       log("warn", `a checkpoint file could not be removed: ${error.message}`),
     );
-    this.#space = new FreeSpace(parts.logPath, options.minFreeDiskBytes, (low) => {
+    const onLow = (low: string | null): void => {
       this.#low = low;
       this.#tellStall();
-    });
+    };
+    this.#space = new FreeSpace(parts.logPath, options.minFreeDiskBytes, onLow, () => this.#size.tidy());
     this.#slots = new SlotFile(join(parts.logPath, "synced"));
     this.#mark = new SyncMark(parts.logPath, this.#slots);
     this.#end = new LogEnd(join(dirname(parts.logPath), LOG_END_FILE), (message) => log("warn", message));
@@ -145,6 +120,20 @@ export class LevelLogStore implements LogStore {
         this.#tellStall();
       },
       onFailed: (error) => this.onFailed(error),
+    });
+    this.#size = new StoreSize({
+      index: () => this.#index,
+      database: parts.database,
+      queue: this.#queue,
+      lateSync: this.#lateSync,
+      files: this.#files,
+      space: this.#space,
+      checkpointsKept: options.checkpointsKept,
+      limits: { ...DEFAULT_TIDY_LIMITS, ...parts.tidy },
+      isFull: () => this.#full !== null,
+      reopen: () => this.#queue.betweenWrites(() => this.#reopen().then(() => true)),
+      restate: (holder) => this.#restate(holder),
+      log,
     });
   }
 
@@ -171,14 +160,13 @@ export class LevelLogStore implements LogStore {
         fsync,
         log,
       });
-      const replayed = await finishReplay(replay, this.#database, (file) => this.#files.damage(file));
+      const replayed = await finishReplay(replay, this.#database, (file) => this.#size.damageOf(file));
       await this.#end.verify(replayed.node?.nodeId ?? null, replay.index.lastSequence);
       this.#index = replay.index;
       this.#sequence = replay.index.lastSequence;
       this.#node = replayed.node;
-      this.#nameFiles(replayed);
       await this.#markOpened();
-      await this.#files.sweep(this.#namedFiles());
+      await this.#size.loaded(replayed);
       await this.#space.start();
       for (const { group, what } of replayed.fallbacks)
         log("warn", `group ${group} falls back to an older checkpoint: ${what}`);
@@ -201,7 +189,11 @@ export class LevelLogStore implements LogStore {
 
   beginCheckpoint(group: GroupId): CheckpointWriter {
     this.#counters.checkpointsBegun++;
-    return this.#files.begin(group);
+    return this.#size.beginCheckpoint(group);
+  }
+
+  limitSizeTo(replicas: StoredReplicas): void {
+    this.#size.limitTo(replicas);
   }
 
   checkpoint(group: GroupId, base: LogBase, checkpoint: Checkpoint, done: StoreDone): void {
@@ -234,6 +226,7 @@ export class LevelLogStore implements LogStore {
       syncs,
       syncSeconds: syncMs / 1_000,
       ...this.#counters,
+      ...this.#size.counters,
     };
   }
 
@@ -245,7 +238,7 @@ export class LevelLogStore implements LogStore {
   /** Resolves when nothing is under way. */
   async idle(): Promise<void> {
     await this.#queue.idle();
-    await this.#tidying;
+    await this.#size.idle();
     await this.#files.idle();
   }
 
@@ -256,10 +249,11 @@ export class LevelLogStore implements LogStore {
 
   async #close(): Promise<void> {
     this.#space.close();
+    this.#size.close();
     try {
       await this.#queue.close();
     } finally {
-      await this.#tidying;
+      await this.#size.idle();
       await this.#files.idle();
       await this.#database.close();
       await this.#slots.close();
@@ -286,6 +280,15 @@ export class LevelLogStore implements LogStore {
     this.#synced(to);
   }
 
+  /** The mark names LevelDB's manifest, which an opening replaces. It must count after a crash at any step. */
+  async #reopen(): Promise<void> {
+    const { firstSequence: from, lastSequence: to } = this.#index;
+    await this.#lateSync?.now();
+    await this.#mark.keepWhileOpening({ to: this.#lateSync === null ? EVERY_RECORD : to, from });
+    await this.#database.reopen();
+    await this.#markOpened();
+  }
+
   #synced(sequence: number): void {
     if (this.#node !== null) this.#end.advance(this.#node.nodeId, sequence);
   }
@@ -303,78 +306,19 @@ export class LevelLogStore implements LogStore {
         this.#index.note(record.sequence, record.bytes.length, record.sections);
         this.#confirmedSequence = record.sequence;
         if (this.#lateSync === null) this.#synced(record.sequence);
-        this.#confirmed(changes);
+        this.#size.confirmed(record.sequence, record.bytes.length, changes);
       }
       done(error);
     });
   }
 
-  /** What these changes replace is of no use any more. */
-  #confirmed(changes: readonly StoreChange[]): void {
-    let replaced = false;
-    for (const change of changes) {
-      if (change.type === "node" || (change.type === "group" && change.base === null)) continue;
-      replaced = true;
-      if (change.type !== "remove" && change.base !== null)
-        this.#name(change.group, change.base.index, change.machine);
-    }
-    if (replaced && this.#tidying === null)
-      this.#tidying = this.#tidy()
-        .catch((error: unknown) => {
-          // The next start tidies what a closed store was not given any more.
-          if (this.#closing === null) this.#parts.log("warn", `log compaction failed: ${String(error)}`);
-        })
-        .finally(() => {
-          this.#tidying = null;
-        });
-  }
-
-  /** What is to go is chosen by the records confirmed so far; it goes once they are durable. */
-  async #tidy(): Promise<void> {
-    if (this.#needsCleaning()) await this.#clean();
-    const files = this.#outdatedFiles();
-    const from = this.#index.liveFrom();
-    const records = from - this.#index.firstSequence;
-    const { dropRecordsMin, dropBytesMin } = this.#limits;
-    const drops = records >= dropRecordsMin || this.#index.bytesBefore(from) >= dropBytesMin;
-    if (drops || files.length > 0)
-      await this.#lateSync?.needOnlyFrom(drops ? from : this.#index.firstSequence);
-    for (const { named, index, file } of files) {
-      if (named.get(index) === file) named.delete(index);
-      this.#files.remove(file);
-    }
-    if (!drops) return;
-    await this.#queue.remove(this.#index.firstSequence, from);
-    this.#index.dropped(from);
-    this.#counters.recordsDropped += records;
-  }
-
-  /** Those of checkpoints that are not kept any more. */
-  #outdatedFiles(): readonly Outdated[] {
-    const outdated: Outdated[] = [];
-    for (const [group, named] of this.#named) {
-      const kept = this.#index.groups.get(group)?.checkpoints ?? [];
-      for (const [index, file] of named)
-        if (!kept.some(({ base }) => base.index === index)) outdated.push({ named, index, file });
-      if (named.size === 0) this.#named.delete(group);
-    }
-    return outdated;
-  }
-
-  #needsCleaning(): boolean {
-    const { totalBytes, liveBytes } = this.#index;
-    return totalBytes > this.#limits.cleanBytesMin && totalBytes > CLEAN_FACTOR * liveBytes;
-  }
-
-  /** Writes again whatever is needed of the older half of the log, so that this half can go. */
-  async #clean(): Promise<void> {
-    const half = this.#index.sequenceBehind(this.#index.totalBytes / 2);
-    for (const holder of this.#index.holdersBefore(half)) {
-      const changes = await this.#restated(holder);
-      if (changes.length === 0) continue;
-      this.#counters.groupsRestated++;
-      await new Promise<void>((resolve) => this.#append(changes, () => resolve()));
-    }
+  /** Writes what `holder` needs again at the end of the log. Returns the bytes written, or 0 if that is not possible now. */
+  async #restate(holder: Holder): Promise<number> {
+    const changes = await this.#restated(holder);
+    if (changes.length === 0) return 0;
+    this.#counters.groupsRestated++;
+    const sequence = this.#sequence + 1;
+    return new Promise((resolve) => this.#append(changes, () => resolve(this.#index.bytesFrom(sequence))));
   }
 
   /**
@@ -390,8 +334,7 @@ export class LevelLogStore implements LogStore {
     const changes: StoreChange[] = tombstone === null ? [] : [{ type: "remove", group, tombstone }];
     const indexed = this.#index.groups.get(group);
     if (indexed !== undefined) {
-      const bytes = indexed.segments.reduce((sum, segment) => sum + segment.bytes, 0);
-      if (bytes > RESTATED_BYTES_MAX) return [];
+      if (bytesOfSegments(indexed.segments, 0) > RESTATED_BYTES_MAX) return [];
       const [oldest, ...newer] = await this.#checkpointsOf(group);
       if (oldest === undefined || oldest.base === null) return [];
       const { base, machine } = oldest;
@@ -443,24 +386,6 @@ export class LevelLogStore implements LogStore {
     return this.#newest.get(group) ?? 0;
   }
 
-  #name(group: GroupId, index: number, machine: StoredMachine): void {
-    if (!isFile(machine)) return;
-    const files = this.#named.get(group) ?? new Map<number, string>();
-    this.#named.set(group, files);
-    files.set(index, machine.file);
-  }
-
-  /** The files of all checkpoints that the index keeps, also of those that were not used. */
-  #nameFiles(replayed: Replayed): void {
-    for (const { group, index, machine } of replayed.checkpoints) this.#name(group, index, machine);
-  }
-
-  #namedFiles(): ReadonlySet<string> {
-    const named = new Set<string>();
-    for (const files of this.#named.values()) for (const file of files.values()) named.add(file);
-    return named;
-  }
-
   #pastOf({ node, groups, tombstones, damaged }: Replayed): StoredPast {
     const { logPath } = this.#parts;
     return {
@@ -477,10 +402,6 @@ export class LevelLogStore implements LogStore {
   #tellStall(): void {
     this.#onStall(this.#full ?? this.#low, this.#full === null);
   }
-}
-
-function isFile(machine: StoredMachine): machine is CheckpointFile {
-  return machine !== null && "file" in machine;
 }
 
 function machineOf(checkpoint: Checkpoint): StoredMachine {

@@ -24,10 +24,10 @@ interface Queued extends StoredRecord {
   readonly done: (error: Error | null) => void;
 }
 
-/** Records that are to go. */
-interface Removal {
-  next: number;
-  readonly to: number;
+/** Work on the database that is done in steps between the writes. */
+interface Chore {
+  /** Resolves with true after the last step. A step that has failed may be repeated. */
+  readonly step: () => Promise<boolean>;
   readonly done: (error: Error | null) => void;
 }
 
@@ -66,7 +66,7 @@ const REMOVED_AT_ONCE = 2_000;
 export class RecordQueue {
   readonly #parts: RecordQueueParts;
   #waiting: Queued[] = [];
-  readonly #removals: Removal[] = [];
+  readonly #chores: Chore[] = [];
   #scheduled = false;
   #writing = false;
   #failure: Error | null = null;
@@ -113,10 +113,24 @@ export class RecordQueue {
 
   /** Removes the records `from` .. `to - 1`, some at a time, between the writes. */
   remove(from: number, to: number): Promise<void> {
+    const { database, lateSync } = this.#parts;
+    let next = from;
+    return this.betweenWrites(async () => {
+      const end = Math.min(next + REMOVED_AT_ONCE, to);
+      await database.remove(next, end);
+      // Were it not synced before the next write, that one could reach the disk with a hole before it, which looks like damage.
+      if (lateSync === null) await database.sync();
+      next = end;
+      return end === to;
+    });
+  }
+
+  /** Runs `step` between the writes until it resolves with true. Its failures count as those of a write. */
+  betweenWrites(step: () => Promise<boolean>): Promise<void> {
     if (this.#failure !== null || this.#closed) return Promise.reject(this.#refusal());
     return new Promise((resolve, reject) => {
       const done = (error: Error | null): void => (error === null ? resolve() : reject(error));
-      this.#removals.push({ next: from, to, done });
+      this.#chores.push({ step, done });
       this.#schedule();
     });
   }
@@ -143,7 +157,7 @@ export class RecordQueue {
   }
 
   get #hasWork(): boolean {
-    return this.#waiting.length > 0 || this.#removals.length > 0;
+    return this.#waiting.length > 0 || this.#chores.length > 0;
   }
 
   #schedule(): void {
@@ -161,11 +175,11 @@ export class RecordQueue {
     this.#writing = true;
     while (this.#hasWork && this.#failure === null) {
       if (this.#waiting.length > 0) await this.#writeWaiting();
-      if (this.#removals.length > 0 && this.#failure === null) await this.#removeSome();
+      if (this.#chores.length > 0 && this.#failure === null) await this.#stepChore();
     }
     this.#writing = false;
     for (const { done } of this.#waiting.splice(0)) done(this.#failure);
-    for (const { done } of this.#removals.splice(0)) done(this.#refusal());
+    for (const { done } of this.#chores.splice(0)) done(this.#refusal());
     for (const idle of this.#onIdle.splice(0)) idle();
   }
 
@@ -202,21 +216,17 @@ export class RecordQueue {
     if (votes.length > 0) await lateSync.keepVotes(new Map(votes));
   }
 
-  async #removeSome(): Promise<void> {
-    const [removal] = this.#removals;
-    if (removal === undefined) return;
-    const to = Math.min(removal.next + REMOVED_AT_ONCE, removal.to);
-    const { database, lateSync } = this.#parts;
+  async #stepChore(): Promise<void> {
+    const [chore] = this.#chores;
+    if (chore === undefined) return;
+    let isDone = false;
     const error = await this.#persist(0, async () => {
-      await database.remove(removal.next, to);
-      // Were it not synced before the next write, that one could reach the disk with a hole before it, which looks like damage.
-      if (lateSync === null) await database.sync();
+      isDone = await chore.step();
     });
-    removal.next = to;
     if (error !== null) this.fail(error);
-    if (error === null && to < removal.to) return;
-    this.#removals.shift();
-    removal.done(error);
+    if (error === null && !isDone) return;
+    this.#chores.shift();
+    chore.done(error);
   }
 
   /**

@@ -16,6 +16,8 @@ export class CheckpointQueue {
   readonly #waiting: ((leave: () => void) => void)[] = [];
   #busy = false;
   #owedBytes = 0;
+  /** Whether the store needs the queued checkpoints to drop its log. All groups share that log, so the growth of each one counts. */
+  isRequested = false;
 
   /** Whether checkpoints must go faster than background work does. */
   get isBehind(): boolean {
@@ -43,6 +45,7 @@ export class CheckpointQueue {
     const begin = this.#waiting.shift();
     if (begin === undefined) {
       this.#owedBytes = 0;
+      this.isRequested = false;
       return;
     }
     this.#busy = true;

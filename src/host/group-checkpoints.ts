@@ -90,7 +90,7 @@ export class GroupCheckpoints {
   /** Entries of so many bytes were given to the store. */
   appended(bytes: number): void {
     this.#logBytes += bytes;
-    if (this.#inLine) this.#parts.line.logGrew(bytes);
+    if (this.#inLine || this.#parts.line.isRequested) this.#parts.line.logGrew(bytes);
   }
 
   /** Takes a checkpoint if one is due: after entries were applied, and now and then. */
@@ -105,6 +105,12 @@ export class GroupCheckpoints {
   takeSoon(applied: LogIndex): void {
     this.#isWanted = applied > this.#index;
     this.look(applied);
+  }
+
+  /** Takes a checkpoint soon, unless one is already waiting or being written. */
+  request(applied: LogIndex): void {
+    if (!this.#inLine) this.takeSoon(applied);
+    if (this.#inLine) this.#parts.line.isRequested = true;
   }
 
   /** The machine was replaced by a snapshot at `index`, which is on its way to the store. */

@@ -145,6 +145,14 @@ export class MultiRaft {
   /** Begins to tick. */
   start(): void {
     if (this.#tickTimer !== null || this.#closed) return;
+    this.#store.limitSizeTo?.({
+      checkpointLogBytes: this.#options.checkpointLogBytes,
+      dataBytes: (id) => {
+        const group = this.#groups.get(id);
+        return group?.guard.canSnapshot === true ? group.machine.sizeBytes : null;
+      },
+      requestCheckpoint: (id) => this.#groups.get(id)?.requestCheckpoint(),
+    });
     const tick = (): void => {
       this.#tickTimer = this.#clock.setTimer(this.#options.tickMs, tick);
       this.#tick();

@@ -340,6 +340,11 @@ export class RaftGroup<Result> {
     return () => (this.#checkpoints?.index ?? applied) >= applied;
   }
 
+  /** The store needs a checkpoint to free space. One that is under way will do. */
+  requestCheckpoint(): void {
+    this.#checkpoints?.request(this.raft.applied);
+  }
+
   /** Entries of so many bytes were given to the store. */
   appended(bytes: number): void {
     this.#checkpoints?.appended(bytes);

@@ -112,6 +112,16 @@ export interface StoredPast {
   readonly damaged: readonly DamagedGroup[];
 }
 
+/** The replicas of a node, as a store that limits its size sees them. */
+export interface StoredReplicas {
+  /** The growth of a group's log that is never too much, in bytes. */
+  readonly checkpointLogBytes: number;
+  /** Returns the approximate size of a group's state, or null if the group cannot take a checkpoint now. */
+  dataBytes(group: GroupId): number | null;
+  /** Starts a checkpoint of `group` soon, unless one is due already or nothing was applied since the newest. */
+  requestCheckpoint(group: GroupId): void;
+}
+
 /**
  * The durable storage of one node. Calls form one sequence: they become durable and are confirmed in order, and a crash
  * leaves the result of a prefix of them.
@@ -149,6 +159,8 @@ export interface LogStore {
    * store can read only at start.
    */
   reread?(group: GroupId): Promise<StoredReplica | null>;
+  /** Keeps the size of the store in proportion to the data of `replicas`. Omitted if the store has no such limit. */
+  limitSizeTo?(replicas: StoredReplicas): void;
   /** Deletes a group that was removed from this node, and keeps its {@link Tombstone}. */
   remove(group: GroupId, tombstone: Tombstone): void;
   /** Replaces the node's record. */

@@ -31,6 +31,19 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
   return lz4().compress(bytes);
 }
 
+/** Returns `bytes` in the layout of {@link lz4Compress} without searching for matches: as one run of literals. */
+export function lz4Store(bytes: Uint8Array): Uint8Array {
+  // The token holds a length of up to 14. For a longer one it holds 15, and further bytes add to that until one is below 255.
+  const rest = bytes.length - 15;
+  const start = LENGTH_BYTES + 1 + (rest < 0 ? 0 : Math.floor(rest / 255) + 1);
+  const block = Buffer.allocUnsafeSlow(start + bytes.length);
+  block.writeUInt32LE(bytes.length);
+  block[LENGTH_BYTES] = Math.min(bytes.length, 15) << 4;
+  if (rest >= 0) block.fill(255, LENGTH_BYTES + 1, start - 1)[start - 1] = rest % 255;
+  block.set(bytes, start);
+  return block;
+}
+
 /**
  * Unpacks what `lz4Compress` packed, for the caller to keep. Throws `WireError` for other input, and for more
  * than `decompressedBytesMax` bytes. Damaged input can still unpack to wrong data: protect it with a

@@ -22,11 +22,15 @@ import {
   type RecordDatabase,
   type StoredRecord,
 } from "../../src/disk/level-database.ts";
-import { LevelLogStore, type TidyLimits } from "../../src/disk/level-log-store.ts";
+import { LevelLogStore } from "../../src/disk/level-log-store.ts";
+import type { TidyLimits } from "../../src/disk/store-size.ts";
 import type { LogStore } from "../../src/ports/log-store.ts";
 import type { LogStoreSubject } from "../conformance/log-store.ts";
 
 export type DiskState = "well" | "full" | "broken";
+
+/** Replicas that leave a store only the constant part of its budget, so that it gives up fallbacks all the time. */
+export const WITHOUT_DATA = { checkpointLogBytes: 0, dataBytes: () => 0, requestCheckpoint: () => {} };
 
 const PAGE_BYTES = 4_096;
 
@@ -45,9 +49,9 @@ export class LevelSubject implements LogStoreSubject {
   /** Bytes of each log file that are known to be on the disk. */
   readonly #syncedBytes = new Map<string, number>();
 
-  readonly #tidy: TidyLimits | undefined;
+  readonly #tidy: Partial<TidyLimits> | undefined;
 
-  constructor(options: Partial<DiskOptions> = {}, tidy?: TidyLimits) {
+  constructor(options: Partial<DiskOptions> = {}, tidy?: Partial<TidyLimits>) {
     this.#tidy = tidy;
     this.options = { ...DEFAULT_DISK_OPTIONS, minFreeDiskBytes: 0, ...options };
   }
@@ -103,7 +107,11 @@ export class LevelSubject implements LogStoreSubject {
   }
 
   logSizes(): readonly (readonly [log: string, bytes: number])[] {
-    return logFiles(readdirSync(this.logPath)).map((log) => [log, statSync(join(this.logPath, log)).size]);
+    return logFiles(readdirSync(this.logPath)).flatMap((log) => {
+      // A compaction may remove a log at any time.
+      const found = statSync(join(this.logPath, log), { throwIfNoEntry: false });
+      return found === undefined ? [] : [[log, found.size] as const];
+    });
   }
 
   syncedLogs(sizes: ReturnType<LevelSubject["logSizes"]>): void {
@@ -170,6 +178,26 @@ class FaultyDatabase implements RecordDatabase {
 
   remove(from: number, to: number): Promise<void> {
     return this.#fault() ?? this.#pass(() => this.#inner.remove(from, to));
+  }
+
+  bytesBefore(sequence: number): Promise<number> {
+    return this.#pass(() => this.#inner.bytesBefore(sequence));
+  }
+
+  flush(): Promise<void> {
+    return this.#pass(() => this.#inner.flush());
+  }
+
+  hasLongHistory(): Promise<boolean> {
+    return this.#pass(() => this.#inner.hasLongHistory());
+  }
+
+  reopen(): Promise<void> {
+    return this.#pass(() => this.#inner.reopen());
+  }
+
+  compact(sequence: number): Promise<void> {
+    return this.#pass(() => this.#inner.compact(sequence));
   }
 
   close(): Promise<void> {

@@ -8,11 +8,17 @@ import { groupId, logIndex, term } from "../../src/base/ids.ts";
 import { Random } from "../../src/base/random.ts";
 import type { GroupWrite, LogStore } from "../../src/ports/log-store.ts";
 import { configurationOf } from "../../src/raft/configuration.ts";
-import { LevelSubject } from "./level-subject.ts";
+import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
 import { SELF, StoreModel, stateText } from "./store-calls.ts";
 
 const SEED = Number(process.env.FC_SEED ?? 1);
-const EAGER = { dropBytesMin: 1, dropRecordsMin: 20, cleanBytesMin: 4_000 };
+const EAGER = {
+  dropBytesMin: 1,
+  dropRecordsMin: 20,
+  cleanBytesMin: 4_000,
+  baseBytesMin: 2_000,
+  compactBytesMin: 8_000,
+};
 const GROUP = groupId(3);
 const subjects: LevelSubject[] = [];
 
@@ -50,6 +56,7 @@ describe.each(["always", "interval:5", "never"])("with --fsync %s", (policy) => 
       const model = new StoreModel();
       const store = subject.open();
       await store.load();
+      if (round % 2 === 1) store.limitSizeTo(WITHOUT_DATA);
       const states = [withoutVotes(model.state)];
       let confirmed = 0;
       let synced = 0;

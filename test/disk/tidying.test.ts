@@ -4,17 +4,29 @@
 import { readdirSync } from "node:fs";
 import { afterEach, expect, it } from "vitest";
 import { Random } from "../../src/base/random.ts";
-import { LevelSubject } from "./level-subject.ts";
+import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";
 
-const EAGER = { dropBytesMin: 1, dropRecordsMin: 1, cleanBytesMin: 2_000 };
+const EAGER = {
+  dropBytesMin: 1,
+  dropRecordsMin: 1,
+  cleanBytesMin: 2_000,
+  baseBytesMin: 2_000,
+  compactBytesMin: 8_000,
+};
 let subject: LevelSubject;
 
 afterEach(() => subject.dispose());
 
-it.each([1, 2, 3])(
-  "a log that is tidied all the time loads as if it never were (%i checkpoints kept)",
-  async (checkpointsKept) => {
+it.each([
+  [1, "no"],
+  [2, "no"],
+  [3, "no"],
+  [2, "a tiny"],
+  [3, "a tiny"],
+])(
+  "a log that is tidied all the time loads as if it never were (%i checkpoints kept, %s budget)",
+  async (checkpointsKept, budget) => {
     subject = new LevelSubject({ checkpointsKept, fsync: { type: "never" } }, EAGER);
     const random = new Random(checkpointsKept, 5);
     const model = new StoreModel();
@@ -24,6 +36,7 @@ it.each([1, 2, 3])(
     let dropped = 0;
     let restated = 0;
     for (let life = 0; life < 12; life++) {
+      if (budget !== "no") store.limitSizeTo(WITHOUT_DATA);
       for (let call = 0; call < 60; call++) {
         await model.call(store, random);
         if (random.nextBelow(5) === 0) await store.idle();
@@ -42,4 +55,5 @@ it.each([1, 2, 3])(
     expect(dropped).toBeGreaterThan(300);
     expect(restated).toBeGreaterThan(3);
   },
+  60_000,
 );

@@ -6,14 +6,14 @@ import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
 const MIB = 2 ** 20;
 
 /** An endless checkpoint on a node so busy that background work runs in every tenth turn. Returns its size after 100 turns. */
-function writtenWith(logBytesPerTurn: number): number {
+function writtenWith(logBytesPerTurn: number, isOtherGroup = false): number {
   const deferred = [];
   let written = 0;
   const write = (slice) => {
     written += slice.length;
   };
   const source = { next: (bytes) => new Uint8Array(bytes), close: () => {} };
-  const checkpoints = new GroupCheckpoints({
+  const parts = {
     group: 1,
     store: { beginCheckpoint: () => ({ write }) },
     clock: { nowMs: () => 0, defer: (step) => deferred.push(step) },
@@ -23,11 +23,14 @@ function writtenWith(logBytesPerTurn: number): number {
     index: 1,
     logBytes: DEFAULT_HOST_OPTIONS.checkpointLogBytes,
     now: () => ({ machine: { beginSnapshot: () => source }, base: {} }),
-  });
+  };
+  const checkpoints = new GroupCheckpoints(parts);
+  const growing = isOtherGroup ? new GroupCheckpoints({ ...parts, group: 2 }) : checkpoints;
   const background = [];
   checkpoints.look(2);
+  if (isOtherGroup) checkpoints.request(2);
   for (let turn = 1; turn <= 100; turn++) {
-    checkpoints.appended(logBytesPerTurn);
+    growing.appended(logBytesPerTurn);
     const before = written;
     for (const step of [...deferred.splice(0), ...(turn % 10 === 0 ? background.splice(0) : [])]) step();
     expect(written - before).toBeLessThanOrEqual(MIB);
@@ -42,4 +45,8 @@ test("a checkpoint stays in the background while the log grows slowly", () => {
 test("a checkpoint outruns a log that grows fast, by a bounded amount in each turn", () => {
   expect(writtenWith(MIB / 8)).toBeGreaterThan(3 * 100 * (MIB / 8));
   expect(writtenWith(8 * MIB)).toBeGreaterThan(80 * MIB);
+});
+
+test("a checkpoint that the store has requested also outruns the logs of other groups", () => {
+  expect(writtenWith(MIB / 8, true)).toBeGreaterThan(3 * 100 * (MIB / 8));
 });

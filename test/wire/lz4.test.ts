@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { lz4Compress, lz4Decompress } from "../../src/wire/lz4.ts";
+import { lz4Compress, lz4Decompress, lz4Store } from "../../src/wire/lz4.ts";
 import { WireError } from "../../src/wire/wire-error.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 
@@ -69,3 +69,11 @@ describe("lz4", () => {
     expect(Buffer.from(lz4Decompress(packed, BYTES_MAX))).toEqual(TEXT);
   });
 });
+
+it.each([0, 1, 14, 15, 16, 269, 270, 271, 65_536])(
+  "%i bytes that are stored as literals unpack to themselves",
+  (length) => {
+    const bytes = Uint8Array.from({ length }, (_, at) => at * 7);
+    expect(lz4Decompress(lz4Store(bytes), length)).toEqual(bytes);
+  },
+);

@@ -21,6 +21,8 @@ export interface Segment {
   /** Term of the last entry that the record holds of this group. */
   readonly lastTerm: Term;
   readonly bytes: number;
+  /** The sum of the bytes of the group's earlier segments, from an arbitrary origin. */
+  readonly offset: number;
 }
 
 /** A checkpoint, and the record that names it. */
@@ -60,9 +62,9 @@ export class StoreIndex {
   readonly #tombstones = new Map<GroupId, { readonly at: number; readonly tombstone: Tombstone }>();
   #nodeAt = 0;
   #firstSequence = 1;
-  /** Bytes of the records from `firstSequence` on. */
-  #recordBytes: number[] = [];
-  #totalBytes = 0;
+  /** The offset of each record from `firstSequence` on, in bytes of all records that were noted. */
+  #offsets: number[] = [];
+  #endOffset = 0;
 
   /**
    * `checkpointsKept`: how many checkpoints are kept per group, with the log since the oldest. At least 1.
@@ -73,7 +75,7 @@ export class StoreIndex {
 
   /** 0 if nothing was ever written. */
   get lastSequence(): number {
-    return this.#firstSequence + this.#recordBytes.length - 1;
+    return this.#firstSequence + this.#offsets.length - 1;
   }
 
   get firstSequence(): number {
@@ -82,13 +84,13 @@ export class StoreIndex {
 
   /** Bytes of all records that were not dropped. */
   get totalBytes(): number {
-    return this.#totalBytes;
+    return this.bytesFrom(this.#firstSequence);
   }
 
   /** Approximate bytes of the sections with entries that are still needed. */
   get liveBytes(): number {
     let bytes = 0;
-    for (const { segments } of this.#groups.values()) for (const segment of segments) bytes += segment.bytes;
+    for (const { segments } of this.#groups.values()) bytes += bytesOfSegments(segments, 0);
     return bytes;
   }
 
@@ -115,9 +117,9 @@ export class StoreIndex {
     recordBytes: number,
     sections: readonly { readonly header: SectionHeader; readonly bytes: number }[],
   ): void {
-    if (this.#recordBytes.length === 0) this.#firstSequence = sequence;
-    this.#recordBytes.push(recordBytes);
-    this.#totalBytes += recordBytes;
+    if (this.#offsets.length === 0) this.#firstSequence = sequence;
+    this.#offsets.push(this.#endOffset);
+    this.#endOffset += recordBytes;
     for (const { header, bytes } of sections) this.#noteSection(sequence, header, bytes);
   }
 
@@ -155,28 +157,29 @@ export class StoreIndex {
 
   /** The records before `sequence` are gone. */
   dropped(sequence: number): void {
-    const count = Math.min(sequence - this.#firstSequence, this.#recordBytes.length);
-    for (const bytes of this.#recordBytes.splice(0, count)) this.#totalBytes -= bytes;
+    this.#offsets.splice(0, sequence - this.#firstSequence);
     this.#firstSequence = sequence;
   }
 
-  /** Bytes of the records before `sequence`. */
-  bytesBefore(sequence: number): number {
-    let bytes = 0;
-    const count = Math.min(sequence - this.#firstSequence, this.#recordBytes.length);
-    for (let at = 0; at < count; at++) bytes += this.#recordBytes[at] as number;
-    return bytes;
+  /**
+   * Keeps only the newest `count` checkpoints of a group, with the log since. No record says so, and a replay may therefore find the
+   * older ones again. It uses them only if the newer ones are damaged.
+   */
+  keepNewest(group: GroupId, count: number): void {
+    const state = this.#groups.get(group);
+    if (state !== undefined) keepNewest(state, count);
+  }
+
+  /** Bytes of the records from `sequence` on. */
+  bytesFrom(sequence: number): number {
+    return this.#endOffset - (this.#offsets[Math.max(0, sequence - this.#firstSequence)] ?? this.#endOffset);
   }
 
   /** The record at which the newest `bytes` bytes start. */
   sequenceBehind(bytes: number): number {
-    let left = bytes;
-    let sequence = this.lastSequence + 1;
-    for (let at = this.#recordBytes.length - 1; at >= 0 && left > 0; at--) {
-      left -= this.#recordBytes[at] as number;
-      sequence--;
-    }
-    return sequence;
+    if (bytes <= 0) return this.lastSequence + 1;
+    const older = partitionPoint(this.#offsets, (offset) => offset <= this.#endOffset - bytes);
+    return this.#firstSequence + Math.max(0, older - 1);
   }
 
   #noteSection(at: number, header: SectionHeader, bytes: number): void {
@@ -222,7 +225,9 @@ export class StoreIndex {
     }
     if (entries === 0) return;
     truncate(state.segments, first);
-    state.segments.push({ at, first, last: logIndex(first + entries - 1), lastTerm, bytes });
+    const previous = state.segments.at(-1);
+    const offset = previous === undefined ? 0 : previous.offset + previous.bytes;
+    state.segments.push({ at, first, last: logIndex(first + entries - 1), lastTerm, bytes, offset });
   }
 
   #noteCheckpoint(state: GroupState, at: number, base: LogPosition): void {
@@ -230,11 +235,35 @@ export class StoreIndex {
     // Without an older checkpoint, the records before this one were dropped, so the group starts here.
     if (newest !== undefined && base.index <= newest.base.index) return;
     state.checkpoints.push({ at, base });
-    while (state.checkpoints.length > this.#checkpointsKept) state.checkpoints.shift();
-    const oldest = state.checkpoints[0] as CheckpointAt;
-    const covered = state.segments.findIndex(({ last }) => last > oldest.base.index);
-    state.segments.splice(0, covered === -1 ? state.segments.length : covered);
+    keepNewest(state, this.#checkpointsKept);
   }
+}
+
+function keepNewest(state: GroupState, count: number): void {
+  state.checkpoints = state.checkpoints.slice(-count);
+  state.segments.splice(0, segmentAfter(state.segments, state.checkpoints[0]?.base.index ?? 0));
+}
+
+/** Returns the position of the first segment with an entry after `index`, or the number of segments. */
+export function segmentAfter(segments: readonly Segment[], index: number): number {
+  return partitionPoint(segments, ({ last }) => last <= index);
+}
+
+/** Returns the bytes of the segments from `position` on. */
+export function bytesOfSegments(segments: readonly Segment[], position: number): number {
+  const [first, last] = [segments[position], segments.at(-1)];
+  return first === undefined || last === undefined ? 0 : last.offset + last.bytes - first.offset;
+}
+
+/** Returns the number of leading items for which `isBefore` holds. It must hold for no later item. */
+function partitionPoint<Item>(items: readonly Item[], isBefore: (item: Item) => boolean): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(items[middle] as Item)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** The end of a group's log, as voters compare logs. */
@@ -244,11 +273,11 @@ export function endOfLog({ segments, checkpoints }: IndexedGroup): LogPosition {
   return checkpoints.at(-1)?.base ?? { index: logIndex(0), term: term(0) };
 }
 
-function firstOf({ checkpoints, segments, hardStateAt }: GroupState): number {
-  let first = Number.POSITIVE_INFINITY;
-  if (hardStateAt > 0) first = hardStateAt;
+/** Returns the first record that a group needs. */
+export function firstOf({ checkpoints, segments, hardStateAt }: IndexedGroup): number {
+  let first = segments[0]?.at ?? Number.POSITIVE_INFINITY;
+  if (hardStateAt > 0) first = Math.min(first, hardStateAt);
   for (const { at } of checkpoints) first = Math.min(first, at);
-  for (const { at } of segments) first = Math.min(first, at);
   return first;
 }
 

@@ -14,6 +14,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { LocalStore, partOf } from "../../src/local/index.ts";
+import { folderBytes } from "../support/folder-bytes.ts";
 import { fillWithAllTypes } from "./all-types.ts";
 import { checkInvariants } from "./invariants.ts";
 import { contentsOfStore } from "./model.ts";
@@ -341,6 +342,22 @@ test("a cache keeps its directory within three times its limit", async () => {
   store.close();
   expect(keysOf(await open())).toBe(keys);
 });
+
+test("the directory follows the data, far below the limit, through overwrites and deletions", async () => {
+  const [keys, baseBytes] = [320, 64 * MIB];
+  const store = await open({ maxBytes: 1_024 * MIB });
+  const value = Buffer.alloc(MIB / 4);
+  let peak = 0;
+  for (let at = 0; at < 4 * keys; at++) {
+    store.set(`page:${at % keys}`, value);
+    peak = Math.max(peak, folderBytes(directory));
+  }
+  expect(peak).toBeLessThanOrEqual(3 * keys * value.length + baseBytes);
+  for (let at = 4; at < keys; at++) store.delete(`page:${at}`);
+  expect(folderBytes(directory)).toBeLessThanOrEqual(3 * 4 * value.length + baseBytes);
+  store.close();
+  expect(keysOf(await open())).toBe("page:0page:1page:2page:3");
+}, 60_000);
 
 test.each([
   ["close", "abcd"],

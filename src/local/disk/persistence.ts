@@ -17,7 +17,7 @@ import type { Key } from "../engine/key.ts";
 import type { Source } from "../engine/value-bytes.ts";
 import type { DiskSettings } from "../options.ts";
 import type { LogStats, Part } from "../store-types.ts";
-import { Change, ChangeBuffer } from "./changes.ts";
+import { CHANGE_HEADER_BYTES, Change, ChangeBuffer } from "./changes.ts";
 import { FrameFile, syncDirectoryOf } from "./frame-file.ts";
 import { FRAME_HEADER_BYTES } from "./frames.ts";
 import { type Loaded, load } from "./loading.ts";
@@ -31,6 +31,8 @@ const SNAPSHOT_LOG_BYTES = 16 * 1024 * 1024;
 /** The bound on the directory and the limit of a log, as multiples of `maxBytes`. The bound holds two snapshots and their logs. */
 const DIRECTORY_SHARE = 3;
 const LOG_SHARE = 1 / 3;
+/** The directory also stays within {@link DIRECTORY_SHARE} times the data plus this constant. */
+const DIRECTORY_BASE_BYTES = 3 * SNAPSHOT_LOG_BYTES;
 const BATCH_FRAME_BYTES = 64 * 1024 * 1024;
 
 export class Persistence implements Journal {
@@ -54,6 +56,10 @@ export class Persistence implements Journal {
   #snapshotBytes: number;
   /** Bytes logged since the newest complete snapshot began, or since the last attempt failed. */
   #logBytes: number;
+  /** The previous snapshot and its logs, as they were when the newest was completed or loaded. */
+  #fallbackBytes: number;
+  /** After a failed snapshot, only the growth of the log starts the next attempt. */
+  #hasSnapshotFailed = false;
   #syncTimer: NodeJS.Timeout | null = null;
   #syncDueMs = Number.POSITIVE_INFINITY;
   #failure: CremaError | null = null;
@@ -68,6 +74,7 @@ export class Persistence implements Journal {
     this.#base = loaded.base;
     this.#snapshotBytes = loaded.snapshotBytes;
     this.#logBytes = loaded.logBytes;
+    this.#fallbackBytes = this.#measureFallback();
   }
 
   /** Loads a directory into an empty engine, and logs the engine's changes from then on. */
@@ -123,6 +130,7 @@ export class Persistence implements Journal {
     this.#isDiskFull = false;
     this.#base = this.#log.generation;
     this.#snapshotBytes = 0;
+    this.#fallbackBytes = 0;
     this.#logBytes = 0;
   }
 
@@ -192,13 +200,45 @@ export class Persistence implements Journal {
 
   #paceSnapshot(): void {
     // A store that is killed before each snapshot ends starts with a greater excess every time, so one does end.
-    const excessBytes = this.#logBytes - this.#logBytesMax;
-    if (excessBytes <= 0) return;
-    this.#inBackground(() => {
-      if (this.#snapshot === null) this.#beginSnapshot();
-      while (this.#snapshot !== null && this.#snapshot.file.length < SNAPSHOT_PACE * excessBytes)
-        this.#stepSnapshot();
-    });
+    // After a large deletion, a second snapshot replaces the large fallback.
+    for (let round = 0; round < 2; round++) {
+      const excessBytes = this.#excessBytes();
+      if (excessBytes <= 0) return;
+      this.#inBackground(() => {
+        if (this.#snapshot === null) this.#beginSnapshot();
+        while (this.#snapshot !== null && this.#snapshot.file.length < SNAPSHOT_PACE * excessBytes)
+          this.#stepSnapshot();
+      });
+      if (this.#snapshot !== null) return;
+    }
+  }
+
+  /** Returns by how much the log exceeds its limit, or the directory its budget. A snapshot is due if that is above 0. */
+  #excessBytes(): number {
+    const logExcessBytes = this.#logBytes - this.#logBytesMax;
+    // The fallback counts as no less than a snapshot, which leaves room for the next one.
+    const bytes = Math.max(this.#fallbackBytes, this.#snapshotBytes) + this.#snapshotBytes + this.#logBytes;
+    if (bytes <= DIRECTORY_BASE_BYTES || this.#hasSnapshotFailed) return logExcessBytes;
+    const budgetBytes = this.#budgetBytes;
+    // Two logs share what two snapshots leave.
+    const shareBytes = Math.max(SNAPSHOT_LOG_BYTES, budgetBytes / 2 - this.#snapshotBytes);
+    return Math.max(logExcessBytes, this.#logBytes - shareBytes, bytes - budgetBytes);
+  }
+
+  /** The limit of the directory that follows from the data. `snapshotLogBytes` turns it off. */
+  get #budgetBytes(): number {
+    if (this.#settings.snapshotLogBytes !== undefined) return Number.POSITIVE_INFINITY;
+    const { state } = this.#engine.stripeOf(0);
+    const liveBytes = this.#engine.memoryBytes - state.counter(Counter.DEAD_BYTES);
+    // A new snapshot must fit, however small the keys are.
+    return (
+      DIRECTORY_SHARE * Math.max(liveBytes, state.get(Field.ENTRIES) * CHANGE_HEADER_BYTES) +
+      DIRECTORY_BASE_BYTES
+    );
+  }
+
+  #measureFallback(): number {
+    return this.#directory.measure() - this.#snapshotBytes - this.#logBytes;
   }
 
   /** Continues a running snapshot, by at least one step. Returns whether none is running any more. */
@@ -352,10 +392,8 @@ export class Persistence implements Journal {
     this.#sync();
     // The store and the log both grow while the snapshot is written.
     const neededBytes = this.#engine.memoryBytes * (1 + 2 / SNAPSHOT_PACE);
-    if (
-      neededBytes >
-      Math.min(DIRECTORY_SHARE * this.#maxBytes - this.#directory.measure(), this.#directory.freeBytes())
-    )
+    const bytesMax = Math.min(DIRECTORY_SHARE * this.#maxBytes, this.#budgetBytes);
+    if (neededBytes > Math.min(bytesMax - this.#directory.measure(), this.#directory.freeBytes()))
       this.#directory.removeBefore(this.#base);
     const generation = this.#log.generation + 1;
     const log = FrameFile.create(this.#directory.pathOf("log", generation), generation, this.#log.length);
@@ -393,6 +431,8 @@ export class Persistence implements Journal {
     this.#logBytes = this.#log.length;
     this.#counts.snapshots++;
     this.#directory.removeBefore(fallback);
+    this.#fallbackBytes = this.#measureFallback();
+    this.#hasSnapshotFailed = false;
     this.#reserve.shrink(Math.max(this.#callReserveBytes, this.#reserveBytes(0, 0)));
   }
 
@@ -410,6 +450,7 @@ export class Persistence implements Journal {
       const { message, code } = diskError(this.#directory.path, error, false);
       process.emitWarning(`a snapshot or sync of an embedded store failed: ${message}`, { code });
       this.#logBytes = 0;
+      this.#hasSnapshotFailed = true;
       this.#dropSnapshot();
     }
   }

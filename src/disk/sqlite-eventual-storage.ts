@@ -9,10 +9,12 @@ import { Reopening } from "./reopening.ts";
 import { SqliteThread, type SqlStatement } from "./sqlite-thread.ts";
 import { storeError } from "./store-error.ts";
 
-/** The exclusive lock is held until the connection closes, and keeps a second node out. */
+/** The exclusive lock is held until the connection closes, and keeps a second node out. A new file shrinks with its data. */
 const SETUP = `
   PRAGMA locking_mode = EXCLUSIVE;
+  PRAGMA auto_vacuum = FULL;
   PRAGMA journal_mode = WAL;
+  PRAGMA journal_size_limit = 16777216;
   PRAGMA synchronous = FULL;
   CREATE TABLE IF NOT EXISTS crema_eventual (key BLOB PRIMARY KEY NOT NULL, value BLOB NOT NULL);`;
 const PUT = "INSERT OR REPLACE INTO crema_eventual (key, value) VALUES (?, ?)";

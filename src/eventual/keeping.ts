@@ -173,6 +173,7 @@ export class Keeping implements ReplicaKeeper {
       await this.#store([...changes.values()]);
       this.#isFailing = false;
       batch.resolve();
+      if (this.#storage.trim !== undefined) await this.#storage.trim(this.#keptBytes()).catch(this.#onFailed);
     } catch (error) {
       this.#failed(changes, error);
       batch.reject(unstored(error));
@@ -197,6 +198,12 @@ export class Keeping implements ReplicaKeeper {
       await this.#storage.write(part);
     }
     this.#storedSyncedMs = syncedMs ?? this.#storedSyncedMs;
+  }
+
+  #keptBytes(): number {
+    let bytes = 0;
+    for (const id of this.#kept) bytes += this.#replica.bytesOf(id);
+    return bytes;
   }
 
   #failed(changes: ReadonlyMap<string, Change>, error: unknown): void {

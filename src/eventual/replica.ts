@@ -61,6 +61,7 @@ export class Replica {
   /** Accounted bytes, and what they take of V8's heap. */
   bytes = 0;
   heapBytes = 0;
+  readonly #collectionBytes = new Map<string, number>();
 
   constructor(writer: BootNonce, tombstonesKeptMs = TOMBSTONES_KEPT_MS) {
     this.clock = new HybridClock(writer);
@@ -116,8 +117,10 @@ export class Replica {
     const known = this.#collections.get(id);
     if (known !== undefined) return known;
     const made: Collection = new Collection(id, this.#floorMs, (key, before, now) => {
+      const bytesBefore = this.bytes;
       this.#count(key, before, -1);
       this.#count(key, now, 1);
+      this.#collectionBytes.set(id, this.bytesOf(id) + this.bytes - bytesBefore);
       if (id === SETTINGS_ID) this.#follow(key, now);
       if (this.#listeners.size > 0)
         for (const listener of this.#listeners.keys()) listener(made, key, now, before);
@@ -240,6 +243,11 @@ export class Replica {
     const stamp = { ...after(winner.stamp), writer: this.clock.writer };
     this.clock.observe(stamp, this.clock.read(0));
     return map.adopt(name, { value, stamp, expiresMs: 0 });
+  }
+
+  /** Returns the accounted bytes of one collection. */
+  bytesOf(id: string): number {
+    return this.#collectionBytes.get(id) ?? 0;
   }
 
   #follow(name: string, now: LwwRecord | undefined): void {

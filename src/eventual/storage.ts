@@ -16,6 +16,11 @@ export interface EventualStorage {
   load(): AsyncIterable<readonly [key: Uint8Array, value: Uint8Array]>;
   /** Resolves once all changes would survive the end of the process. If it rejects, any part may have been stored. */
   write(changes: readonly StoredChange[]): Promise<void>;
+  /**
+   * Called after each write with the approximate size of the stored data. A storage that keeps replaced values may start to free
+   * their space. The next write waits for the result, so long work belongs in the background.
+   */
+  trim?(dataBytes: number): Promise<void>;
   /** Closes the storage. Idempotent. */
   close(): Promise<void>;
 }

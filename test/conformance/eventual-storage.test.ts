@@ -1,10 +1,12 @@
 /** The storage on disk does what a storage must, and ones that are broken in one way each do not get by. */
+import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { LevelEventualStorage } from "../../src/disk/level-eventual-storage.ts";
 import type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
+import { folderBytes } from "../support/folder-bytes.ts";
 import { EVENTUAL_STORAGE_CLAIMS, type EventualStorageSubject } from "./eventual-storage.ts";
 
 describe("the storage in LevelDB", () => {
@@ -17,6 +19,27 @@ describe("the storage in LevelDB", () => {
   it.each(EVENTUAL_STORAGE_CLAIMS)("$title", async ({ check }) => {
     await check({ open: () => new LevelEventualStorage(join(folder, "eventual")) });
   });
+
+  it("frees the space of deleted values, although nothing is written afterwards", async () => {
+    const storage = new LevelEventualStorage(folder);
+    const valueBytes = 256 * 1024;
+    const keys = Array.from({ length: 256 }, (_, at) => Uint8Array.of(1, at));
+    for (const [at, key] of keys.entries()) {
+      await storage.write([{ key, value: randomBytes(valueBytes) }]);
+      await storage.trim((at + 1) * valueBytes);
+    }
+    await storage.write(keys.slice(1).map((key) => ({ key, value: null })));
+    await storage.trim(valueBytes);
+    await expect
+      .poll(() => folderBytes(folder), { timeout: 20_000 })
+      .toBeLessThan((keys.length * valueBytes) / 4);
+    await storage.close();
+    const found = [];
+    const reopened = new LevelEventualStorage(folder);
+    for await (const [key] of reopened.load()) found.push([...key]);
+    await reopened.close();
+    expect(found).toEqual([[1, 0]]);
+  }, 60_000);
 });
 
 /** A storage in a Map that outlives it, as a program might write it. */

@@ -24,13 +24,22 @@ const SNAPSHOT_WRITE_BYTES = 4 * 1024 * 1024;
 /** Batches without events are logged this often, for the lag after a restart. */
 const HEARTBEAT_MS = 1_000;
 const RETRY_MS = 10_000;
+/**
+ * A snapshot and its log may take this many times the data, plus a constant. The next snapshot then adds the data once more, and each of
+ * the two logs a quarter of it, which makes three times.
+ */
+const GENERATION_SHARE = 1.5;
+const GENERATION_BASE_BYTES = 16 * 1024 * 1024;
+/** A snapshot that is less than this many times as long as its log is written without pauses, up to a limit for each turn. */
+const SNAPSHOT_PACE = 4;
+const HURRIED_PIECES_MAX = 16;
 
 export interface StoreDeps {
   readonly files: Files;
   readonly clock: Clock;
   readonly copy: ReplicaCopy;
   readonly prefixes: readonly string[] | null;
-  /** A new generation begins when the log is larger than this, and than its snapshot. */
+  /** A new generation begins when the log is larger than this, and than its snapshot, or when both have outgrown the data. */
   readonly checkpointLogBytes: number;
   readonly log: (level: LogLevel, message: string) => void;
 }
@@ -38,6 +47,8 @@ export interface StoreDeps {
 class Generation {
   readonly number: number;
   snapshotBytes = 0;
+  /** By how much the snapshot was larger than the accounted size of its data. */
+  excessBytes = 0;
   logBytes = 0;
   syncedBytes = 0;
   queue: Uint8Array[] = [];
@@ -93,6 +104,7 @@ export class ReplicaStore {
           "CREMA_STORE_DAMAGED",
           `${files.path}/${generation.number}.snapshot is damaged (${snapshot.damage ?? "truncated"}): empty the data directory to copy the source again`,
         );
+      generation.excessBytes = Math.max(0, snapshot.bytes - this.#deps.copy.size.bytes);
       const logName = `${generation.number}.log`;
       const tail = names.includes(logName) ? await this.#read(logName, check) : null;
       generation.snapshotBytes = snapshot.bytes;
@@ -115,7 +127,7 @@ export class ReplicaStore {
 
   /** Call after each batch, with the result of `ReplicaCopy.apply`. */
   record(batch: StreamBatch, continues: boolean): void {
-    const { clock, copy, prefixes, checkpointLogBytes } = this.#deps;
+    const { clock, copy, prefixes } = this.#deps;
     const nowMs = clock.nowMs();
     if (!continues) for (const each of [this.#current, this.#next]) if (each !== null) each.isEnded = true;
     if (!batch.position.isConsistent) return;
@@ -128,10 +140,7 @@ export class ReplicaStore {
       this.#loggedAtMs = nowMs;
     }
     const current = this.#current;
-    const isDue =
-      current === null ||
-      current.isEnded ||
-      current.logBytes > Math.max(checkpointLogBytes, current.snapshotBytes);
+    const isDue = current === null || current.isEnded || this.#isTooLarge(current);
     if (isDue && nowMs >= this.#retryAtMs) this.#checkpoint ??= this.#beginGeneration(batch);
   }
 
@@ -139,6 +148,14 @@ export class ReplicaStore {
   async settle(): Promise<void> {
     await this.#checkpoint;
     await this.#current?.flushing;
+  }
+
+  #isTooLarge({ snapshotBytes, logBytes, excessBytes }: Generation): boolean {
+    const { copy, checkpointLogBytes } = this.#deps;
+    if (logBytes > Math.max(checkpointLogBytes, snapshotBytes)) return true;
+    const bytes =
+      snapshotBytes + logBytes - excessBytes - Math.max(checkpointLogBytes, GENERATION_BASE_BYTES);
+    return bytes > 0 && bytes > GENERATION_SHARE * copy.size.bytes;
   }
 
   async #read(name: string, check: () => void) {
@@ -199,6 +216,7 @@ export class ReplicaStore {
     const next = new Generation(++this.#lastNumber);
     const snapshot = snapshotOf(copy, prefixes, batch);
     const draft = `${next.number}.draft`;
+    const dataBytes = copy.size.bytes;
     this.#next = next;
     try {
       const pieces: Uint8Array[] = [];
@@ -206,13 +224,18 @@ export class ReplicaStore {
       for (const piece of snapshot.pieces) {
         pieces.push(piece);
         next.snapshotBytes += piece.length;
-        await new Promise<void>((resolve) => clock.defer(resolve));
-        if (next.snapshotBytes - writtenBytes < SNAPSHOT_WRITE_BYTES) continue;
+        const isBehind = SNAPSHOT_PACE * next.logBytes > next.snapshotBytes + SNAPSHOT_WRITE_BYTES;
+        if (!isBehind || pieces.length % HURRIED_PIECES_MAX === 0)
+          await new Promise<void>((resolve) => clock.defer(resolve));
+        // Each write waits for a sync, during which the log grows.
+        if (next.snapshotBytes - writtenBytes < SNAPSHOT_WRITE_BYTES * (isBehind ? SNAPSHOT_PACE : 1))
+          continue;
         await files.append(draft, Buffer.concat(pieces.splice(0)));
         writtenBytes = next.snapshotBytes;
       }
       await files.append(draft, Buffer.concat(pieces));
       await files.rename(draft, `${next.number}.snapshot`);
+      next.excessBytes = Math.max(0, next.snapshotBytes - dataBytes);
       const previous = this.#current;
       this.#current = next;
       this.#next = null;

@@ -15,7 +15,7 @@ import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, chainOf, HEADS, type Head, headOf, listHeads } from "./layout.ts";
 import { ObjectArchived } from "./object-archived.ts";
 import { Deposed, type Ownership } from "./ownership.ts";
-import { type DataCost, SMALL_MS } from "./restore-cost.ts";
+import { SMALL_MS } from "./restore-cost.ts";
 import { deleteChain } from "./retention.ts";
 import { LocationRefused } from "./succession.ts";
 
@@ -33,7 +33,6 @@ export interface FullBackups {
 
 /** All of these outlive the session. */
 export interface SessionDeps extends WriterDeps {
-  readonly dataCost: DataCost;
   readonly ownership: Ownership;
   readonly check: ChainCheck;
   readonly health: BackupHealth;

@@ -16,14 +16,16 @@ import { CLOCK_SKEW_MS, EMPTY_TIMELINE, type Timeline, timelineAfter } from "../
 import { type ChainProgress, readProgress } from "./chain-records.ts";
 import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";
-import { costOf, type DataSample, SEGMENT_MS } from "./restore-cost.ts";
+import { costOf, type DataCost, type DataSample, SEGMENT_MS } from "./restore-cost.ts";
 import { lastBatch } from "./segments.ts";
+import { SpoolLimit } from "./spool-limit.ts";
 import { LARGE_BYTES, SEGMENT_BYTES_MIN, type Uploads } from "./uploads.ts";
 
 export interface WriterDeps {
   readonly node: BackupNode;
   readonly store: BackupTarget;
   readonly uploads: Uploads;
+  readonly dataCost: DataCost;
 }
 
 /** A segment that is not stored yet. */
@@ -56,6 +58,7 @@ export class ChainWriter {
   /** The latest segment is large enough for the store's speed to matter. */
   isBusy = false;
   readonly #uploads: Uploads;
+  readonly #spoolLimit: SpoolLimit;
   readonly #node: BackupNode;
   readonly #store: BackupTarget;
   readonly #openedAtMs: number;
@@ -91,6 +94,7 @@ export class ChainWriter {
   constructor(deps: WriterDeps, chain: Chain, name: string, confirm: () => Promise<void>) {
     const { node, store } = deps;
     this.#uploads = deps.uploads;
+    this.#spoolLimit = new SpoolLimit(() => deps.dataCost.dataBytes());
     this.#node = node;
     this.#store = store;
     this.#openedAtMs = node.clock.nowMs();
@@ -314,10 +318,18 @@ export class ChainWriter {
     this.#framesCostMs = 0;
     if (this.#spooled === null) return this.#put(frames, draft);
     this.#spooled.drafts.push(draft);
-    await this.#spooled.spool.add(Buffer.concat(frames)).catch((error: unknown) => {
+    const bytes = Buffer.concat(frames);
+    await this.#spooled.spool.add(bytes).catch((error: unknown) => {
       this.#uploads.hasSpoolFailed = true;
       throw error;
     });
+    if (!this.#spoolLimit.add(bytes.length) || !(await this.#spoolLimit.isExceeded())) return;
+    this.#node.log(
+      "warn",
+      "the temporary file of the backup has outgrown the data; the rest is uploaded directly",
+    );
+    this.#uploads.hasSpoolFailed = true;
+    await this.#uploadSpool();
   }
 
   async #put(frames: readonly Uint8Array[], { timeline, costMs }: Draft): Promise<void> {

@@ -98,6 +98,15 @@ export class DataCost {
     return true;
   }
 
+  /** Returns the accounted size of the cluster's data, or null if the size of some shard is unknown. */
+  async dataBytes(): Promise<number | null> {
+    const { router, eventual } = this.#node;
+    const sizes = presentSizes(await this.#node.usages());
+    const { ids } = router.shardMap;
+    if (!ids.every((shard) => sizes.has(shard))) return null;
+    return ids.reduce((sum: number, shard) => sum + (sizes.get(shard)?.bytes ?? 0), eventual.replica.bytes);
+  }
+
   fullBegins(): void {
     this.#peakMs = this.#sizeMs;
   }

@@ -14,7 +14,7 @@ export class Uploads {
   segmentBytes = SEGMENT_BYTES_MAX;
   /** Of the last large upload. */
   bytesPerMs = Number.POSITIVE_INFINITY;
-  /** A full backup has failed for lack of temporary storage, so the next one does without. */
+  /** A full backup has run out of temporary storage, so it or the next one does without. */
   hasSpoolFailed = false;
   readonly #store: ObjectStore;
   readonly #clock: Pick<Clock, "nowMs">;

@@ -33,6 +33,8 @@ export interface RecordDatabase {
   remove(from: number, to: number): Promise<void>;
   /** Returns the approximate size of the records before `sequence` that lie in tables, including removed ones. */
   bytesBefore(sequence: number): Promise<number>;
+  /** Returns the size of the records that are not in a table yet. A flush needs that much free space. */
+  bufferedBytes(): Promise<number>;
   /** Moves the records that were written so far into a table. Writes may go on meanwhile, but no compaction. */
   flush(): Promise<void>;
   /** Frees the space of the removed records before `sequence`. Writes may go on meanwhile. One call at a time. */
@@ -139,6 +141,11 @@ export class LevelDatabase implements RecordDatabase {
     return this.#opened.approximateSize(keyOf(0), keyOf(sequence));
   }
 
+  async bufferedBytes(): Promise<number> {
+    const sizes = await Promise.all((await this.#logs()).map((log) => sizeOf(join(this.#directory, log))));
+    return sizes.reduce((sum, size) => sum + size, 0);
+  }
+
   /** Each compaction begins with a flush, and no record has the sequence 0. */
   flush(): Promise<void> {
     return this.compact(1);
@@ -211,8 +218,18 @@ export function logFiles(files: readonly string[]): readonly string[] {
  */
 export async function hasLongHistory(directory: string): Promise<boolean> {
   const files = (await readdir(directory)).filter((file) => /^(LOG|MANIFEST-\d+)$/.test(file));
-  const sizes = await Promise.all(files.map((file) => stat(join(directory, file))));
-  return sizes.some(({ size }) => size > HISTORY_BYTES_MAX);
+  const sizes = await Promise.all(files.map((file) => sizeOf(join(directory, file))));
+  return sizes.some((size) => size > HISTORY_BYTES_MAX);
+}
+
+/** Returns 0 for a file that LevelDB has removed meanwhile. */
+async function sizeOf(path: string): Promise<number> {
+  try {
+    return (await stat(path)).size;
+  } catch (error) {
+    if (errorCode(error) === "ENOENT") return 0;
+    throw error;
+  }
 }
 
 /** One that is gone meanwhile has its content in a table, which is synced. */

@@ -48,6 +48,8 @@ export interface SpacePlan {
   readonly ageBytesMax: number;
 }
 
+/** LevelDB needs this much beside the records, for a full buffer and the table that is made of it. */
+export const DATABASE_BYTES = 32 * 1024 * 1024;
 /** A group with more than this in its log is never rewritten. */
 export const RESTATED_BYTES_MAX = 32 * 1024 * 1024;
 /** A log is rewritten instead of checkpointed if the checkpoint is this many times larger. */
@@ -76,7 +78,9 @@ export function planSpace(space: StoreSpace): SpacePlan {
     const nextBytes = nextFileBytes(each);
     if (lastFreeBytes !== null) {
       const gainBytes = each.newestFileBytes + each.newLogBytes - nextBytes;
-      return nextBytes < lastFreeBytes && gainBytes > GAIN_BYTES_MIN + LOG_SHARE_MIN * nextBytes;
+      // The checkpoint must leave space for the log, or the record that names it could not be written.
+      const fits = nextBytes + Math.min(nextBytes, DATABASE_BYTES) < lastFreeBytes;
+      return fits && gainBytes > GAIN_BYTES_MIN + LOG_SHARE_MIN * nextBytes;
     }
     // A fallback that is too old would be replaced by a copy. A checkpoint that is due soon replaces it with less work.
     const dueAgeBytes = each.ageBytes > logBytesMax ? periodBytes / 2 : periodBytes;

@@ -24,6 +24,7 @@ import type { RecordDatabase } from "./level-database.ts";
 import { isFile, NamedCheckpoints, type NamedFile } from "./named-checkpoints.ts";
 import type { RecordQueue } from "./record-queue.ts";
 import {
+  DATABASE_BYTES,
   fitsBesideFallback,
   type GroupSpace,
   isWorthRestating,
@@ -57,8 +58,6 @@ export const DEFAULT_TIDY_LIMITS: TidyLimits = Object.freeze({
 const CLEAN_FACTOR = 3;
 /** The store is measured whenever the log has grown by this share of the constant part of the budget. */
 const MEASURE_SHARE = 1 / 16;
-/** LevelDB needs this much beside the records, for a full buffer and the table that is made of it. */
-const DATABASE_BYTES = 32 * MIB;
 /** Near the minimum of free space, even this much garbage is removed. */
 const LAST_GARBAGE_BYTES = MIB / 4;
 /** A job that has failed is not started again for this long. */
@@ -312,7 +311,7 @@ export class StoreSize {
 
   /** LevelDB frees a removed record only when a compaction meets its deletion marker, which seldom happens by itself with ascending keys. */
   async #dropRecords(): Promise<void> {
-    const { database, queue, lateSync, limits, reopen } = this.#deps;
+    const { database, queue, lateSync, limits, reopen, space } = this.#deps;
     const index = this.#deps.index();
     const [first, from] = [index.firstSequence, index.liveFrom()];
     const bytes = index.totalBytes - index.bytesFrom(from);
@@ -324,6 +323,8 @@ export class StoreSize {
     const end = drops ? from : first;
     const compacts =
       (drops && bytes >= garbageBytesMax) || (await database.bytesBefore(end)) >= garbageBytesMax;
+    // After a flush that finds no space, LevelDB takes no writes and cannot be opened until there is space for it.
+    if (compacts && (await database.bufferedBytes()) + MIB > space.freeBytes) return;
     if (drops) {
       // A table that holds both markers and records would be rewritten whole, or in the deepest level not be compacted at all.
       if (compacts) await database.flush();

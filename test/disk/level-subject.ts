@@ -184,6 +184,10 @@ class FaultyDatabase implements RecordDatabase {
     return this.#pass(() => this.#inner.bytesBefore(sequence));
   }
 
+  bufferedBytes(): Promise<number> {
+    return this.#pass(() => this.#inner.bufferedBytes());
+  }
+
   flush(): Promise<void> {
     return this.#pass(() => this.#inner.flush());
   }

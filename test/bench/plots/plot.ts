@@ -9,6 +9,8 @@ export interface Plot {
   /** Of the sizes, with their unit. */
   readonly label: string;
   readonly sizeText: (size: number) => string;
+  /** A series has many samples: its sizes stand on a linear axis, and its lines are thin, solid and without dots. */
+  readonly isSeries?: boolean;
   /** From top to bottom. */
   readonly panels: readonly Panel[];
 }
@@ -50,16 +52,16 @@ const COLOURS = [
 const LEGEND_WIDTH = 120;
 
 /** Throws `RangeError` when there is nothing to draw, too much, or a value that cannot be drawn. */
-export function plotSvg({ title, label, sizeText, panels }: Plot): string {
+export function plotSvg({ title, label, sizeText, panels, isSeries = false }: Plot): string {
   const { width, left, right, top, panelHeight, gap, bottom } = GEOMETRY;
-  const sizes = sizeAxis(panels.flatMap(({ lines }) => sizesOf(lines)));
+  const sizes = (isSeries ? linearAxis : sizeAxis)(panels.flatMap(({ lines }) => sizesOf(lines)));
   const height = top + panels.length * (panelHeight + gap) - gap + bottom;
   const frameBottom = height - bottom;
   const marks = sizes.ticks.map((size) =>
     text("size", xOf(sizes, size), frameBottom + 18, "middle", sizeText(size)),
   );
   return pageSvg(title, height, [
-    ...panels.flatMap((panel, at) => panelSvg(panel, sizes, top + at * (panelHeight + gap))),
+    ...panels.flatMap((panel, at) => panelSvg(panel, sizes, top + at * (panelHeight + gap), isSeries)),
     ...marks,
     text("label", (left + width - right) / 2, height - 12, "middle", label),
   ]);
@@ -78,7 +80,12 @@ export function pageSvg(title: string, height: number, elements: readonly string
   ].join("\n");
 }
 
-function panelSvg({ label, scale, lines }: Panel, sizes: Axis, top: number): readonly string[] {
+function panelSvg(
+  { label, scale, lines }: Panel,
+  sizes: Axis,
+  top: number,
+  isSeries: boolean,
+): readonly string[] {
   if (lines.length > COLOURS.length) throw new RangeError(`${lines.length} lines in one panel`);
   const { width, left, right, panelHeight } = GEOMETRY;
   const values = lines.flatMap(({ points }) => points.map(({ value }) => value));
@@ -94,10 +101,12 @@ function panelSvg({ label, scale, lines }: Panel, sizes: Axis, top: number): rea
     ...lines.flatMap(({ name, points }, at) => {
       const places = points.map(({ size, value }) => ({ x: xOf(sizes, size), y: yOf(value) }));
       const legendX = width - right - (lines.length - at) * LEGEND_WIDTH;
+      const stroke = isSeries ? ' style="stroke-width:1.2;stroke-dasharray:none"' : "";
+      const dots = isSeries ? [] : places;
       return [
-        `<polyline class="line line-${at}" points="${places.map(({ x, y }) => `${x},${y}`).join(" ")}"/>`,
-        ...places.map(({ x, y }) => `<circle class="dot dot-${at}" cx="${x}" cy="${y}" r="3.5"/>`),
-        `<path class="line line-${at}" d="M${legendX} ${top - 12}h28"/>`,
+        `<polyline class="line line-${at}"${stroke} points="${places.map(({ x, y }) => `${x},${y}`).join(" ")}"/>`,
+        ...dots.map(({ x, y }) => `<circle class="dot dot-${at}" cx="${x}" cy="${y}" r="3.5"/>`),
+        `<path class="line line-${at}"${stroke} d="M${legendX} ${top - 12}h28"/>`,
         text("name", legendX + 36, top - 8, "start", name),
       ];
     }),

@@ -82,7 +82,7 @@ export interface StoreSizeDeps {
 }
 
 /** Jobs of different kinds run beside each other, so that a full disk, which blocks the log, does not block the removal of files. */
-type JobKind = "files" | "records" | "restating" | "fallbacks";
+type JobKind = "files" | "records" | "restating" | "fallbacks" | "copies";
 
 export class StoreSize {
   readonly counters = { recordsDropped: 0 };
@@ -190,7 +190,8 @@ export class StoreSize {
     void this.#run("files", () => this.#removeFiles());
     if (!this.#deps.isFull()) void this.#run("records", () => this.#dropRecords());
     void this.#run("restating", () => this.#restateOld());
-    void this.#run("fallbacks", () => this.#adjustFallbacks());
+    void this.#run("fallbacks", () => this.#releaseFallbacks());
+    void this.#run("copies", () => this.#makeCopies());
     const replicas = this.#replicas;
     if (replicas === null) return;
     for (const group of planSpace(this.#measure()).checkpoints) replicas.requestCheckpoint(group);
@@ -385,15 +386,23 @@ export class StoreSize {
     }
   }
 
-  async #adjustFallbacks(): Promise<void> {
+  async #releaseFallbacks(): Promise<void> {
     if (this.#replicas === null) return;
-    const { releases, checkpoints } = planSpace(this.#measure());
-    for (const group of releases) await this.#inTurn(group, () => this.#release(group));
-    // The next checkpoint makes the present one a fallback, so a group that needs a checkpoint needs no copy.
-    const owed = [...this.#named.all()].filter(
-      ({ copy, group }) => copy === "owed" && !checkpoints.includes(group),
-    );
-    for (const named of owed) await this.#inTurn(named.group, () => this.#copy(named));
+    for (const group of planSpace(this.#measure()).releases)
+      await this.#inTurn(group, () => this.#release(group));
+  }
+
+  async #makeCopies(): Promise<void> {
+    if (this.#replicas === null) return;
+    for (const named of [...this.#named.all()].filter(({ copy }) => copy === "owed")) {
+      if (named.bytes + DATABASE_BYTES > this.#deps.space.spareBytes) continue;
+      const space = this.#measure();
+      const { releases, checkpoints, ageBytesMax } = planSpace(space);
+      // A log that is too long has the space of the copies, until the other groups have moved on.
+      if (space.logBytes > ageBytesMax && releases.length + checkpoints.length > 0) return;
+      // The next checkpoint makes the present one a fallback, so a group that needs a checkpoint needs no copy.
+      if (!checkpoints.includes(named.group)) await this.#inTurn(named.group, () => this.#copy(named));
+    }
   }
 
   /** Never rejects: a checkpoint that finds no space fails by itself. */
@@ -437,13 +446,12 @@ export class StoreSize {
     return false;
   }
 
-  /** Copies a checkpoint that has lost its fallback, unless the next one is being written or the disk has no room. */
+  /** Copies a checkpoint that has lost its fallback, unless the next one is being written. */
   async #copy(named: NamedFile): Promise<void> {
-    const { files, space } = this.#deps;
+    const { files } = this.#deps;
     const indexed = this.#deps.index().groups.get(named.group);
     if (this.#isClosed || indexed === undefined || named !== this.#newestFile(named.group)) return;
     if (named.copy !== "owed" || this.#writers.has(named.group)) return;
-    if (named.bytes + DATABASE_BYTES > space.spareBytes) return;
     if (!(await this.#isIntact(named))) return;
     await files.copy(named);
     if (named === this.#newestFile(named.group)) named.copy = "made";

@@ -4,7 +4,6 @@
 import type { Address } from "../base/address.ts";
 import type { BootNonce, GroupId, NodeId } from "../base/ids.ts";
 import type { Gossip } from "../host/gossip.ts";
-import type { FleetTrends } from "./capacity/fleet-history.ts";
 import type { FleetUsage } from "./capacity/fleet-usage.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { GroupReport } from "./group-report.ts";
@@ -19,6 +18,17 @@ export interface GossipView {
   readonly address: Address;
   /** The newest cluster version that its program speaks. */
   readonly speaks: number;
+}
+
+/** The facts about a fleet that take time to observe. @see capacity/fleet-history.ts */
+export interface FleetTrends {
+  /** Members on probation. They take part in repairs, but take no vote from a healthy member. */
+  readonly unproven: ReadonlySet<NodeId>;
+  /** The unproven members that have only just joined after other newcomers died. They get replicas only if no other member can. */
+  readonly distrusted: ReadonlySet<NodeId>;
+  readonly slow: ReadonlySet<NodeId>;
+  /** The data has grown since the members last changed. */
+  readonly isGrowing: boolean;
 }
 
 export interface ControlSituation {

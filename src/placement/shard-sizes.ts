@@ -2,25 +2,18 @@
  * Predicts the sizes of the shards after splits or merges. Hashing divides most data evenly, but the keys of one hash tag or placement
  * rule stay together, and so does one large key. A sample of each shard's keys finds such groups.
  */
-import { addUsage, type FleetSizes, NO_USAGE, scaleUsage, type Usage } from "./usage.ts";
+import {
+  addUsage,
+  type FleetSizes,
+  type KeyGroup,
+  NO_USAGE,
+  type ShardSample,
+  scaleUsage,
+  type Usage,
+} from "./usage.ts";
 
 /** A sample that accounts for less than this share of its shard has missed some large keys. */
 const EXPLAINED_MIN = 0.5;
-
-/** Keys that no split divides. */
-export interface KeyGroup {
-  /** Their shard in the layout with the most shards that doubling can reach. Among `count` shards they are in `position % count`. */
-  readonly position: number;
-  /** Their share of the shard's bytes. */
-  readonly share: number;
-}
-
-/** What a sample of keys says about one shard. */
-export interface ShardSample {
-  readonly groups: readonly KeyGroup[];
-  /** The size of the shard as extrapolated from the sample, in relation to its real size; at most 1. */
-  readonly explained: number;
-}
 
 /** The sizes of `count` shards, where `count` results from doubling or halving the present number. */
 export function sizesAt({ shards, samples }: Pick<FleetSizes, "shards" | "samples">, count: number): Usage[] {

@@ -1,7 +1,6 @@
 /** The sizes of shards and the limits of machines, as placement needs them. */
 import type { NodeId } from "../base/ids.ts";
 import type { PlacementMember } from "./placement-member.ts";
-import type { ShardSample } from "./shard-sizes.ts";
 
 /** Moves fill a machine to this share of its limit. The rest is for the writes that arrive meanwhile. */
 export const FILL_MAX = 0.9;
@@ -25,6 +24,21 @@ export interface MachineCapacity {
   readonly fatalBytes: number;
   /** The number of processes that share the limit of the heap. Default 1. */
   readonly workers?: number;
+}
+
+/** Keys that no split divides. */
+export interface KeyGroup {
+  /** Their shard in the layout with the most shards that doubling can reach. Among `count` shards they are in `position % count`. */
+  readonly position: number;
+  /** Their share of the shard's bytes. */
+  readonly share: number;
+}
+
+/** What a sample of keys says about one shard. */
+export interface ShardSample {
+  readonly groups: readonly KeyGroup[];
+  /** The size of the shard as extrapolated from the sample, in relation to its real size; at most 1. */
+  readonly explained: number;
 }
 
 /** The input of a plan that respects memory. */

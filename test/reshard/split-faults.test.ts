@@ -176,8 +176,9 @@ test("no doubling begins while a transaction whose coordinator has died holds ke
   await expectKeys(cluster);
 });
 
-/** Seven machines. A voter of shard 0 misses its split, the child changes all its keys, and the other voters of shard 0 are lost. */
-async function recoverFromUnsplitParent(seed) {
+/** Seven machines. A voter of shard 0 misses its split, the child changes all its keys, and the other voters of shard 0 are lost.
+ * Before that, the `moved` shards replace the voter that has missed the split, and shard 0 also another one. */
+async function recoverFromUnsplitParent(seed, moved) {
   const { cluster, node } = await fleet(seed, { machines: 7, options: { deadGraceMs: 600_000 } });
   await cluster.until(() => cluster.settledWith(3), 30_000);
   const holders = (shard) => cluster.living.filter((each) => each.node.shards.group(shard) !== undefined);
@@ -187,6 +188,16 @@ async function recoverFromUnsplitParent(seed) {
   await cluster.until(
     () => node.control.map.shardCount === 4 && node.control.map.split === undefined,
     60_000,
+  );
+  await cluster.settle(node.rebalancing.setPaused(true));
+  const [kept, other] = node.control.map.shards[0].wanted.filter((id) => id !== late.node.nodeId);
+  const spare = cluster.living.flatMap((each) => (holders(0).includes(each) ? [] : each.node.nodeId));
+  const shards = moved.map((shard) => ({
+    shard,
+    wanted: shard === 0 ? [kept, spare[0], spare[1]] : [kept, moved.includes(0) ? spare[0] : other, spare[2]],
+  }));
+  await cluster.settle(
+    node.control.system.propose({ type: "set-placement", shards, systemVoters: null }, 5_000),
   );
   await cluster.run(30_000);
   const [ofParent, ofChild] = [0, 2].map((shard) => KEYS.filter((key) => node.router.shardOf(key) === shard));
@@ -218,17 +229,23 @@ async function recoverFromUnsplitParent(seed) {
   return { childReplicas, listsFormerVoter, ofChild, values, child };
 }
 
-// With seed 16, the parent's last replica lists a voter that has left since.
-test.each([1, 16])(
-  "a parent that is recovered from before its split leaves a surviving child its keys (seed %i)",
-  async (seed) => {
-    const { childReplicas, listsFormerVoter, ofChild, values } = await recoverFromUnsplitParent(seed);
-    expect([childReplicas, listsFormerVoter, values]).toEqual([1, seed === 16, ofChild.map(() => "new")]);
+test.each([
+  ["its voters", [2]],
+  ["a voter that has left since", [0, 2]],
+])(
+  "a parent that is recovered from before its split, and lists %s, leaves a surviving child its keys",
+  async (_, moved) => {
+    const { childReplicas, listsFormerVoter, ofChild, values } = await recoverFromUnsplitParent(1, moved);
+    expect([childReplicas, listsFormerVoter, values]).toEqual([
+      1,
+      moved.includes(0),
+      ofChild.map(() => "new"),
+    ]);
   },
 );
 
 test("a parent that is recovered from before its split replaces a lost child, which reuses no session id", async () => {
-  const { childReplicas, ofChild, values, child } = await recoverFromUnsplitParent(2);
+  const { childReplicas, ofChild, values, child } = await recoverFromUnsplitParent(2, []);
   expect([childReplicas, values]).toEqual([0, ofChild]);
   // The lost child's ids were indexes of its log.
   const formerIds = Array.from({ length: 1_000 }, (_, id) => id);

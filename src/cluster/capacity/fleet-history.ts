@@ -5,7 +5,7 @@
 import type { NodeId } from "../../base/ids.ts";
 import { addUsage, type FleetSizes, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import { type ClusterMap, isWantedAnywhere, type MapMember } from "../cluster-map.ts";
-import type { GossipView } from "../control-situation.ts";
+import type { FleetTrends, GossipView } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { isRestoring } from "../settings/restore-state.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
@@ -21,19 +21,9 @@ const SLOW_MS = 30_000;
 /** The data counts as growing once it exceeds its smallest size by this factor. */
 const GROWTH = 1.05;
 
-/** The facts about a fleet that take time to observe. */
-export interface FleetTrends {
-  /** Members on probation. They take part in repairs, but take no vote from a healthy member. */
-  readonly unproven: ReadonlySet<NodeId>;
-  /** The unproven members that have only just joined after other newcomers died. They get replicas only if no other member can. */
-  readonly distrusted: ReadonlySet<NodeId>;
-  readonly slow: ReadonlySet<NodeId>;
-  /** The data has grown since the members last changed. */
-  readonly isGrowing: boolean;
-}
-
 /** One process of a member. */
 interface Incarnation {
+  readonly node: NodeId;
   /** When it was first seen; null if it is no newcomer, or its death has been counted. */
   joinedMs: number | null;
   isProven: boolean;
@@ -92,11 +82,14 @@ export class FleetHistory {
 
     const probationMs = this.#currentProbationMs();
     const [unproven, distrusted, slow] = [new Set<NodeId>(), new Set<NodeId>(), new Set<NodeId>()];
+    const known = new Set([...(before?.values() ?? [])].map(({ node }) => node));
     this.#incarnations = new Map();
     for (const [name, member] of members) {
       const isEstablished = before === null && isWantedAnywhere(map, member.nodeId);
       const incarnation = before?.get(name) ?? {
-        joinedMs: isEstablished ? null : nowMs,
+        // A member that restarts with its disk is on probation again, but it is no newcomer.
+        joinedMs: isEstablished || known.has(member.nodeId) ? null : nowMs,
+        node: member.nodeId,
         isProven: isEstablished,
         slowSinceMs: null,
       };
@@ -129,10 +122,10 @@ export class FleetHistory {
     incarnation.joinedMs = null;
   }
 
-  /** Each recent death doubles the probation, which also lasts twice as long as any of the dead has lived. */
+  /** After the death of a newcomer, the probation is twice the usual one, or twice as long as that newcomer has lived. */
   #currentProbationMs(): number {
-    const lifetimes = this.#deaths.map(({ livedMs }) => 2 * livedMs);
-    return Math.min(DEATH_MEMORY_MS, Math.max(this.#probationMs * 2 ** this.#deaths.length, ...lifetimes));
+    const lifetimes = this.#deaths.map(({ livedMs }) => 2 * Math.max(this.#probationMs, livedMs));
+    return Math.min(DEATH_MEMORY_MS, Math.max(this.#probationMs, ...lifetimes));
   }
 }
 

@@ -1,11 +1,11 @@
 /** The reports of the members, combined into the sizes of shards and the limits of machines. */
 import { type NodeId, shardId } from "../../base/ids.ts";
-import type { ShardSample } from "../../placement/shard-sizes.ts";
 import {
   addUsage,
   type FleetSizes,
   type MachineCapacity,
   NO_USAGE,
+  type ShardSample,
   scaleUsage,
 } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";

@@ -1,7 +1,6 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
 import { type ShardId, shardId } from "../../base/ids.ts";
-import type { ShardSample } from "../../placement/shard-sizes.ts";
-import { type MachineCapacity, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
+import { type MachineCapacity, type ShardSample, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
 import { WireError } from "../../wire/wire-error.ts";
 
 /** Stands for Infinity on the wire. */

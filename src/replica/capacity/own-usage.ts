@@ -4,7 +4,7 @@ import type { MemberUsage, ReplicaUsage } from "../../cluster/capacity/member-us
 import type { ClusterMap } from "../../cluster/cluster-map.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import { type HashModulo, ShardMap } from "../../placement/shard-map.ts";
-import type { ShardSample } from "../../placement/shard-sizes.ts";
+import type { ShardSample } from "../../placement/usage.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import { ShardMachine } from "../shard-machine.ts";
 import type { Capacity } from "./capacity.ts";

@@ -6,7 +6,8 @@ import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Scenario } from "./scenario.ts";
 
 const VOTERS = 3;
-const PLANNED_LIMIT_MS = 10_000;
+/** The probation of 10 s, and the time to plan. */
+const PLANNED_LIMIT_MS = 20_000;
 /** Gossip confirms the death, the grace of 10 s passes, and the plan is reverted. */
 const WHOLE_LIMIT_MS = 40_000;
 

@@ -161,7 +161,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     ],
     world: "load",
     options: { faults: ["large-values", "overload", "bulk-reads", "stream-stall"] },
-    caughtBy: ["liveness", "log-matching"],
+    caughtBy: ["liveness", "log-matching", "counters"],
   },
   {
     name: "checkpoint-of-one-slice",

@@ -7,8 +7,8 @@ export const WITHOUT_DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The planner sees members of weight 0 as alive. They get no shards, but become voters of the system group.",
     edits: [
       {
-        file: "src/cluster/machine-members.ts",
-        find: "holdersIn(map).map((member) => {",
+        file: "src/cluster/rebalancing/placement-plan.ts",
+        find: "holders.map((member) => {",
         replace: "map.members.map((member) => {",
       },
     ],

@@ -10,7 +10,7 @@ export const WORKER_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "workers-count-as-machines",
     "Placement takes each worker for a machine, so two replicas of a shard can die together.",
-    "machine-members.ts",
+    "rebalancing/placement-plan.ts",
     "machine: machineOf(member) }",
     "machine: id }",
   ),

@@ -7,7 +7,8 @@ import type { ScenarioWorld } from "../scenario-world.ts";
 import { demandData, storeData } from "./stored-data.ts";
 
 const MIB = 1024 * 1024;
-const MOVES_MS = 8_000;
+/** The probation of a new machine, and the time for its copies. */
+const MOVES_MS = 18_000;
 
 export const unequalMachines: Scenario = {
   name: "unequal-machines",

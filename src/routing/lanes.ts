@@ -35,6 +35,8 @@ export class Lanes {
   readonly #layout: RoutingLayout;
   readonly #laneDeps: LaneDeps;
   readonly #lanes = new Map<ShardId, ShardLane>();
+  /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
+  #firstRound = 0;
   /** Requests in all lanes. */
   #inLanes = 0;
   #sweepTimer: Timer | null = null;
@@ -93,7 +95,7 @@ export class Lanes {
   of(shard: ShardId): ShardLane {
     let lane = this.#lanes.get(shard);
     if (lane === undefined) {
-      lane = new ShardLane(shard, this.#laneDeps);
+      lane = new ShardLane(shard, this.#laneDeps, this.#firstRound);
       if (this.#layout.hasArrived(shard)) lane.routedBy = this.#layout.version;
       this.#lanes.set(shard, lane);
     }
@@ -133,7 +135,9 @@ export class Lanes {
         else if (request.uncertain === 0) lane.withdraw(request, SHARD_SPLIT);
         else lane.withdraw(request, null, deadlineError(request));
       }
-      if (lane.unanswered().length === 0) this.#lanes.delete(lane.shard);
+      if (lane.unanswered().length > 0) continue;
+      this.#firstRound = Math.max(this.#firstRound, lane.round + 1);
+      this.#lanes.delete(lane.shard);
     }
   }
 

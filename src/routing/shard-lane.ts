@@ -62,7 +62,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** It stalled only because the link had no room: what was sent in this round is on its way. */
   #lacksRoom = false;
   /** Counts how often everything unanswered was sent from the beginning. */
-  #round = 0;
+  #round: number;
   /** Requests are being handed out. A synchronous refusal may make its caller add another, which must not overtake the rest. */
   #isSending = false;
   /** Some requests wait to be sent although the lane has not stalled. */
@@ -70,8 +70,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** Where the requests in flight went. */
   #target: NodeId | null = null;
 
-  constructor(shard: ShardId, node: LaneDeps) {
+  constructor(shard: ShardId, node: LaneDeps, firstRound = 0) {
     this.shard = shard;
+    this.#round = firstRound;
     this.#session = new SenderSession(node.version);
     this.#search = new LeaderSearch(shard, node);
     this.#node = node;

@@ -1,7 +1,8 @@
 /** Merges of whole nodes in virtual time: what carries over, what holds them up, and crashes at every step. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { groupOfShard } from "../../src/base/ids.ts";
 import { CremaCache } from "../../src/crema-cache.ts";
+import { NO_ROUND, RoundFences } from "../../src/routing/round-fences.ts";
 import { connected } from "../support/virtual-client.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 import { expectKeys, fleet, halved, KEYS } from "./split-fleet.ts";
@@ -61,6 +62,29 @@ test.each(["xxhash64", "crc16"])(
     await expectKeys(cluster);
   },
 );
+
+test("requests to a shard that a split brings back are in rounds that no peer can have fenced", async () => {
+  const { cluster, node, split } = await fleet(3, { machines: 4 });
+  const key = keyOn(node, 1, "");
+  const arrivals = vi.spyOn(RoundFences.prototype, "refuses");
+  onTestFinished(() => arrivals.mockRestore());
+  const sender = cluster.living.map(({ node }) => node).find((node) => node.shards.group(1) === undefined);
+  const roundsSince = (from) =>
+    arrivals.mock.calls
+      .slice(from)
+      .filter(([channel, shard]) => channel.remote.node === sender.nodeId && shard === 1)
+      .map(([, , round]) => round)
+      .filter((round) => round !== NO_ROUND);
+  for (let write = 0; write < 20; write++) await cluster.settle(sender.cache.put(key, key));
+  await split(1);
+  await cluster.settle(sender.cache.put(key, key));
+  await cluster.run(100);
+  const [before, seen] = [roundsSince(0), arrivals.mock.calls.length];
+
+  await split(2);
+  await cluster.settle(sender.cache.put(key, key));
+  expect(roundsSince(seen)[0]).toBeGreaterThan(Math.max(19, ...before));
+});
 
 test("a scan misses no key and ends, whichever merges and splits come between its calls", async () => {
   const { cluster, node, split } = await fleet(2, { options: { shards: 4 } });

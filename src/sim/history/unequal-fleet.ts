@@ -10,6 +10,8 @@ import { type Episode, runningSeeds } from "./episode.ts";
 
 const SMALLEST_BYTES = 1024 * 1024;
 const SIZE_FACTORS = [1, 1, 1, 1.5, 2, 4] as const;
+/** A fleet of this size gets as many equal machines instead. Two shards fill them evenly, and only the loss of one shows that two are too few. */
+const EQUAL_MACHINES = 6;
 const VALUE_BYTES = 8_000;
 /** The data grows in this many steps, between which the planner has time to act. */
 const GROWTH_STEPS = 8;
@@ -30,12 +32,14 @@ export async function playUnequalFleet(episode: Episode): Promise<void> {
     storedBytes(node) < SMALLEST_BYTES / 8;
   if (!old.every(isOrdinary)) return;
   const evictionPolicy = pick(random, ["none", "lru"] as const);
+  const areEqual = old.length === EQUAL_MACHINES;
   const add = (): FleetLife => {
     const machine = fleet.addMachine();
-    const maxMemoryBytes = pick(random, SIZE_FACTORS) * SMALLEST_BYTES;
+    const maxMemoryBytes = (areEqual ? 1 : pick(random, SIZE_FACTORS)) * SMALLEST_BYTES;
     return fleet.boot(machine, runningSeeds(episode, machine), { maxMemoryBytes, evictionPolicy });
   };
-  const limits = Array.from({ length: random.nextBetween(4, 7) }, () => add().node.options.maxMemoryBytes);
+  const machines = areEqual ? EQUAL_MACHINES : random.nextBetween(4, 7);
+  const limits = Array.from({ length: machines }, () => add().node.options.maxMemoryBytes);
   episode.inject("unequal-fleet", `machines with ${limits.map((bytes) => bytes / 1024).join(", ")} KiB`);
   await history.audit("unequal machines have joined");
   for (const life of old) void fleet.leave(life);

@@ -46,7 +46,7 @@ export const PLANNER_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "const SPLIT_WAIT_MS_MAX = 0;",
       },
     ],
-    world: "unequal-fleet",
+    world: "equal-fleet",
     caughtBy: ["room", "evictions"],
   },
 ]);

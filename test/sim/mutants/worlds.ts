@@ -479,8 +479,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "slow-member": { patience: 1, options: { ...EPISODE, faults: ["slow-member"] } },
   /** After a short calm, a program joins and dies again and again. */
   "restarting-joiner": { patience: 1, options: { ...EPISODE, shards: 8, faults: ["restarting-joiner"] } },
-  /** After a short calm, machines of unequal sizes fill up, join and go. */
-  "unequal-fleet": { patience: 1, options: { ...EPISODE, shards: 1, faults: ["unequal-fleet"] } },
+  /** After a short calm, six equal machines fill up, join and go. */
+  "equal-fleet": { patience: 1, options: { ...EPISODE, nodes: 6, shards: 1, faults: ["unequal-fleet"] } },
   /** After a short calm, programs join each other and leave. */
   "joining-programs": { patience: 1, options: { ...EPISODE, nodes: 1, faults: ["joining-programs"] } },
   /** Nodes live at their limits, and leaders change. Machines come, so that nodes hold different shares. */

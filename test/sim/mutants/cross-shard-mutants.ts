@@ -40,11 +40,15 @@ export const CROSS_SHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     "calls: [...remote.writes, call]",
     "calls: [call]",
   ),
-  mutant(
-    "keys-listed-without-locks",
-    "A script lists the keys of one shard after the other, while keys move between them.",
-    "shard/cross-shard/workspace.ts",
-    "if (!this.deps.holdsAllShards) throw",
-    "if (!this.deps.holdsAllShards && listing === null) throw",
-  ),
+  {
+    ...mutant(
+      "keys-listed-without-locks",
+      "A script lists the keys of one shard after the other, while keys move between them.",
+      "shard/cross-shard/workspace.ts",
+      "if (!this.deps.holdsAllShards) throw",
+      "if (!this.deps.holdsAllShards && listing === null) throw",
+    ),
+    // A slow link lengthens the time between the listings of two shards.
+    options: { faults: ["cross-shard", "slow-link", "heavy-tail"] },
+  },
 ]);

@@ -49,7 +49,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     ],
     world: "transactions",
     // A slow link keeps a transaction prepared on one shard while it is already committed on another.
-    options: { faults: ["transactions", "slow-link", "heavy-tail"] },
+    options: { shards: 2, clients: 0, faults: ["transactions", "slow-link", "heavy-tail"] },
     caughtBy: ["transactions"],
   },
   {

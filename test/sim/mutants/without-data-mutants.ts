@@ -11,6 +11,11 @@ export const WITHOUT_DATA_MUTANTS: readonly Mutant[] = Object.freeze([
         find: "holders.map((member) => {",
         replace: "map.members.map((member) => {",
       },
+      {
+        file: "src/cluster/rebalancing/member-facts.ts",
+        find: "state: placementState(member)",
+        replace: "state: member.state",
+      },
     ],
     world: "members-without-data",
     caughtBy: ["no-data"],

@@ -171,7 +171,7 @@ export interface NodeMetrics {
 export interface StopVerdict {
   /** Why the node should not be stopped now; null if it may be. */
   readonly reason: string | null;
-  /** What a stop costs although it is allowed. */
+  /** The evictions or refused writes that an allowed stop would cause. */
   readonly warning?: string;
   /** The data that would not fit on the other machines. Absent if all would fit. */
   readonly excess?: ExcessData;

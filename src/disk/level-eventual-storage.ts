@@ -24,7 +24,7 @@ export class LevelEventualStorage implements EventualStorage {
   #dataBytes = 0;
   /** The bytes that were written or deleted since the tables were last measured. */
   #changedBytes = MEASURE_BYTES;
-  /** By how much the tables exceeded the data after a compaction during which nothing changed. */
+  /** The bytes by which the tables exceeded the data after a compaction during which nothing changed. */
   #overheadBytes = 0;
   #compaction: Promise<void> | null = null;
   /** The failure of a compaction, which the next call of `trim` reports. */

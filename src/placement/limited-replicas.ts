@@ -70,12 +70,12 @@ export class LimitedReplicas {
   /** undefined: the node has not reported, and has room for no data. */
   readonly #capacities: readonly (MachineCapacity | undefined)[];
   readonly #largestFirst: readonly number[];
-  /** By shard, the nodes that hold it before the plan. */
+  /** The nodes that hold each shard before the plan. */
   readonly #original: readonly (readonly NodeIndex[])[];
   readonly #followsWeights: boolean;
   /** The nodes that may hold replicas. */
   #nodes: readonly NodeIndex[];
-  /** By node, its usage once the plan is carried out, and its usage before any replica has left it. */
+  /** The usage of each node once the plan is carried out, and before any replica has left it. */
   readonly #planned: Usage[];
   readonly #transient: Usage[];
   /** Functions that revert the changes so far, the latest last. */
@@ -390,7 +390,7 @@ export class LimitedReplicas {
   #fit(target: number): Fit {
     const table = this.#table;
     let peak = 0;
-    /** By shard, the share of its data that its fullest receiving node cannot keep. */
+    /** The share of each shard that its fullest receiving node cannot keep. */
     const shares = new Map<number, number>();
     for (const node of this.#nodes) {
       const capacity = this.#capacities[node];

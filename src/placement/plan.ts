@@ -157,7 +157,7 @@ export function fitsAfter(input: PlanInput, losses: readonly (readonly NodeId[])
     .map(({ lost }) => limited.fitWithout(lost, replicationFactor, former));
 }
 
-/** By member, the number of replicas that it would hold if all shards were equal. */
+/** The number of replicas that each member would hold if all shards were equal. */
 export function evenQuotas(input: PlanInput): ReadonlyMap<NodeId, Quota> {
   const { weighted, quotas } = sharesOf(input, eligibleMembers(sortedMembers(input.members)));
   return new Map(weighted.map(({ id }, node) => [id, quotas[node] ?? { low: 0, high: 0 }]));

@@ -33,7 +33,7 @@ interface Incarnation {
 /** Derives the {@link FleetTrends} from successive observations. */
 export class FleetHistory {
   readonly #probationMs: number;
-  /** By node id and boot nonce. null before the first observation. */
+  /** The incarnations of the members, by node id and boot nonce. null before the first observation. */
   #incarnations: Map<string, Incarnation> | null = null;
   #deaths: readonly { readonly atMs: number; readonly livedMs: number }[] = [];
   #wasFounding = false;

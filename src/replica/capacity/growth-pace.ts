@@ -27,9 +27,9 @@ const DURATION_MS_MIN = 30_000;
 const KEYS_PER_MS = 25;
 const BYTES_PER_MS = 20_000;
 
-/** What automatic splits can do for one node, as far as the cluster map tells. */
+/** The prospect that automatic splits free memory on one node, judged from the cluster map. */
 export interface Relief {
-  /** Its machine holds more of the shards than an even spread would give it. */
+  /** Whether the node's machine holds more of the shards than an even spread would give it. */
   readonly hasSpareMachines: boolean;
   /** Changes with the number of shards and of machines. */
   readonly layout: string;

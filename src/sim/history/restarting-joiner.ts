@@ -46,7 +46,7 @@ class FaultTolerance {
   readonly #episode: Episode;
   readonly #view: FleetGroups;
   readonly #voters = new Map<GroupId, readonly NodeId[]>();
-  /** By joiner, the earliest end of its probation. */
+  /** The earliest end of each joiner's probation. */
   readonly #provenAtMs = new Map<NodeId, number>();
   readonly #diedAtMs = new Map<NodeId, number>();
 

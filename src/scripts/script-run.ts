@@ -92,7 +92,9 @@ export class ScriptRun {
   readonly #limits: RunLimits;
   readonly #shardApi: ScriptShardApi;
   readonly #rights: ScriptRights;
-  /** null if memory is not short, or if every command that needs memory is refused. */
+  /** Memory is short, and commands are refused by what they add. Otherwise a shortage refuses every command that needs memory. */
+  readonly #isRationed: boolean;
+  /** null unless the script is rationed and runs on one shard. The trial of a cross-shard script has a ration of its own. */
   readonly #ration: ScriptRation | null;
 
   constructor(
@@ -110,10 +112,9 @@ export class ScriptRun {
     this.#shardApi = shardApi;
     this.#shardBytes = shardApi.shard.copiedBytes;
     this.#rights = rights;
-    // A cross-shard script runs on copies, whose size says nothing about the shards.
-    const isRationed =
-      !limits.mayGrow && command.execute === undefined && shardApi.allows(SINCE.removalsAtLimit);
-    this.#ration = isRationed ? new ScriptRation(shardApi.shard) : null;
+    this.#isRationed = !limits.mayGrow && shardApi.allows(SINCE.removalsAtLimit);
+    this.#ration =
+      this.#isRationed && command.execute === undefined ? new ScriptRation(shardApi.shard) : null;
   }
 
   /** Carries out a command, and answers a value or an error. `ignoresReply`: the script cannot see the value. */
@@ -191,7 +192,7 @@ export class ScriptRun {
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
-    if (this.#ration !== null && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
+    if (this.#isRationed && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
       return new ScriptFailure(SHORT_OF_MEMORY);
     if (call.errorText !== null)
       return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
@@ -347,7 +348,7 @@ export class ScriptRun {
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
     if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
     // Redis refuses a command for lack of memory only before the first write.
-    if (!this.#limits.mayGrow && command.needsMemory && this.#ration === null)
+    if (!this.#limits.mayGrow && command.needsMemory && !this.#isRationed)
       return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
     if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
     if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {

@@ -61,6 +61,10 @@ const COMMANDS: readonly (readonly [before: string, atLimit: string, reply: unkn
   ["RPUSH {q}wait x y", "LMOVE {q}wait {q}active LEFT LEFT", "x"],
   ["RPUSH {q}wait x y", "BRPOPLPUSH {q}wait {q}active 1", "y"],
   ["RPUSH {q}wait x y", "BLMOVE {q}wait {q}active LEFT LEFT 1", "x"],
+  ["RPUSH a x y", "RPOPLPUSH a b", "y"],
+  ["RPUSH a x y", "BLMOVE a b LEFT LEFT 1", "x"],
+  ["SADD a x y", "SMOVE a b x", 1],
+  ["SET a TOKEN", "RENAME a b", "OK"],
   ["SADD a x y", "SREM a x; SPOP a", "y"],
   ["ZADD a 1 x 2 y 3 z", "ZREM a x; ZREMRANGEBYSCORE a 2 2; BZPOPMIN a 1", ["a", "z", "3"]],
   ["XADD a 1 f v; XADD a 2 f v", "XDEL a 1; XTRIM a MAXLEN 0", 1],
@@ -172,6 +176,15 @@ describe.for(LIMITS)("a node at $limit", (limit) => {
     expect(await redis("EVAL", source, "2", "{q}lock", "{q}done", TOKEN)).toEqual(reply);
   });
 
+  test.for(SCRIPTS)("answers a cross-shard script that %s", async ([name, source, reply]) => {
+    const { redis, fill } = await open(limit);
+    await redis("SET", "a", TOKEN, "PX", "90000");
+    await fill();
+    // Below the limit, the shards refuse the commit, when the script has already ended.
+    const expected = name === "catches the refusal" && limit.spareBytes > 0 ? OOM : reply;
+    expect(await redis("EVAL", `redis.call('get', 'b') ${source}`, "2", "a", "b", TOKEN)).toEqual(expected);
+  });
+
   describe.for(["node", "client"])("through a %s", (kind) => {
     test.for(Object.keys(CALLS))("allows %s", async (name) => {
       const { node, fill } = await open(limit);
@@ -193,21 +206,24 @@ describe.for(LIMITS)("a node at $limit", (limit) => {
     expect(await node.contains("a")).toBe(false);
   });
 
-  test("lets BullMQ take, renew, complete and fail its jobs, but add none", async () => {
-    const { node, fill } = await open(limit);
-    const options = { connection: { host: "127.0.0.1", port: node.respAddress.port }, prefix: "{q}" };
-    const [queue, worker] = [new Queue("jobs", options), new Worker("jobs", null, options)];
-    onTestFinished(async () => void (await Promise.all([queue.close(), worker.close()])));
-    for (const name of ["completes", "fails"]) await queue.add(name, {});
-    await fill();
-    await expect(queue.add("more", { TOKEN })).rejects.toThrow("OOM");
-    const first = await worker.getNextJob("token", { block: false });
-    expect(await first.extendLock("token", 30_000)).toBe(1);
-    await first.moveToCompleted("result", "token", false);
-    const second = await worker.getNextJob("token", { block: false });
-    await second.moveToFailed(new Error("failed"), "token", false);
-    expect(await queue.getJobCounts()).toMatchObject({ waiting: 0, active: 0, completed: 1, failed: 1 });
-  });
+  test.for(["{q}", "bull"])(
+    "lets BullMQ take, renew, complete and fail its jobs under %s, but add none",
+    async (prefix) => {
+      const { node, fill } = await open(limit);
+      const options = { connection: { host: "127.0.0.1", port: node.respAddress.port }, prefix };
+      const [queue, worker] = [new Queue("jobs", options), new Worker("jobs", null, options)];
+      onTestFinished(async () => void (await Promise.all([queue.close(), worker.close()])));
+      for (const name of ["completes", "fails"]) await queue.add(name, {});
+      await fill();
+      await expect(queue.add("more", { TOKEN })).rejects.toThrow("OOM");
+      const first = await worker.getNextJob("token", { block: false });
+      expect(await first.extendLock("token", 30_000)).toBe(1);
+      await first.moveToCompleted("result", "token", false);
+      const second = await worker.getNextJob("token", { block: false });
+      await second.moveToFailed(new Error("failed"), "token", false);
+      expect(await queue.getJobCounts()).toMatchObject({ waiting: 0, active: 0, completed: 1, failed: 1 });
+    },
+  );
 });
 
 describe("a full node", () => {
@@ -224,6 +240,17 @@ describe("a full node", () => {
     expect(replies).toEqual([...Array(4).fill("OK"), ...Array(8).fill(OOM)]);
     expect(await redis("EXISTS", ...locks)).toBe(8);
     expect(await redis("EVAL", source, "1", locks[11], "1")).toBe("OK");
+  });
+
+  test("ends the growth of cross-shard scripts at the same reserve", async () => {
+    const { redis, fill } = await open(atMemoryLimit);
+    await redis("RPUSH", "a", ...Array(12).fill("x"));
+    await fill();
+    const source = "redis.call('lpop', 'a') return redis.call('rpush', 'b', ('x'):rep(ARGV[1]))";
+    const replies = [];
+    for (let at = 0; at < 6; at++) replies.push(await redis("EVAL", source, "2", "a", "b", `${0.9 * MIB}`));
+    expect(replies).toEqual([1, 2, 3, 4, OOM, OOM]);
+    expect(await redis("LLEN", "a")).toBe(8);
   });
 
   test("ends the growth by moves at its reserve", async () => {

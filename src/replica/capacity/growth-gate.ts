@@ -154,7 +154,7 @@ export class GrowthGate {
     const growth = machine.cache.growthOf(op);
     if (growth.bytes <= 0 && growth.entries <= 0) return sink;
     const hasRoom = this.#hasRoom(growth);
-    if ((onHold || !hasRoom) && !this.#movesWithinReserve(shard, machine.cache, op, growth)) {
+    if ((onHold || !hasRoom) && !this.#fitsReserve(shard, machine.cache, op, growth)) {
       this.counters.refusals++;
       if (!hasRoom) this.onFull();
       return null;
@@ -233,8 +233,12 @@ export class GrowthGate {
     return bytes > 0 || entries > 0 ? { bytes: Math.ceil(bytes), entries } : undefined;
   }
 
-  #movesWithinReserve(shard: ShardId, cache: CacheMachine, op: LogOp, growth: Growth): boolean {
-    if (!("args" in op) || cache.commands.find(op.args[0] ?? "")?.moves !== true) return false;
+  #fitsReserve(shard: ShardId, cache: CacheMachine, op: LogOp, growth: Growth): boolean {
+    const usesReserve =
+      op.type === "prepare" || op.type === "commit"
+        ? op.options?.usesReserve
+        : "args" in op && cache.commands.find(op.args[0] ?? "")?.moves;
+    if (usesReserve !== true) return false;
     const { bytesMax, keysMax } = withReserve(this.limitsOf(shard, cache, 0));
     return (
       cache.accountedBytes + this.#pendingBytes + growth.bytes <= bytesMax &&

@@ -127,8 +127,9 @@ export class Attempt {
       this.#throwIfSplit();
     }
     this.#holds = null;
+    const { usesReserve } = this.trial;
     const reply = await promisedReply((sink) => {
-      if (holds === null && second === undefined && first.staged === undefined) {
+      if (holds === null && second === undefined && first.staged === undefined && !usesReserve) {
         router.writes.send(first.shard, wholeOf(first), this.#deadlineMs, sink);
         return;
       }
@@ -136,6 +137,7 @@ export class Attempt {
         const tried = { id: holds?.id ?? null, held: holds?.shards ?? [], confirmed, applied };
         new TwoPhaseCoordinator(router.writes, [], parts, this.#deadlineMs, sink, tried, {
           extraMs: this.extraMs,
+          usesReserve,
         }).begin();
       });
     });

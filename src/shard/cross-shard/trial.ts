@@ -30,6 +30,11 @@ export class Trial {
     return steps + (this.#scripts?.steps ?? 0) > STEPS_MAX || writtenBytes > WRITTEN_BYTES_MAX;
   }
 
+  /** Whether the writes so far may use the reserve of a full node. */
+  get usesReserve(): boolean {
+    return this.#workspace.ration.usesReserve;
+  }
+
   get assumptions(): readonly Assumption[] {
     return this.#workspace.assumptions;
   }
@@ -58,11 +63,14 @@ export class Trial {
     }
     const mayWrite = workspace.deps.growthBytesMax > 0 && steps.some(({ command }) => command !== null);
     const replies: Reply[] = [];
+    workspace.ration.beginJob();
     for (const step of steps) {
       const { shard, command } = step;
       if (command?.type === "run-script" || command?.type === "call-function") {
         this.#scripts ??= new ScriptTrials(workspace);
+        workspace.ration.isShortOfMemory = command.order.isShortOfMemory === true;
         replies.push(yield* this.#scripts.run(command));
+        workspace.ration.isShortOfMemory = false;
       } else replies.push(yield* workspace.run(shard, step, false));
       const reply = replies.at(-1) ?? null;
       if (mayWrite && isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);

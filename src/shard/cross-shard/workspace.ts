@@ -37,6 +37,7 @@ import { asListing, enlarged, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
 import { ignoresValue, partialCallOf } from "./string-steps.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
+import { TrialRation } from "./trial-ration.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
 
 /** What a step or a condition takes in a log entry besides its keys and values, at most. */
@@ -67,6 +68,7 @@ export class Workspace {
   readonly copies: WorkingSet;
   readonly deps: WorkspaceDeps;
   readonly assumptions: Assumption[] = [];
+  readonly ration: TrialRation;
   /** Bytes of all planned steps. */
   writtenBytes = 0;
   /** Calls of {@link run}. */
@@ -86,6 +88,7 @@ export class Workspace {
       precomputed: new Precomputations(shard),
     }));
     this.#scratch = scratch;
+    this.ration = new TrialRation(scratch, deps.version);
     this.#asked = { shard: scratch, cursors: new ScanCursors() };
     this.copies = new WorkingSet(scratch, deps.source, deps.random, this.#bytesMax);
     scratch.observers.add({
@@ -128,6 +131,8 @@ export class Workspace {
     const { command, query } = step;
     this.operations++;
     const op = command ?? query;
+    if (command !== null && this.ration.isShortOfMemory) yield* this.copies.use(namedKeys(step, this.deps));
+    if (command !== null && !this.ration.admits(command)) return OUT_OF_MEMORY;
     if (op?.type === "call") return yield* this.#call(op, command !== null, isScripted);
     const keys = namedKeys(step, this.deps);
     if (keys.length === 0) return yield* this.#runOnShard(shard, step);
@@ -262,7 +267,7 @@ export class Workspace {
     // Other operations may change an expiry or end a load guard, which takes no revision.
     const hasEffect =
       scratch.revision !== revision || (command.type !== "call" && !(reply instanceof ErrorReply));
-    if (hasEffect) this.#plan(shard, command, seed);
+    if (hasEffect) this.#plan(shard, command, seed, scratch.revision !== revision);
     return reply;
   }
 
@@ -321,12 +326,13 @@ export class Workspace {
     return 0;
   }
 
-  #plan(shard: ShardId, command: SingleOp, seed: number): void {
+  #plan(shard: ShardId, command: SingleOp, seed: number, changesValue = true): void {
     const writes = this.#writes.get(shard) ?? { steps: [], bytes: 0 };
     this.#writes.set(shard, writes);
     const bytes = plannedBytesOf(command);
     writes.steps.push({ command, query: null, seed });
     writes.bytes += bytes;
+    this.ration.planned(command, changesValue);
     this.writtenBytes += bytes;
     if (this.#canStage && this.writtenBytes > this.#bytesMax) throw new LimitExceeded(OUT_OF_MEMORY);
     if (writes.bytes > COMMAND_BYTES_MAX && !this.#canStage)

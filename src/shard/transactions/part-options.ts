@@ -15,21 +15,37 @@ export interface PartOptions {
   readonly extraMs: number;
   /** The shard refuses the part with the error of a limit, if one of its steps would exceed it. From `SINCE.completeRollback` a part that writes is checked in any case. */
   readonly checksLimits: boolean;
+  /** A full node admits the part within its reserve, because the transaction removes or moves data before it adds any. Needs `SINCE.removalsAtLimit`. */
+  readonly usesReserve: boolean;
   /** Steps that follow those of the part. Its conditions name all their keys. If they are incomplete, the conditions count as failed. */
   readonly staged: StagedRef | null;
 }
 
-export const NO_PART_OPTIONS: PartOptions = Object.freeze({ extraMs: 0, checksLimits: false, staged: null });
+export const NO_PART_OPTIONS: PartOptions = Object.freeze({
+  extraMs: 0,
+  checksLimits: false,
+  usesReserve: false,
+  staged: null,
+});
+
+/** Bits of the byte that holds the flags. Releases before 0.6.0 read it as a boolean. */
+const CHECKS_LIMITS = 1;
+const USES_RESERVE = 2;
 
 /** The field for an operation. It is left out if all options have their defaults, so that earlier releases can read the operation. */
 export function optionsField(given: Partial<PartOptions>): { readonly options?: PartOptions } {
   const options = { ...NO_PART_OPTIONS, ...given };
-  return options.extraMs > 0 || options.checksLimits || options.staged !== null ? { options } : {};
+  return options.extraMs > 0 || options.checksLimits || options.usesReserve || options.staged !== null
+    ? { options }
+    : {};
 }
 
-export function writeOptions(writer: FieldWriter, { extraMs, checksLimits, staged }: PartOptions): void {
+export function writeOptions(
+  writer: FieldWriter,
+  { extraMs, checksLimits, usesReserve, staged }: PartOptions,
+): void {
   writer.varint(Math.min(EXTRA_MS_MAX, Math.ceil(extraMs)));
-  writer.bool(checksLimits);
+  writer.u8((checksLimits ? CHECKS_LIMITS : 0) | (usesReserve ? USES_RESERVE : 0));
   writer.bool(staged !== null);
   if (staged === null) return;
   writer.varint(staged.id);
@@ -37,9 +53,13 @@ export function writeOptions(writer: FieldWriter, { extraMs, checksLimits, stage
 }
 
 export function readOptions(reader: FieldReader): PartOptions {
+  const extraMs = Math.min(EXTRA_MS_MAX, reader.varint());
+  const flags = reader.u8();
+  if (flags > (CHECKS_LIMITS | USES_RESERVE)) reader.fail(`part with unknown flags ${flags}`);
   return {
-    extraMs: Math.min(EXTRA_MS_MAX, reader.varint()),
-    checksLimits: reader.bool(),
+    extraMs,
+    checksLimits: (flags & CHECKS_LIMITS) !== 0,
+    usesReserve: (flags & USES_RESERVE) !== 0,
     staged: reader.bool() ? { id: reader.varint(), pieces: reader.varint() } : null,
   };
 }

@@ -98,6 +98,11 @@ export class CacheApi {
     this.defaultTtlMs = defaults.defaultTtlMs;
   }
 
+  /** The entrance that counts requests. Everything that is built on the cache sends the program's requests through it. */
+  get requests(): EmbeddedApi {
+    return this.#shardApi;
+  }
+
   /** The shard of a binary key. Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
   shardOf(key: string): ShardId {
     return this.#shardOf(key);

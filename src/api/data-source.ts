@@ -11,10 +11,8 @@ export interface DataSource {
   readonly clock: Clock;
   /** Set for a client that has only the rights of a user. */
   readonly hasLogin?: boolean;
-  readonly router: Pick<
-    RequestApi,
-    "allows" | "randomU32" | "read" | "shardMap" | "shardOf" | "transact" | "write"
-  > & {
+  /** Reads through it are not counted. @see CacheApi.requests */
+  readonly router: Pick<RequestApi, "allows" | "randomU32" | "read" | "shardMap" | "shardOf"> & {
     readonly locks: ProcessLocks;
   };
 }

@@ -35,7 +35,9 @@ async function* keysMatching({ cache, router }: DataSource, pattern: string): As
   for (let shard: ShardId | null = map.first; shard !== null; ) {
     const asked: ShardId = shard;
     const scan = { type: "scan", position, count: LOOKED_AT_ONCE, pattern } as const;
-    const reply = await promisedReply((sink) => router.read(asked, scan, "linearizable", TIMEOUT_MS, sink));
+    const reply = await promisedReply((sink) =>
+      cache.requests.read(asked, scan, "linearizable", TIMEOUT_MS, sink),
+    );
     const [next, keys] = reply as readonly [number, readonly string[]];
     for (const key of keys) yield textFromBinary(key);
     const hasMerged = router.shardMap.hasMergedSince(map);

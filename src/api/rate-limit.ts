@@ -83,7 +83,8 @@ export class RateLimit {
       burst,
     } as const;
     const reply = await promisedReply(
-      (sink) => router.write(router.shardOf(key), command, options.timeoutMs ?? cache.requestTimeoutMs, sink),
+      (sink) =>
+        cache.requests.write(router.shardOf(key), command, options.timeoutMs ?? cache.requestTimeoutMs, sink),
       options.signal,
     );
     const [taken = 0, remaining = 0, retryAfterMs = 0] = reply as readonly number[];

@@ -189,6 +189,8 @@ export const SINCE = Object.freeze({
   shardLimits: 6,
   /** The excess in log entries, and the reserve of scripts on a full shard; a renewed expiry is no growth; deleting a tag mark counts as an invalidation. */
   removalsAtLimit: 6,
+  /** Per connection: the call by which a client reports its requests. A node does not count the requests of such a client itself. */
+  clientReports: 6,
 });
 
 /** Cluster versions that a program speaks, both ends included. */

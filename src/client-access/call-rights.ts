@@ -2,6 +2,7 @@
  * The RPC methods that a client with a user login may call, and the ACL rules that each needs. Whatever is not listed here is refused.
  * Parameters are untrusted: a rule must check the type of every value that it relies on.
  */
+
 import type { KeyAccess } from "../base/categories.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
 import { METHOD_CHANGES } from "../changes/stream/protocol.ts";
@@ -9,6 +10,7 @@ import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import { groupOfKey } from "../crdt/group-key.ts";
 import { KINDS, SETTINGS_ID } from "../eventual/collection.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../eventual-api/keyspace-calls.ts";
+import { isClientReport, METHOD_REPORT } from "../traffic/client-report.ts";
 import type { UserRights } from "../transport/logins.ts";
 import { denialOfChanges } from "./change-rights.ts";
 import {
@@ -25,6 +27,7 @@ type Rule<Params> = (user: UserRights, params: Params) => Denial;
 
 export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, Rule<unknown>>([
   [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
+  [METHOD_REPORT, (_user, report) => (isClientReport(report) ? null : MALFORMED)],
   [METHOD_CHANGES, denialOfChanges],
   [METHOD_KEYSPACES, denialOfKeyspaceCall],
   [

@@ -1,4 +1,5 @@
 /** Serves the connections of clients, which use the cluster without being members. */
+
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { METHOD_CHANGES } from "../changes/stream/protocol.ts";
@@ -7,11 +8,13 @@ import { METHOD_KEYSPACES, METHOD_WATCH } from "../eventual-api/keyspace-calls.t
 import type { PubSub } from "../pubsub/pubsub.ts";
 import type { Router } from "../routing/router.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import { METHOD_REPORT } from "../traffic/client-report.ts";
 import type { Channel } from "../transport/channel.ts";
 import type { PeerLinks } from "../transport/peer-links.ts";
 import { FRAME_CALL, FRAME_MESSAGES, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { ClientMessages } from "./client-messages.ts";
+import type { ConnectedClients, MeterTarget } from "./connected-clients.ts";
 import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
 import type { OlderClients } from "./older-clients.ts";
 import { type UserServingNode, userFrames } from "./serve-user.ts";
@@ -21,12 +24,14 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_KEYSPACES,
   METHOD_WATCH,
   METHOD_CHANGES,
+  METHOD_REPORT,
 ]);
 
 export interface ServingNode extends OldClientDeps, UserServingNode {
   readonly links: PeerLinks;
   readonly turns: TurnWatch;
   readonly messages: PubSub;
+  readonly connectedClients: ConnectedClients;
   readonly olderClients: OlderClients;
   readonly router: UserServingNode["router"] & Pick<Router, "refusal">;
 }
@@ -40,8 +45,11 @@ export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
   links.setChannelHandler("client", (channel) => {
     const { login } = channel.terms;
-    const oldClient = channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel) : null;
-    const serve = login === undefined ? trustedFrames(node, channel) : userFrames(node, channel, login);
+    const metered = node.connectedClients.opened(channel);
+    const oldClient =
+      channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel, metered) : null;
+    const serve =
+      login === undefined ? trustedFrames(node, channel, metered) : userFrames(node, channel, login, metered);
     let messages: ClientMessages | undefined;
     node.olderClients.opened(channel);
     channel.onFrame = (type, body) => {
@@ -64,14 +72,20 @@ export function serveClients(node: ServingNode): void {
       messages?.close();
       oldClient?.close();
       node.olderClients.closed(channel);
+      node.connectedClients.closed(channel);
     };
   });
 }
 
 /** For a client that has the cluster secret, or needs none. */
-function trustedFrames({ forwarding, watches, calls }: ServingNode, channel: Channel): Channel["onFrame"] {
+function trustedFrames(
+  { forwarding, watches, calls, shards }: ServingNode,
+  channel: Channel,
+  metered: MeterTarget,
+): Channel["onFrame"] {
+  const requests = metered(shards);
   return (type, body) => {
-    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body);
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, requests);
     else if (type === FRAME_WATCH) watches.onFrame(channel, body);
     else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
     else throw new WireError(`frame ${type} is for members only`, 0);

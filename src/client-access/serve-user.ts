@@ -1,4 +1,5 @@
 /** The frames that a client with a user login may send. Any other frame closes its connection. */
+
 import { CremaError } from "../base/errors.ts";
 import type { Watches } from "../changes/watches.ts";
 import type { Forwarding } from "../routing/forwarding.ts";
@@ -9,6 +10,7 @@ import { textFromBinary } from "../wire/binary-text.ts";
 import { FRAME_CALL, FRAME_REQUESTS, FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { denialOfMethod } from "./call-rights.ts";
+import type { MeterTarget } from "./connected-clients.ts";
 import { type Denial, denialText, needsPrefix } from "./request-rights.ts";
 import { UserRequests, type UserRequestsDeps } from "./user-requests.ts";
 
@@ -19,9 +21,14 @@ export interface UserServingNode extends UserRequestsDeps {
 }
 
 /** Returns the frame handler of `channel`. */
-export function userFrames(node: UserServingNode, channel: Channel, login: Login): Channel["onFrame"] {
+export function userFrames(
+  node: UserServingNode,
+  channel: Channel,
+  login: Login,
+  metered: MeterTarget,
+): Channel["onFrame"] {
   const { user } = login;
-  const requests = new UserRequests(node, login, channel.remote);
+  const requests = metered(new UserRequests(node, login, channel.remote));
   const textOf = (denial: Denial): string | null => {
     if (denial === null) return null;
     login.noteDenial();

@@ -34,6 +34,7 @@ import { promisedReply } from "../contracts/promised-reply.ts";
 import { EventualKeyspace } from "../eventual-api/eventual-keyspace.ts";
 import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
 import { Keyspaces } from "../eventual-api/keyspaces.ts";
+import { meteredKeyspaces } from "../eventual-api/metered-keyspaces.ts";
 import { remoteKeyspaces } from "../eventual-api/remote-keyspaces.ts";
 import type { KeyHash } from "../placement/key-hash.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -41,6 +42,7 @@ import type { Streams } from "../ports/network.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { Forwarding } from "../routing/forwarding.ts";
 import { Router } from "../routing/router.ts";
+import { MeteredRequests } from "../traffic/metered-requests.ts";
 import type { Channel } from "../transport/channel.ts";
 import { FallbackConnection } from "../transport/fallback-connection.ts";
 import { PeerLinks } from "../transport/peer-links.ts";
@@ -49,6 +51,7 @@ import { FRAME_MESSAGES, FRAME_RESPONSES, FRAME_WATCH } from "../wire/frame-type
 import type { Identity, Proof } from "../wire/handshake-codec.ts";
 import { isRefusal, MapFollower } from "./map-follower.ts";
 import { RemoteMessages } from "./remote-messages.ts";
+import { RequestReporter } from "./request-reporter.ts";
 import { WaitingCalls } from "./waiting-calls.ts";
 import { ZoneFinder } from "./zone-finder.ts";
 
@@ -95,6 +98,7 @@ export class ClusterClient {
   readonly #leaders: LeaderTable;
   readonly #forwarding: Forwarding;
   readonly #messages: RemoteMessages;
+  readonly #reporter: RequestReporter;
   readonly #follower: MapFollower;
   readonly #namedZone: string | undefined;
   readonly #zoneFinder: ZoneFinder;
@@ -217,12 +221,21 @@ export class ClusterClient {
       random.fork(),
     );
     this.#connections.add(this.router);
-    this.cache = new CacheApi(this.router, settings);
-    this.keyspaces = remoteKeyspaces({
+    this.#reporter = this.#connections.add(
+      new RequestReporter({
+        clock,
+        links: this.links,
+        calls: this.#calls,
+        members: () => this.#reportTargets(self.node),
+      }),
+    );
+    this.cache = new CacheApi(new MeteredRequests(this.router, this.#reporter, clock), settings);
+    const keyspaces = remoteKeyspaces({
       calls: this.#calls,
       members: () => this.#livingMembers(),
       requestTimeoutMs: settings.requestTimeoutMs,
     });
+    this.keyspaces = meteredKeyspaces(keyspaces, this.#reporter, clock);
     this.#messages = this.#connections.add(
       new RemoteMessages({
         clock,
@@ -301,7 +314,8 @@ export class ClusterClient {
     this.watches.finish();
     this.messageApi.finish();
     await this.router.finishPutBacks(FAREWELL_MS);
-    await Promise.all(this.router.sessions().map(([shard, id]) => this.#endSession(shard, id)));
+    const sessionsEnded = this.router.sessions().map(([shard, id]) => this.#endSession(shard, id));
+    await Promise.all([...sessionsEnded, this.#reporter.flush()]);
   }
 
   async #endSession(shard: ShardId, id: number): Promise<void> {
@@ -336,6 +350,15 @@ export class ClusterClient {
       members.map(({ nodeId }) => nodeId),
     );
     return [...ids.filter((id) => this.links.isUp(id)), ...ids.filter((id) => !this.links.isUp(id))];
+  }
+
+  /** Members with an HTTP port come first, because only they are scraped. Each client starts at another member, to spread the reports. */
+  #reportTargets(self: NodeId): readonly NodeId[] {
+    const members = (this.map?.members ?? []).filter(({ state }) => state !== "dead");
+    const start = Number.parseInt(self.slice(0, 4), 16) % Math.max(1, members.length);
+    return [...members.slice(start), ...members.slice(0, start)]
+      .sort((left, right) => Number(left.httpPort === 0) - Number(right.httpPort === 0))
+      .map(({ nodeId }) => nodeId);
   }
 
   #follow(map: ClusterMap, previous: ClusterMap | null): void {

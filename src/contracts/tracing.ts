@@ -23,5 +23,6 @@ export interface ServedSpan {
 export interface Tracer {
   /** `what`: the name of the command or query. `mayTravel`: all members understand a context. */
   asked(what: string, shard: ShardId, mayTravel: boolean): RequestSpan;
+  /** An empty `context` begins a new trace. */
   served(what: string, shard: ShardId, context: string): ServedSpan;
 }

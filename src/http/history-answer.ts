@@ -12,7 +12,7 @@ export interface HistorySeries {
   readonly writes: Series;
   /** Requests that ended in an error. */
   readonly failures: Series;
-  /** Of Redis commands that read and write. */
+  /** Of all reads and writes. */
   readonly latencyMedianMs: Series;
   readonly latencyP99Ms: Series;
   /** Of keys, values and their overhead, as they count against the limits. */

@@ -2,7 +2,7 @@
  * What is kept of a step of ten seconds, and what is read off it. All figures of a step add up over machines, so that a whole fleet is shown
  * as one machine is. Steps begin at the same moments everywhere, as far as the clocks agree.
  */
-import { LATENCY_BOUNDS_MS } from "../server/latency-buckets.ts";
+import { LATENCY_BOUNDS_MS } from "../traffic/latency-buckets.ts";
 import type { HistorySeries } from "./history-answer.ts";
 
 export const STEP_MS = 10_000;
@@ -25,7 +25,7 @@ export const COUNTED = Object.freeze({
 
 type Figure = keyof typeof COUNTED | "dataBytes" | "processBytes" | "usedShare" | "diskUsedShare";
 
-/** How many Redis commands took how long, by the upper end of each range. */
+/** How many requests took how long, by the upper end of each range. */
 const LATENCIES = [...LATENCY_BOUNDS_MS.map((bound) => `to ${bound} ms`), "longer"];
 /** The order of the numbers in a {@link Step}. */
 export const FIGURES: readonly string[] = Object.freeze([

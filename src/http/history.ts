@@ -4,11 +4,9 @@
  */
 
 import type { AdminApi } from "../contracts/admin-api.ts";
-import { COMMAND_SPECS } from "../server/command-specs.ts";
-import { LATENCY_BOUNDS_MS } from "../server/latency-buckets.ts";
 import { processMemory } from "../server/process-memory.ts";
-import { OUTCOMES, type RespStats } from "../server/resp-stats.ts";
-import type { SlowCommand } from "../server/slow-log.ts";
+import type { RespStats } from "../server/resp-stats.ts";
+import type { RequestMeter } from "../traffic/request-meter.ts";
 import { Alarms } from "./alarms.ts";
 import { DiskUse } from "./disk-use.ts";
 import { COUNTED, FIGURES, STEP_MS, Steps, stepOf } from "./history-steps.ts";
@@ -20,8 +18,8 @@ type Counters = Readonly<Record<string, number>>;
 
 export class History {
   readonly #admin: AdminApi;
-  readonly #resp: RespStats | null;
-  readonly #slowCommands: () => readonly SlowCommand[];
+  readonly #resp: () => RespStats | null;
+  readonly #meter: RequestMeter;
   readonly #steps = new Steps();
   readonly #alarms = new Alarms();
   readonly #disk: DiskUse;
@@ -29,19 +27,14 @@ export class History {
   #counters: Counters;
   #latencies: readonly number[];
 
-  /** Begins to count. `resp` is null when the Redis door is closed, `disk` when the node has no data directory. */
-  constructor(
-    admin: AdminApi,
-    resp: RespStats | null,
-    slowCommands: () => readonly SlowCommand[],
-    disk = new DiskUse(null),
-  ) {
+  /** Begins to count. `resp` returns null when the Redis door is closed, `disk` when the node has no data directory. */
+  constructor(admin: AdminApi, resp: () => RespStats | null, meter: RequestMeter, disk = new DiskUse(null)) {
     this.#disk = disk;
     this.#admin = admin;
     this.#resp = resp;
-    this.#slowCommands = slowCommands;
+    this.#meter = meter;
     this.#counters = this.#read();
-    this.#latencies = latencyCounts(resp);
+    this.#latencies = [...meter.durations().counts];
     this.#arm();
   }
 
@@ -56,7 +49,7 @@ export class History {
     if (slot <= this.#steps.last) return;
     const [before, latenciesBefore] = [this.#counters, this.#latencies];
     const counters = this.#read();
-    const latencies = latencyCounts(this.#resp);
+    const latencies = [...this.#meter.durations().counts];
     this.#counters = counters;
     this.#latencies = latencies;
     const gained = (name: string) => gain(counters[name], before[name]);
@@ -86,11 +79,10 @@ export class History {
     return {
       names: FIGURES,
       steps: this.#steps.after(after).map(([slot, step]) => [slot, ...step]),
-      commands: COMMAND_SPECS.flatMap(({ name }, index): ToldHistory["commands"] => {
-        const { calls = 0, totalMs = 0 } = this.#resp?.commands[index] ?? {};
-        return calls === 0 ? [] : [[name, calls, totalMs]];
-      }),
-      slow: [...this.#slowCommands()].sort((a, b) => b.tookMs - a.tookMs).slice(0, SLOW_TOLD_MAX),
+      commands: (this.#resp()?.commands ?? []).flatMap(({ name, calls, totalMs }): ToldHistory["commands"] =>
+        calls === 0 ? [] : [[name, calls, totalMs]],
+      ),
+      slow: [...this.#meter.slowLog.commands()].sort((a, b) => b.tookMs - a.tookMs).slice(0, SLOW_TOLD_MAX),
       alarms: this.#alarms.raised,
     };
   }
@@ -106,7 +98,7 @@ export class History {
 
   /** With what the Redis door counts and the node does not. */
   #read(): Counters {
-    const rejected = this.#resp?.connectionsRejected ?? 0;
+    const rejected = this.#resp()?.connectionsRejected ?? 0;
     return { ...this.#admin.metrics().counters, resp_connections_rejected_total: rejected };
   }
 }
@@ -114,15 +106,4 @@ export class History {
 /** A counter that went back was reset: what it has is all new. */
 function gain(now = 0, before = 0): number {
   return now >= before ? now - before : now;
-}
-
-/** Of all reads and writes, by bucket. */
-function latencyCounts(resp: RespStats | null): readonly number[] {
-  const sums = new Array<number>(LATENCY_BOUNDS_MS.length + 1).fill(0);
-  if (resp === null) return sums;
-  for (const family of ["read", "write"] as const)
-    for (const outcome of OUTCOMES)
-      for (const [bucket, count] of resp.latency(family, outcome).counts.entries())
-        sums[bucket] = (sums[bucket] ?? 0) + count;
-  return sums;
 }

@@ -1,6 +1,7 @@
 /**
  * HTTP on `node:http`: finds the route of a request, reads its body, and sends what the route answers or how it failed.
  */
+
 import {
   createServer,
   type IncomingMessage,
@@ -12,13 +13,14 @@ import {
 } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Duplex } from "node:stream";
+import { keyOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
-import type { RequestNotes } from "../logging/request-log.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { Logger } from "../server/logger.ts";
+import { isFailure, type RequestMeter } from "../traffic/request-meter.ts";
 import type { HttpAccess } from "./http-access.ts";
 import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
-import { decoded, HttpRequest, readBody } from "./http-request.ts";
+import { clientOf, decoded, HttpRequest, readBody } from "./http-request.ts";
 import type { FoundPath, HttpAnswer, Route, RouteTable } from "./http-route.ts";
 import { REQUEST_ID_HEADER, type RequestIds } from "./request-ids.ts";
 
@@ -49,12 +51,10 @@ export interface ListenerDeps {
   readonly routes: RouteTable;
   readonly logger: Logger;
   readonly turns: TurnNotes;
-  readonly requests: RequestNotes;
+  readonly meter: RequestMeter;
   readonly ids: RequestIds;
   readonly access: HttpAccess;
   readonly usersKnown: Promise<void>;
-  /** A request for a value that takes so long is slow. */
-  readonly slowMs: number;
   /** Of a request's line and headers. */
   readonly headBytesMax: number;
   /** A request was answered. `route` is the pattern, never the path: paths have no end. */
@@ -129,23 +129,31 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
   }
 }
 
-/** Runs `route`. The log hears if it was slow or failed. */
-async function run(
-  { requests, slowMs }: ListenerDeps,
-  route: Route,
-  request: HttpRequest,
-): Promise<HttpAnswer | null> {
-  const { path, shardOf } = route;
-  const describe = () => `${request.method} ${path} with ${REQUEST_ID_HEADER} ${request.id}`;
+/** Runs `route`, and records the request in the meter. */
+async function run({ meter }: ListenerDeps, route: Route, request: HttpRequest): Promise<HttpAnswer | null> {
+  const name = `${request.method} ${route.path}`;
+  const describe = () => `${name} with ${REQUEST_ID_HEADER} ${request.id}`;
+  const key = route.keyOf?.(request);
   const readMs = performance.now();
   try {
     return await route.run(request);
   } catch (error) {
-    if (error instanceof CremaError) requests.failed(error, readMs, describe);
+    if (!(error instanceof CremaError)) throw error;
+    meter.notes.failed(error, readMs, describe);
+    if (key !== undefined && isFailure(error)) meter.counts.http.failures++;
     throw error;
   } finally {
-    const tookMs = performance.now() - readMs;
-    if (shardOf !== undefined && tookMs >= slowMs) requests.slow(tookMs, describe, () => shardOf(request));
+    if (key !== undefined) {
+      const tookMs = performance.now() - readMs;
+      const isWrite = route.method !== "GET";
+      meter.counts.http.record(isWrite, tookMs);
+      if (meter.sampler.isDue()) meter.sampler.sample([key], isWrite);
+      if (tookMs >= meter.slowLog.slowMs) {
+        meter.notes.slow(tookMs, describe, () => route.shardOf?.(request) ?? null);
+        const address = clientOf(request.response.req.socket);
+        meter.slowLog.keep({ atMs: Date.now(), tookMs, args: [name, keyOf(key)], address, name: "http" });
+      }
+    }
   }
 }
 

@@ -37,7 +37,12 @@ interface RouteDeps {
   readonly streams?: boolean;
   /** Pages of other origins may ask, too, and the route itself decides what they learn. */
   readonly isForOtherPages?: boolean;
-  /** Of a request for a value: the shard that holds it, if known. Such requests are logged when they are slow; what others take depends on what they do. */
+  /**
+   * Set on a route whose parameter is a key. Its requests count as reads or writes, and are logged when they are slow. Returns the key as
+   * the shards name it.
+   */
+  readonly keyOf?: (request: HttpRequest) => string;
+  /** The shard that holds that key, if known. */
   readonly shardOf?: (request: HttpRequest) => ShardId | null;
   readonly run: (request: HttpRequest) => HttpAnswer | null | Promise<HttpAnswer | null>;
 }

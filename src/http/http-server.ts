@@ -11,7 +11,6 @@ import type { AdminApi } from "../contracts/admin-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
-import { NO_REQUEST_NOTES, type RequestNotes } from "../logging/request-log.ts";
 import { Accepting } from "../net/accepting.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
 import type { LoginCounters } from "../server/client-logins.ts";
@@ -19,7 +18,7 @@ import { listen, type SharedListen } from "../server/listen.ts";
 import type { Logger } from "../server/logger.ts";
 import type { RespStats } from "../server/resp-stats.ts";
 import { strangerText } from "../server/sign-in.ts";
-import type { SlowCommand } from "../server/slow-log.ts";
+import { RequestMeter } from "../traffic/request-meter.ts";
 import { DiskUse } from "./disk-use.ts";
 import { EventStreams } from "./event-streams.ts";
 import { FleetHistory } from "./fleet-history.ts";
@@ -71,8 +70,6 @@ export interface HttpServerOptions {
   readonly respStats: RespStats | null;
   /** Whose disk the dashboard shows. Default: none. */
   readonly dataDir?: string | null;
-  /** The latest slow commands of Redis clients. Default: none. */
-  readonly slowCommands?: () => readonly SlowCommand[];
   readonly logger: Logger;
   /** One deadline for everything a request on keys sets in motion. Default 5,000 ms. */
   readonly requestTimeoutMs?: number;
@@ -84,10 +81,8 @@ export interface HttpServerOptions {
   readonly processFacts?: () => object;
   /** Hears what the event loop is spent on. Default: nobody. */
   readonly turns?: TurnNotes;
-  /** Hears of requests that were slow or failed. Default: nobody. */
-  readonly requests?: RequestNotes;
-  /** A request for a value that takes so long is slow. Default 0: none is. */
-  readonly slowRequestMs?: number;
+  /** Counts requests, and logs slow and failed ones. Default: one that logs nothing. */
+  readonly meter?: RequestMeter;
 }
 
 export interface HttpServer {
@@ -110,44 +105,38 @@ const HEAD_BYTES_MAX = ENCODED_KEY_MAX + 16 * 1024;
 
 /** Opens the door. Rejects with `CREMA_ADDRESS_IN_USE` when the port is taken. */
 export async function openHttpServer(options: HttpServerOptions): Promise<HttpServer> {
+  const meter = options.meter ?? new RequestMeter({ nowMs: () => performance.now(), wallMs: Date.now });
   const services: HttpServices = {
     shardApi: options.shardApi,
     admin: options.admin,
     keyspaces: options.keyspaces ?? null,
-    metrics: new MetricsPage(options.admin, options.respStats, options.logins, options.workers),
+    metrics: new MetricsPage(options.admin, meter, options.respStats, options.logins, options.workers),
     events: new EventStreams(options.admin, options.logger, options.heartbeatMs ?? HEARTBEAT_MS),
     changeFeeds: new Set(),
     history: new FleetHistory(
       options.admin,
-      new History(
-        options.admin,
-        options.respStats,
-        options.slowCommands ?? (() => []),
-        new DiskUse(options.dataDir ?? null),
-      ),
+      new History(options.admin, () => options.respStats, meter, new DiskUse(options.dataDir ?? null)),
     ),
     logger: options.logger,
     requestTimeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
     processFacts: machineFacts(options),
   };
-  const requests = options.requests ?? NO_REQUEST_NOTES;
   const server = createListener({
     certificate: options.certificate ?? null,
     routes: new RouteTable(allRoutes(services)),
     logger: options.logger,
     turns: options.turns ?? NO_TURN_NOTES,
-    requests,
+    meter,
     ids: new RequestIds(() => options.admin.nodeId),
     access: new HttpAccess(
       options.users ?? new Users([]),
       new PageGuard(options.names ?? { own: [options.host], added: [] }),
       (user, { socket }) => {
         services.metrics.httpStranger();
-        requests.notLetIn(() => strangerText(user, `HTTP request from ${clientOf(socket)}`));
+        meter.notes.notLetIn(() => strangerText(user, `HTTP request from ${clientOf(socket)}`));
       },
     ),
     usersKnown: options.usersKnown ?? Promise.resolve(),
-    slowMs: options.slowRequestMs || Number.POSITIVE_INFINITY,
     headBytesMax: HEAD_BYTES_MAX,
     onAnswered: (route, method, status, seconds) =>
       services.metrics.httpAnswered(route, method, status, seconds),

@@ -11,8 +11,13 @@ export function metricText(name: string): string {
 /** The help texts by metric name, under the headings of the metrics reference. */
 export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = Object.freeze({
   Requests: {
-    writes_total: "Writes that clients sent to this node, whichever node leads their shard.",
-    reads_total: "Reads that clients sent to this node, whichever node leads their shard.",
+    writes_total:
+      "Writes of Redis, HTTP and embedded callers of this node, and of each CremaClient that reports to it. A request counts once in the cluster, whichever nodes serve it.",
+    reads_total: "Reads, counted as writes_total is.",
+    request_duration_seconds:
+      "Duration of those reads and writes, by entrance (redis, http, embedded or client) and kind (read or write).",
+    shard_reads_total:
+      "Queries that this node sent to shards, its own and the parts of cross-shard reads included.",
     local_reads_total: "Reads served from a local replica without contacting the leader.",
     replica_reads_total:
       "Linearizable reads served from a local replica, after one other voter has confirmed them.",

@@ -7,8 +7,9 @@
 import type { AdminApi } from "../contracts/admin-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { LoginCounters } from "../server/client-logins.ts";
-import { LatencyBuckets } from "../server/latency-buckets.ts";
 import type { RespStats } from "../server/resp-stats.ts";
+import { LatencyBuckets } from "../traffic/latency-buckets.ts";
+import { ENTRANCES, type RequestMeter } from "../traffic/request-meter.ts";
 import { machineMetricsText, workerCountsText } from "./machine-metrics.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
@@ -19,6 +20,7 @@ const PREFIX = "crema_";
 export class MetricsPage {
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
   readonly #admin: AdminApi;
+  readonly #meter: RequestMeter;
   readonly #resp: RespStats | null;
   readonly #logins: LoginCounters | null;
   readonly #workers: OtherWorkers | null;
@@ -30,6 +32,7 @@ export class MetricsPage {
   /** `resp` is null when the Redis door is closed. */
   constructor(
     admin: AdminApi,
+    meter: RequestMeter,
     resp: RespStats | null,
     logins: LoginCounters | null = null,
     workers: OtherWorkers | null = null,
@@ -38,6 +41,7 @@ export class MetricsPage {
     workers?.handle("metrics", () => this.#ownText());
     this.#logins = logins;
     this.#admin = admin;
+    this.#meter = meter;
     this.#resp = resp;
   }
 
@@ -69,8 +73,20 @@ export class MetricsPage {
   async #ownText(): Promise<string> {
     this.#node ??= import("./node-metrics.ts").then(({ openNodeMetrics }) => openNodeMetrics(PREFIX));
     const node = await this.#node;
-    const own = `${await node.text(this.#admin.metrics())}\n${this.#httpText()}`;
+    const own = `${await node.text(this.#admin.metrics())}\n${this.#durationsText()}\n${this.#httpText()}`;
     return this.#resp === null ? own : `${own}\n${respMetricsText(this.#resp, PREFIX)}`;
+  }
+
+  #durationsText(): string {
+    const name = `${PREFIX}request_duration_seconds`;
+    return [
+      ...metricHeader(PREFIX, "request_duration_seconds", "histogram"),
+      ...ENTRANCES.flatMap((via) => [
+        ...latencyLines(name, `via="${via}",kind="read"`, this.#meter.counts[via].reads),
+        ...latencyLines(name, `via="${via}",kind="write"`, this.#meter.counts[via].writes),
+      ]),
+      "",
+    ].join("\n");
   }
 
   #httpText(): string {

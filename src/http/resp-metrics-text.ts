@@ -4,8 +4,8 @@
  */
 
 import { COMMAND_SPECS } from "../server/command-specs.ts";
-import { LATENCY_BOUNDS_MS, type LatencyBuckets } from "../server/latency-buckets.ts";
 import { FAMILIES, OUTCOMES, type RespStats } from "../server/resp-stats.ts";
+import { LATENCY_BOUNDS_MS, type LatencyBuckets } from "../traffic/latency-buckets.ts";
 import { metricText } from "./metric-texts.ts";
 
 /** All metrics of `stats`, each name beginning with `prefix`. */

@@ -2,7 +2,7 @@
  * What a node tells others of its last hour. Figures travel under their names, so that nodes whose programs know different ones understand
  * each other.
  */
-import type { SlowCommand } from "../server/slow-log.ts";
+import type { SlowCommand } from "../traffic/slow-log.ts";
 import { FIGURES, STEPS_MAX, type Step } from "./history-steps.ts";
 
 export interface ToldHistory {

@@ -21,6 +21,7 @@ import type { WorkerPlace } from "../ports/worker.ts";
 import type { Listeners } from "../pubsub/listeners.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
 import type { ServiceRegistry } from "../services/service-registry.ts";
+import type { RequestMeter } from "../traffic/request-meter.ts";
 
 /** The state that a shard is founded with. */
 export interface InitialShard {
@@ -82,6 +83,8 @@ export interface NodePorts {
   readonly replica?: Replica;
   /** What the program serves to others, when its node comes back under a new id. Default: nothing yet. */
   readonly services?: ServiceRegistry;
+  /** Counts the requests of the process, through all instances of its node. Default: one that logs nothing. */
+  readonly meter?: RequestMeter;
   /** Hears from inside what decides safety. Default: nobody. */
   readonly probe?: HostProbe;
   /** Hears what the event loop is spent on. Default: nobody. */

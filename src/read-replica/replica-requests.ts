@@ -48,7 +48,6 @@ export function readOnlyError(): CremaError {
 }
 
 export class ReplicaRequests implements EmbeddedApi {
-  readonly counters = { reads: 0, failures: 0 };
   readonly #deps: RequestDeps;
   readonly #longAnswers: IncrementalQueries;
   readonly #scriptRules: Omit<CopyRules, "shardMap"> = {
@@ -144,7 +143,7 @@ export class ReplicaRequests implements EmbeddedApi {
     const checks = conditions.map(({ key }): Query => ({ type: "versions", keys: [key], withExpiry: true }));
     const refused =
       steps.length < given.length
-        ? this.#count(readOnlyError())
+        ? readOnlyError()
         : this.#admit([...checks, ...steps.flatMap(({ query }) => query ?? [])]);
     if (refused !== null) {
       sink.fail(refused);
@@ -161,7 +160,7 @@ export class ReplicaRequests implements EmbeddedApi {
       if (holds) replies = this.#run(steps, nowMs);
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      sink.fail(this.#count(error));
+      sink.fail(error);
       return;
     }
     sink.reply(replies);
@@ -185,7 +184,7 @@ export class ReplicaRequests implements EmbeddedApi {
   ): WaitingCall {
     const { clock, copy, conditions } = this.#deps;
     const isRead = args[0]?.toLowerCase() === "xread";
-    const refused = isRead ? this.#admit([{ type: "call", args }]) : this.#count(readOnlyError());
+    const refused = isRead ? this.#admit([{ type: "call", args }]) : readOnlyError();
     if (refused !== null) {
       sink.fail(refused);
       return NOT_WAITING;
@@ -271,19 +270,13 @@ export class ReplicaRequests implements EmbeddedApi {
   }
 
   #admit(queries: readonly Query[]): CremaError | null {
-    this.counters.reads++;
     let refused = this.#deps.refusal();
     for (const query of queries) refused ??= queryLimitError(query) ?? this.#keyRefusal(query);
-    return refused && this.#count(refused);
+    return refused;
   }
 
   #keyRefusal(query: Query): CremaError | null {
     const { prefixes } = this.#deps;
     return prefixes && refusalOfKeys(prefixes, query);
-  }
-
-  #count(error: CremaError): CremaError {
-    this.counters.failures++;
-    return error;
   }
 }

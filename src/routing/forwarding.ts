@@ -9,7 +9,7 @@ import { groupOfShard, type NodeId, type ShardId } from "../base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../base/limits.ts";
 import { listFor } from "../base/short-list.ts";
 import type { LeaderTable } from "../cluster/leader-table.ts";
-import type { AttemptFailure, AttemptSink, EncodedCommands } from "../contracts/attempt.ts";
+import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import { shardCountIn } from "../placement/layout-version.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -196,14 +196,16 @@ export class Forwarding {
       kind === "zone-read" ? { shard, floor: reader.varint(), layoutVersion: reader.varint() } : null;
     const payload = reader.raw(reader.remaining);
     const answer = new RemoteAnswer(origin, number);
-    if (context !== null) answer.span = this.tracer?.served(kind, shard, context) ?? null;
+    const query = kind === "write" || isFenced ? null : decodeQuery(payload);
+    const isLongPoll = query?.type === "wait-news" || query?.type === "lock-news";
+    if (context !== null || (this.#beginsTraces(channel) && !isLongPoll))
+      answer.span = this.tracer?.served(kind, shard, context ?? "") ?? null;
     if (isFenced) {
       answer.dropped("out-of-order");
-    } else if (kind === "write") {
+    } else if (query === null) {
       answer.isDivisible = checkedCommand(payload).type === "call";
       target.propose(shard, payload, answer);
     } else {
-      const query = decodeQuery(payload);
       answer.isDivisible = query.type === "call";
       if (kind === "read") target.read(shard, query, answer);
       else if (needs === null) target.answerHere(shard, query, 0, answer);
@@ -345,11 +347,21 @@ export class Forwarding {
       answer.isDivisible = true;
       return answer;
     };
-    const sink = new BatchResponder(
-      { single, sendReplies: (from, replies, index) => this.#writeReplies(channel, from, replies, index) },
-      first,
-      count,
-    );
+    const traced = (at: number): RemoteAnswer => {
+      const answer = single(first + at);
+      answer.span = this.tracer?.served(origin.isRead ? "read" : "write", shard, "") ?? null;
+      return answer;
+    };
+    const sink = this.#beginsTraces(channel)
+      ? inOrder(Array.from({ length: count }, (_, at) => traced(at)))
+      : new BatchResponder(
+          {
+            single,
+            sendReplies: (from, replies, index) => this.#writeReplies(channel, from, replies, index),
+          },
+          first,
+          count,
+        );
     this.counters.served += count;
     if (isFenced) {
       for (let left = count; left > 0; left--) sink.dropped("out-of-order");
@@ -362,12 +374,28 @@ export class Forwarding {
     }
   }
 
+  /** A request of a client that does not trace gets its span here. One that a member has forwarded is that member's to trace. */
+  #beginsTraces(channel: Channel): boolean {
+    return this.tracer !== null && channel.terms.purpose === "client";
+  }
+
   #learnHint(shard: ShardId, from: NodeId, reader: ByteReader): void {
     const group = groupOfShard(shard);
     const term = reader.varint();
     const leader = reader.bool() ? reader.nodeId() : null;
     this.#leaders.refused(group, from, leader, term);
   }
+}
+
+/** Passes the outcomes of a batch to `sinks`, one each. */
+function inOrder(sinks: readonly AttemptSink[]): BatchSink {
+  let next = 0;
+  const split = (): AttemptSink => sinks[next++] as AttemptSink;
+  return {
+    split,
+    answered: (reply, index) => split().answered(reply, index),
+    dropped: (why) => split().dropped(why),
+  };
 }
 
 function isLarge({ command }: PendingRequest): boolean {

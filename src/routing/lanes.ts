@@ -24,7 +24,7 @@ const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
 
 export interface LanesDeps extends Pick<HandoverDeps, "clock" | "layout" | "transact"> {
   readonly node: RouterDeps;
-  readonly counters: LaneDeps["counters"] & { failures: number };
+  readonly counters: LaneDeps["counters"];
   spanOf(what: string, shard: ShardId): RequestSpan | null;
 }
 
@@ -176,7 +176,6 @@ export class Lanes {
     } else if (error === null) {
       request.complete(reply);
     } else {
-      counters.failures++;
       // The session was replaced while its shard confirmed the layout.
       if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
       if (UNDECIDED.has(error.code)) node.undecided(request.shard);

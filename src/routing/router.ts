@@ -98,11 +98,9 @@ export class Router implements EmbeddedApi, ByteRequests {
   refusal: string | null = null;
   #isPrepared = false;
   readonly counters = {
-    writes: 0,
     reads: 0,
     localReads: 0,
     replicaReads: 0,
-    failures: 0,
     retries: 0,
     busy: 0,
     sessionsOpened: 0,
@@ -191,11 +189,10 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
-    this.counters.writes++;
     let refused = this.#refusal() ?? limitError(command, this.commands, this);
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
-    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null) sink.fail(refused);
     if (refused !== null || shard === ANY_SHARD) return;
     const batches = this.#batchesOf(shard);
     if (batches !== null && this.#lanes.batcher.write(batches, command, timeoutMs, sink))
@@ -232,8 +229,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       !this.#lanes.batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
     )
       return false;
-    if (isWrite) this.counters.writes++;
-    else this.counters.reads++;
+    if (!isWrite) this.counters.reads++;
     this.#lanes.countBatched();
     return true;
   }
@@ -252,7 +248,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     const isLocal = consistency === "local" && !this.#promised.concerns(shard, query);
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
-    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null) sink.fail(refused);
     if (refused !== null || shard === ANY_SHARD) return;
     if (isLocal && this.#answerHere(shard, query, sink)) return;
     const batches = isLocal ? null : this.#batchesOf(shard);
@@ -271,13 +267,13 @@ export class Router implements EmbeddedApi, ByteRequests {
     let refused = this.#refusal();
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
       refused = startTransaction(this, job, timeoutMs, sink);
-    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null) sink.fail(refused);
   }
 
   /** As {@link read} for a step of cross-shard execution: it waits for no earlier request, and fails with CREMA_MISPLACED after a split. */
   readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     const refused = this.#refusal() ?? queryLimitError(query);
-    if (refused !== null) this.#refuse(refused, sink);
+    if (refused !== null) sink.fail(refused);
     else if (consistency !== "local" || this.#promised.concerns(shard, query))
       this.#ask(shard, query, "read", timeoutMs, sink, false);
     else {
@@ -290,7 +286,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
   relay(request: Omit<RoutedRequest, "number" | "isOrdered">, formerCount: number): void {
     const refused = this.#refusal();
-    if (refused !== null) this.#refuse(refused, request.sink);
+    if (refused !== null) request.sink.fail(refused);
     else this.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
   }
 
@@ -325,13 +321,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): WaitingCall {
-    this.counters.writes++;
     const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands, this);
     if (refused === null) {
       const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waits.of(shard);
       return waits.wait(call, forMs, timeoutMs, sink);
     }
-    this.#refuse(refused, sink);
+    sink.fail(refused);
     return NOT_WAITING;
   }
 
@@ -344,16 +339,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.counters.reads++;
     const refused = (this.#barred ?? this.refusal) === null || this.#closed ? this.#refusal() : null;
     if (refused === null) this.#ask(shard, { type: "stats" }, "read", timeoutMs, sink);
-    else this.#refuse(refused, sink);
+    else sink.fail(refused);
   }
 
   readHere(shard: ShardId, query: Query): Reply | undefined {
     const refused = this.#refusal() ?? queryLimitError(query);
-    if (refused !== null) {
-      this.counters.reads++;
-      this.counters.failures++;
-      throw refused;
-    }
+    if (refused !== null) throw refused;
     if (this.#promised.concerns(shard, query)) return undefined;
     const reply = this.#readIfHere(shard, query);
     if (reply === undefined) return undefined;
@@ -482,11 +473,6 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   #spanOf(what: string, shard: ShardId): RequestSpan | null {
     return this.tracer?.asked(what, shard, this.allows(SINCE.tracing)) ?? null;
-  }
-
-  #refuse(error: CremaError, sink: ReplySink): void {
-    this.counters.failures++;
-    sink.fail(error);
   }
 
   #refusal(): CremaError | null {

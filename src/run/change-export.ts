@@ -9,7 +9,7 @@ import type { AdminApi } from "../contracts/admin-api.ts";
 import { ExportAccess } from "../export/export-access.ts";
 import { ExportListener } from "../export/export-listener.ts";
 import { ExportPusher, type PusherDeps } from "../export/export-pusher.ts";
-import type { RequestLog } from "../logging/request-log.ts";
+import type { RequestNotes } from "../logging/request-log.ts";
 import type { SharedListen } from "../server/listen.ts";
 import { lineLogger } from "../server/logger.ts";
 import { CertificateFiles } from "./certificate-files.ts";
@@ -21,7 +21,7 @@ export interface ChangeExportDeps {
   readonly users: Users;
   /** Resolves when `users` holds those of the cluster. */
   readonly usersKnown: Promise<void>;
-  readonly requests: RequestLog;
+  readonly requests: RequestNotes;
   readonly lock: PusherDeps["lock"];
   readonly isClusterStopping: PusherDeps["isClusterStopping"];
   readonly onPusher: (pusher: ExportPusher) => void;

@@ -93,6 +93,7 @@ async function open(
     {
       clock,
       turns: turns.watch,
+      meter: world.meter,
       random,
       streams: route?.streams(streams) ?? streams,
       datagrams: route?.datagrams(datagrams) ?? datagrams,

@@ -8,9 +8,11 @@ import type { ReplicaAdmin } from "../contracts/replica-api.ts";
 import type { ClusterStatus, NodeMetrics } from "../contracts/status.ts";
 import type { CacheSource } from "../crema-cache.ts";
 import { patternsOf } from "../placement/key-rules.ts";
-import type { Clock } from "../ports/clock.ts";
 import { membersOnly, type ReadReplica } from "../read-replica/read-replica.ts";
+import { MeteredRequests } from "../traffic/metered-requests.ts";
+import { OWN_PROGRAM, type RequestMeter } from "../traffic/request-meter.ts";
 import type { ServersDeps } from "./servers.ts";
+import type { World } from "./world.ts";
 
 const NO_GROUP = Object.freeze({
   leader: null,
@@ -24,10 +26,17 @@ const NO_GROUP = Object.freeze({
 });
 
 /** What the typed API runs on. */
-export function replicaSource(replica: ReadReplica, clock: Clock, options: NodeOptions): CacheSource {
+export function replicaSource(
+  replica: ReadReplica,
+  { clock, meter }: Pick<World, "clock" | "meter">,
+  options: NodeOptions,
+): CacheSource {
   const locks = refusing<CacheSource["router"]["locks"]>({});
   return {
-    cache: new CacheApi(replica.requests, options),
+    cache: new CacheApi(
+      new MeteredRequests(replica.requests, meter.recorder("embedded", OWN_PROGRAM), clock),
+      options,
+    ),
     clock,
     router: Object.assign(replica.requests, { locks, tracer: null }),
     watches: refusing({}),
@@ -37,6 +46,7 @@ export function replicaSource(replica: ReadReplica, clock: Clock, options: NodeO
 
 export function replicaInterfaces(
   replica: ReadReplica,
+  meter: RequestMeter,
   nodeId: NodeId,
   orders: ReplicaAdmin,
 ): Omit<ServersDeps, "world" | "options" | "durable" | "settings"> {
@@ -71,7 +81,7 @@ export function replicaInterfaces(
     clusterStatus: async () => statusOf(replica, nodeId),
     position: async () => replica.position(),
     members: () => [],
-    metrics: () => metricsOf(replica),
+    metrics: () => metricsOf(replica, meter),
     onEvent: () => () => {},
   });
   const tuning: RuntimeConfig = {
@@ -124,13 +134,11 @@ function statusOf(replica: ReadReplica, nodeId: NodeId): ClusterStatus {
   };
 }
 
-export function metricsOf(replica: ReadReplica): NodeMetrics {
+export function metricsOf(replica: ReadReplica, meter: RequestMeter): NodeMetrics {
   const { state, keys, bytes } = replica.status();
-  const { counters } = replica.requests;
   return {
     counters: {
-      reads_total: counters.reads,
-      request_failures_total: counters.failures,
+      ...meter.counters(),
       read_replica_records_total: replica.counters.records,
       read_replica_snapshots_total: replica.counters.snapshots,
     },

@@ -29,6 +29,7 @@ import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
 import type { ReshardOptions, ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import { BY_PROGRAM } from "../contracts/settings-api.ts";
 import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
+import { meteredKeyspaces } from "../eventual-api/metered-keyspaces.ts";
 import { refuseLoopbackHost } from "../net/loopback-host.ts";
 import type { ClusterNode } from "../node/cluster-node.ts";
 import { goingWith } from "../node/lifecycle/going-together.ts";
@@ -46,6 +47,7 @@ import { reloadReplicas } from "../replica/reload.ts";
 import { checkedTarget } from "../reshard/resharding.ts";
 import { CurrentRequestApi } from "../routing/current-request-api.ts";
 import type { ServiceRegistry } from "../services/service-registry.ts";
+import { OWN_PROGRAM } from "../traffic/request-meter.ts";
 import { BackgroundSaves } from "./background-saves.ts";
 import { backupApi, openFeed } from "./backup-api.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
@@ -76,8 +78,10 @@ export class RunningNode {
   readonly servers: Servers;
   readonly shutdown: ShutdownRequests;
   readonly settings: ClusterSettings;
-  /** Of the current instance. */
+  /** Of the current instance, for the program. */
   readonly keyspaces: KeyspaceApi;
+  /** The same for the servers, which count their requests themselves. */
+  readonly #keyspaces: KeyspaceApi;
   readonly #lifecycle: Lifecycle;
   readonly #orders: OrderLog;
   readonly #world: World;
@@ -131,7 +135,12 @@ export class RunningNode {
       current,
       closeServers: (endStreams) => servers.closeInOrder(endStreams),
     });
-    this.keyspaces = keyspacesOf(current);
+    this.#keyspaces = keyspacesOf(current);
+    this.keyspaces = meteredKeyspaces(
+      this.#keyspaces,
+      world.meter.recorder("embedded", OWN_PROGRAM),
+      world.clock,
+    );
     this.#lifecycle = lifecycle;
     this.#lives = lives;
     this.#world = world;
@@ -353,7 +362,7 @@ export class RunningNode {
       keyspaceEvents: this.#keyspaceEvents,
       tuning: this.#tuning,
       admin: this.#adminApi(),
-      keyspaces: this.keyspaces,
+      keyspaces: this.#keyspaces,
       durable: groups.durable,
       settings: this.settings,
       lock: (name, signal) => Lock.acquire(this.node, name, "exclusive", { ttlMs: EXPORT_LOCK_MS, signal }),

@@ -51,7 +51,7 @@ export class RunningReplica {
     this.#parts = parts;
     this.replica = parts.replica;
     this.options = parts.options;
-    this.source = replicaSource(parts.replica, parts.world.clock, parts.options);
+    this.source = replicaSource(parts.replica, parts.world, parts.options);
     parts.resources.defer(() => this.servers.closeInOrder());
   }
 
@@ -85,7 +85,7 @@ export class RunningReplica {
       resources.add(replica);
       const running = new RunningReplica({ given, options, hooks, world, directory, replica, resources });
       await replica.start();
-      const interfaces = replicaInterfaces(replica, randomNodeId(ports.random), {
+      const interfaces = replicaInterfaces(replica, world.meter, randomNodeId(ports.random), {
         status: () => replica.status(),
         waitFor: (position, timeoutMs) => replica.waitFor(position, { timeoutMs }),
         catchUp: (timeoutMs) => replica.catchUp({ timeoutMs }),
@@ -104,7 +104,7 @@ export class RunningReplica {
   }
 
   metrics(): NodeMetrics {
-    return metricsOf(this.replica);
+    return metricsOf(this.replica, this.#parts.world.meter);
   }
 
   /**

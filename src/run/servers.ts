@@ -1,6 +1,7 @@
 /**
  * Where users come in: the Redis door and the HTTP door. They stay open over all lives of a node, and are loaded only when they are wanted.
  */
+
 import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../base/address.ts";
@@ -14,8 +15,8 @@ import type { RequestApi } from "../contracts/request-api.ts";
 import type { SentinelApi } from "../contracts/sentinel-api.ts";
 import { BoundKeys, bindingOf } from "../eventual-api/bound-keys.ts";
 import type { KeyspaceApi } from "../eventual-api/keyspace-api.ts";
+import type { History } from "../http/history.ts";
 import type { HttpServer } from "../http/http-server.ts";
-import { RequestLog } from "../logging/request-log.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { ClientLogins } from "../server/client-logins.ts";
 import { lineLogger } from "../server/logger.ts";
@@ -57,6 +58,8 @@ export class Servers {
   #resp: RespServer | null = null;
   #sentinel: SentinelServer | null = null;
   #http: HttpServer | null = null;
+  /** Set on a member without an HTTP server, whose requests the dashboards of the other members show. */
+  #history: History | null = null;
   /** Authenticates `CremaClient` programs on the cluster port; null: the node has no server certificate. */
   logins: ClientLogins | null = null;
   /** Where subscribers of the change stream connect; null: nowhere. */
@@ -94,13 +97,17 @@ export class Servers {
     isClusterStopping = () => false,
     sentinels,
   }: ServersDeps): Promise<void> {
-    const { host, respPort, httpPort, requestTimeoutMs, slowRequestMs, slowRequestsKept } = options;
-    const { clock, connections, turns, log, serverCertificate } = world;
+    const { host, respPort, httpPort, requestTimeoutMs } = options;
+    const { connections, turns, meter, log, serverCertificate } = world;
     const exportsChanges = options.changesPort !== null || options.changesTo !== "";
+    if (httpPort === null && admin.replica === undefined) {
+      const { History } = await import("../http/history.ts");
+      this.#history = this.#resources.add(new History(admin, () => this.#resp?.stats ?? null, meter));
+    }
     if (respPort === null && httpPort === null && serverCertificate === null && !exportsChanges) return;
     const { Access } = await import("./access.ts");
     const access = this.#resources.add(await Access.open(options, world));
-    const requests = this.#resources.add(new RequestLog(clock, (line) => log("warn", line)));
+    const requests = meter.notes;
     if (serverCertificate !== null) {
       const { ClientLogins } = await import("../server/client-logins.ts");
       this.logins = new ClientLogins(access.users, requests);
@@ -113,7 +120,7 @@ export class Servers {
       requestTimeoutMs,
       turns: turns.watch,
       requests,
-      slowRequestMs,
+      meter,
       usersKnown: settings.known,
       ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };
@@ -143,7 +150,6 @@ export class Servers {
         pipelineOrder,
         users: access.users,
         userStore: access.store,
-        slowRequestsKept,
       };
       this.#resp = await openRespServer({
         ...common,
@@ -179,10 +185,9 @@ export class Servers {
         connectionsMax: connections.http,
         dataDir: options.dataDir,
         respStats: this.#resp?.stats ?? null,
-        slowCommands: () => this.#resp?.slowCommands() ?? [],
         processFacts: () => ({
           ...processFacts(options, world.recent),
-          slowRequests: this.#resp?.slowCommands() ?? [],
+          slowRequests: meter.slowLog.commands(),
         }),
       });
       this.#resources.add(this.#http);
@@ -210,9 +215,13 @@ export class Servers {
     await this.#resp?.copySettings();
   }
 
-  /** What other members hear of the last hour; null: the HTTP door is closed. */
+  /** What other members hear of the last hour; null: the servers are not open. */
   figures(question: unknown): unknown {
-    return this.#http?.figures(question) ?? null;
+    return (
+      this.#http?.figures(question) ??
+      this.#history?.tell(typeof question === "number" ? question : 0) ??
+      null
+    );
   }
 
   /** null without a Redis port. */

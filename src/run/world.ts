@@ -19,6 +19,7 @@ import type { DataDirectory } from "../disk/data-directory.ts";
 import type { Replica } from "../eventual/replica.ts";
 import type { EventualStorage } from "../eventual/storage.ts";
 import { LongTurnLog } from "../logging/long-turn-log.ts";
+import { RequestLog } from "../logging/request-log.ts";
 import { addressFamilyWarning } from "../net/advertised-host.ts";
 import { refuseInsecureHost } from "../net/cluster-address.ts";
 import { boundsOfData, boundsUnlessLimited } from "../net/data-memory.ts";
@@ -37,6 +38,7 @@ import { TurnWatch } from "../scheduler/turn-watch.ts";
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import { ServiceRegistry } from "../services/service-registry.ts";
 import { describeEvent } from "../status/events/event-text.ts";
+import { RequestMeter } from "../traffic/request-meter.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import { MemberNames } from "./member-names.ts";
@@ -65,6 +67,7 @@ export interface WorldHooks {
 export interface World {
   readonly clock: SystemClock;
   readonly turns: WatchedTurns;
+  readonly meter: RequestMeter;
   readonly resolver: DnsResolver;
   readonly seedProviders: readonly SeedProvider[];
   /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
@@ -140,6 +143,7 @@ export async function openWorld(
   const events = new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
   resources.defer(() => events.clear());
   const turns = resources.add(watchTurns(clock, options.longTurnMs, log));
+  const requestLog = resources.add(new RequestLog(clock, (line) => log("warn", line)));
   const secret = await openSecret(options, log, resources);
   const serverCertificate = resources.add(await openServerCertificate(options, log));
   const directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
@@ -176,6 +180,7 @@ export async function openWorld(
     secret,
     serverCertificate,
     turns,
+    meter: new RequestMeter(clock, options, requestLog),
   };
   world.events.add((event) => recent.event(event));
   const { onLogEntry } = hooks;

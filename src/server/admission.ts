@@ -3,7 +3,8 @@
  */
 
 import type { VersionGate } from "../base/cluster-version.ts";
-import { type CommandFacts, forEachKey, hasKeys, hasOneKey } from "../commands/command-facts.ts";
+import { nameIn } from "../base/databases.ts";
+import { type CommandFacts, forEachKey, hasKeys, hasOneKey, keyListOf } from "../commands/command-facts.ts";
 import { refusalOfKey } from "../commands/database-arguments.ts";
 import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
 import { findSubcommand } from "../commands/subcommands.ts";
@@ -30,6 +31,7 @@ export function admit(request: Request): void {
     refuse(request, refusal);
     return;
   }
+  if (entry.usesData && client.services.meter.sampler.isDue()) sampleKeys(request, database);
   if (transaction?.holdsBack(entry) === true) transaction.queue(request, entry, request.argumentBytes);
   else {
     request.enter(database);
@@ -40,6 +42,11 @@ export function admit(request: Request): void {
   const { monitors, shardApi } = client.services;
   // Who has left them by this request is not told of it.
   if (monitors.size !== 0 && entry.index >= 0) monitors.tell(request, shardApi.wallMs());
+}
+
+function sampleKeys({ client, spec, sent, countsAsWrite }: Request, database: number): void {
+  const keys = hasKeys(spec) ? keyListOf(spec, sent).map((key) => nameIn(database, key)) : [];
+  client.services.meter.sampler.sample(keys, countsAsWrite);
 }
 
 function refuse(request: Request, refusal: string): void {

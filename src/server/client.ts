@@ -8,6 +8,7 @@ import type { CremaError } from "../base/errors.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { Consistency, TransactionCondition, WaitingCall } from "../shard/shard-api.ts";
+import { RecentRate } from "../traffic/recent-rate.ts";
 import type { Denial, DenialContext } from "./access-log.ts";
 import type { CommandEntry } from "./command-table.ts";
 import type { PushedConnection } from "./messages/push-line.ts";
@@ -69,6 +70,8 @@ export class Client {
   /** Wall-clock milliseconds. */
   readonly connectedAtMs: number;
   lastRequestAtMs: number;
+  /** Of its answered commands. */
+  readonly rate: RecentRate;
   lastCommand = "NULL";
   name = "";
   libraryName = "";
@@ -125,6 +128,7 @@ export class Client {
     this.user = services.users.whoeverComes;
     this.connectedAtMs = services.shardApi.wallMs();
     this.lastRequestAtMs = this.connectedAtMs;
+    this.rate = new RecentRate(services.clock.nowMs());
     this.order = services.pipelineOrder;
   }
 

@@ -13,6 +13,8 @@ export interface CommandEntry {
   /** 0 .. number of commands - 1; where its counters are. */
   readonly index: number;
   readonly writes: boolean;
+  /** It reads or writes keys, and so counts among the reads and writes of the node. */
+  readonly usesData: boolean;
   /** Copies from `spec`, for the byte path. */
   readonly name: string;
   readonly arity: number;
@@ -31,5 +33,6 @@ export function entryOf(spec: ServerCommand, index: number): CommandEntry {
   const { name, arity, since = CLUSTER_VERSION_MIN, bytes = null } = spec;
   // Any script may write.
   const writes = spec.flags.includes("write") || spec.group === "scripting";
-  return { spec, index, writes, name, arity, since, bytes };
+  const usesData = index >= 0 && spec.family !== "connection" && spec.family !== "server";
+  return { spec, index, writes, usesData, name, arity, since, bytes };
 }

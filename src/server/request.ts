@@ -128,6 +128,16 @@ export class Request extends CommandCall implements CommandContext {
     return this.client.services.requestTimeoutMs;
   }
 
+  /** Unlike {@link writes}, this is false for a read-only script. */
+  get countsAsWrite(): boolean {
+    return this.writes && !this.spec.flags.includes("readonly");
+  }
+
+  /** Whether the cluster has failed it. A shard replies with a lack of memory or capacity as it does with an error of the request. */
+  get isFailure(): boolean {
+    return this.outcome === "failed" || (this.errorText !== null && /^(?:OOM|BUSY) /.test(this.errorText));
+  }
+
   /** Bytes of the answer, roughly: what it holds in memory until it is written. */
   get answerBytes(): number {
     const { value } = this;

@@ -227,6 +227,8 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       const nowMs = clock.nowMs();
       const tookMs = nowMs - request.startedMs - request.waitedMs;
       stats.record(request, tookMs);
+      this.client.rate.add(1, nowMs);
+      if (request.entry.usesData) this.#count(request, tookMs);
       if (request.entry.index >= 0) times.record(request.entry.spec, request.args, tookMs);
       if (tookMs >= latency.thresholdMs) latency.note("command", tookMs);
       if (tookMs >= slowLog.slowMs) this.#deliverLate(request, nowMs);
@@ -250,6 +252,14 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       this.#owner.logger.error({ client: this.client.id, command, error }, "failed to write a reply");
       this.destroy();
     }
+  }
+
+  /** A request that was rejected for its arguments or its user's rights is neither a read nor a write. */
+  #count(request: Request, tookMs: number): void {
+    const counts = this.#owner.services.meter.counts.redis;
+    const { isFailure } = request;
+    if (isFailure) counts.failures++;
+    if (isFailure || !request.isRejected) counts.record(request.countsAsWrite, tookMs);
   }
 
   /** The answer of `request` is written late. It is not slow if it only waited for those before it, or for its client to read them. */

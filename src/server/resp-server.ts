@@ -15,13 +15,13 @@ import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
 import type { ServedClientsApi } from "../contracts/member-clients-api.ts";
 import type { OtherWorkers } from "../contracts/other-workers.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
-import { NO_REQUEST_NOTES, type RequestNotes } from "../logging/request-log.ts";
 import { Accepting } from "../net/accepting.ts";
 import { SharedInput } from "../net/shared-input.ts";
 import { SystemClock } from "../net/system-clock.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../scheduler/turn-watch.ts";
+import { RequestMeter } from "../traffic/request-meter.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, ClientServices } from "./client.ts";
 import type { SocketOpener } from "./client-socket.ts";
@@ -46,7 +46,6 @@ import { type TlsCertificate, type TlsHandler, TlsListener } from "./resp-tls.ts
 import { KnownScripts } from "./scripts/known-scripts.ts";
 import { type NodeFacts, ServerSettings } from "./server-settings.ts";
 import { enforceUsers } from "./sign-out.ts";
-import { type SlowCommand, SlowLog } from "./slow-log.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
 import { WorkerCallHandlers } from "./workers/worker-calls.ts";
@@ -89,12 +88,8 @@ export interface RespServerOptions {
   readonly certificate?: TlsCertificate;
   /** Hears what the event loop is spent on. Default: nobody. */
   readonly turns?: TurnNotes;
-  /** Hears of requests that were slow or failed. Default: nobody. */
-  readonly requests?: RequestNotes;
-  /** What takes so long is slow. Default 0: nothing is. */
-  readonly slowRequestMs?: number;
-  /** For SLOWLOG. Default 128. */
-  readonly slowRequestsKept?: number;
+  /** Counts requests, and logs slow and failed ones. Default: one that logs nothing. */
+  readonly meter?: RequestMeter;
   /** Makes it a Sentinel port, which has only `commands` and notes failed logins in the Redis port's `accessLog`. */
   readonly sentinel?: { readonly commands: readonly ServerCommand[]; readonly accessLog: AccessLog };
 }
@@ -105,8 +100,6 @@ export interface RespServer {
   readonly services: ClientServices;
   readonly stats: RespStats;
   readonly settings: ServerSettings;
-  /** The latest slow requests, the oldest first. */
-  slowCommands(): readonly SlowCommand[];
   readonly servedClients: ServedClientsApi;
   /** @see WorkerCallHandlers.copySettings */
   copySettings(): Promise<void>;
@@ -189,13 +182,17 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
     const commands = new CommandTable(options.sentinel?.commands ?? COMMAND_SPECS);
     this.limits = resolveRespLimits(options.limits);
     this.logger = options.logger;
-    this.stats = new RespStats(commands.entries.length);
-    const requests = options.requests ?? NO_REQUEST_NOTES;
-    const slowLog = new SlowLog(options.slowRequestMs, options.slowRequestsKept);
+    this.stats = new RespStats(commands.entries);
+    const meter = options.meter ?? new RequestMeter(clock);
+    const { slowLog, notes: requests } = meter;
     const users = options.users ?? new Users(rightsOf(COMMAND_SPECS));
     const trackingTable = new TrackingTable(options.changes, (id) => this.#clients.get(id)?.tracking ?? null);
     const turns = options.turns ?? NO_TURN_NOTES;
-    const latency = new LatencyEvents(turns, () => options.shardApi.wallMs(), options.slowRequestMs);
+    const latency = new LatencyEvents(
+      turns,
+      () => options.shardApi.wallMs(),
+      Number.isFinite(slowLog.slowMs) ? slowLog.slowMs : 0,
+    );
     this.services = {
       mode: options.sentinel === undefined ? "standalone" : "sentinel",
       isBehindSentinel: options.isBehindSentinel ?? false,
@@ -230,6 +227,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       moments: new AbsoluteExpiries(),
       scripts: new KnownScripts(),
       turns,
+      meter,
       requests,
       slowLog,
       latency,
@@ -267,10 +265,6 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   get settings(): ServerSettings {
     return this.services.settings;
-  }
-
-  slowCommands(): readonly SlowCommand[] {
-    return this.services.slowLog.commands();
   }
 
   async copySettings(): Promise<void> {

@@ -14,6 +14,8 @@ import type { RequestNotes } from "../logging/request-log.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { PubSubApi } from "../pubsub/pubsub-api.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
+import type { RequestMeter } from "../traffic/request-meter.ts";
+import type { SlowLog } from "../traffic/slow-log.ts";
 import type { AccessLog } from "./access-log.ts";
 import type { CommandTable } from "./command-table.ts";
 import type { CommandTimes } from "./command-times.ts";
@@ -27,7 +29,6 @@ import type { RequestRate } from "./request-rate.ts";
 import type { RespStats } from "./resp-stats.ts";
 import type { KnownScripts } from "./scripts/known-scripts.ts";
 import type { ServerSettings } from "./server-settings.ts";
-import type { SlowLog } from "./slow-log.ts";
 import type { TrackingTable } from "./tracking/tracking-table.ts";
 
 /** The newest Redis whose data commands the cluster has. Client libraries choose features by it. */
@@ -64,6 +65,7 @@ export interface RespServices {
   readonly moments: AbsoluteExpiries;
   readonly scripts: KnownScripts;
   readonly turns: TurnNotes;
+  readonly meter: RequestMeter;
   readonly requests: RequestNotes;
   readonly slowLog: SlowLog;
   readonly latency: LatencyEvents;

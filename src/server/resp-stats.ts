@@ -4,9 +4,9 @@
 import { assert } from "../base/assert.ts";
 import type { CommandFamily } from "../commands/command-facts.ts";
 import type { CommandCount } from "../commands/replies/script-reply.ts";
+import { LatencyBuckets } from "../traffic/latency-buckets.ts";
 import type { DenialReason } from "./access-log.ts";
 import type { CommandEntry } from "./command-table.ts";
-import { LatencyBuckets } from "./latency-buckets.ts";
 
 export const FAMILIES: readonly CommandFamily[] = Object.freeze([
   "read",
@@ -31,6 +31,7 @@ interface RecordedRequest {
 
 /** Counters of one command. */
 export interface CommandCounts {
+  readonly name: string;
   calls: number;
   totalMs: number;
   refused: number;
@@ -63,8 +64,9 @@ export class RespStats {
   readonly commands: readonly CommandCounts[];
   readonly #latencies = new Map<CommandFamily, Readonly<Record<Outcome, LatencyBuckets>>>();
 
-  constructor(commandCount: number) {
-    this.commands = Array.from({ length: commandCount }, () => ({
+  constructor(commands: readonly { readonly name: string }[]) {
+    this.commands = commands.map(({ name }) => ({
+      name,
       calls: 0,
       totalMs: 0,
       refused: 0,

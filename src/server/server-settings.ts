@@ -10,10 +10,10 @@ import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { REDACTED } from "../commands/command-facts.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
+import { SlowLog } from "../traffic/slow-log.ts";
 import { EncodingSettings } from "./encoding-settings.ts";
 import { isNamePattern, namePattern } from "./name-pattern.ts";
 import { ReplicaSettings } from "./replicas/replica-settings.ts";
-import { SlowLog } from "./slow-log.ts";
 
 /** What the node tells the door about itself. */
 export interface NodeFacts {

@@ -17,6 +17,7 @@ import type { CrossShardExecutor } from "../routing/cross-shard/executor.ts";
 import type { Forwarding } from "../routing/forwarding.ts";
 import type { Router } from "../routing/router.ts";
 import type { TurnWatch } from "../scheduler/turn-watch.ts";
+import type { RequestMeter } from "../traffic/request-meter.ts";
 import type { Bulk } from "../transport/bulk.ts";
 import type { Relays } from "../transport/relay/relays.ts";
 import type { CacheCounters } from "./cache-counters.ts";
@@ -30,6 +31,7 @@ import type { ShardMoves } from "./shard-moves.ts";
 export interface MeteredNode extends ReadinessView {
   readonly cacheCounters: CacheCounters;
   readonly quarantines: { readonly count: number };
+  readonly meter: RequestMeter;
   readonly router: Router;
   readonly crossShard: Pick<CrossShardExecutor, "counters">;
   readonly forwarding: Forwarding;
@@ -61,11 +63,10 @@ function counters(node: MeteredNode): Record<string, number> {
   const { router, forwarding, messages, groups, bulk, transfers, backups, gossip, links, control, events } =
     node;
   return {
-    writes_total: router.counters.writes,
-    reads_total: router.counters.reads,
+    ...node.meter.counters(),
+    shard_reads_total: router.counters.reads,
     local_reads_total: router.counters.localReads,
     replica_reads_total: router.counters.replicaReads,
-    request_failures_total: router.counters.failures,
     request_retries_total: router.counters.retries,
     requests_busy_total: router.counters.busy,
     sessions_opened_total: router.counters.sessionsOpened,

@@ -2,8 +2,8 @@
  * Generates docs/reference/metrics.md from the help texts and from the response of a running node, which has the types and labels.
  */
 import { METRIC_GROUPS } from "../../src/http/metric-texts.ts";
-import { LATENCY_BOUNDS_MS } from "../../src/server/latency-buckets.ts";
 import { FAMILIES } from "../../src/server/resp-stats.ts";
+import { LATENCY_BOUNDS_MS } from "../../src/traffic/latency-buckets.ts";
 
 const INTRODUCTION = `# Metrics
 
@@ -11,7 +11,7 @@ Every node serves these metrics at \`GET /metrics\` in the Prometheus text forma
 the meaning says otherwise. [Monitoring](../guides/monitoring.md) recommends alerts, and
 [examples/monitoring](../../examples/monitoring) has alert rules and a Grafana dashboard.
 
-The histograms of the Redis and HTTP ports have buckets at ${LATENCY_BOUNDS_MS.map((ms) => ms / 1_000).join(", ")} seconds.
+The histograms of requests have buckets at ${LATENCY_BOUNDS_MS.map((ms) => ms / 1_000).join(", ")} seconds.
 The values of the label \`family\` are ${FAMILIES.map(code).join(", ")}.
 
 <!-- Generated from src/http/metric-texts.ts: \`npx vitest run test/examples/monitoring.test.ts --update\` rewrites this page. -->

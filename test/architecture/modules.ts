@@ -75,7 +75,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   run: system(
     `export buckets backup http server crema-cache read-replica client node reshard status placement-rules eventual-api services api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
-     logging scheduler ports access commands/command-table.ts wire placement base`,
+     traffic logging scheduler ports access commands/command-table.ts wire placement base`,
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
@@ -84,13 +84,13 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
   http: system(
-    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts eventual-api/keyspace-api.ts eventual-api/keyspaces.ts logging contracts
+    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts eventual-api/keyspace-api.ts eventual-api/keyspaces.ts traffic contracts
      net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts placement/shard-tree.ts base`,
     "node:* prom-client",
   ),
   // Servers know the requests and replies of a shard, never its state.
   server: system(
-    `logging changes routing/current-request-api.ts contracts config net/accepting.ts
+    `traffic logging changes routing/current-request-api.ts contracts config net/accepting.ts
      net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
      ${SHARD_MESSAGES} placement/shard-map.ts base`,
@@ -101,27 +101,27 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   client: deterministic(
-    "eventual-api api changes routing replica contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
+    "eventual-api api changes routing replica traffic contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
   ),
   // Only assembles the modules below it, and runs a node's lifecycle and membership.
   node: deterministic(
-    `reshard status placement-rules client-access eventual-api services backup api changes routing replica contracts config cluster eventual
+    `reshard status placement-rules client-access eventual-api services backup api changes routing replica traffic contracts config cluster eventual
      pubsub host transport scheduler ports scripts commands/command-table.ts wire shard raft swim placement base`,
   ),
   reshard: deterministic(
     "status/cluster-view.ts changes routing replica contracts config cluster transport scheduler wire shard store raft placement base",
   ),
   status: deterministic(
-    `placement-rules/rule-suggestions.ts backup changes routing replica contracts config cluster eventual pubsub host transport scheduler ports
+    `placement-rules/rule-suggestions.ts backup changes routing replica traffic contracts config cluster eventual pubsub host transport scheduler ports
      wire shard raft swim placement base`,
   ),
   "placement-rules": deterministic("routing replica contracts cluster transport wire shard placement base"),
   "client-access": deterministic(
-    `eventual-api/keyspace-calls.ts changes routing replica contracts cluster eventual pubsub transport scheduler ports scripts
+    `eventual-api/keyspace-calls.ts changes routing replica traffic contracts cluster eventual pubsub transport scheduler ports scripts
      commands/command-table.ts commands/permission-check.ts wire shard placement/layout-version.ts crdt base`,
   ),
   "eventual-api": deterministic(
-    "services/served-streams.ts api replica contracts eventual transport ports wire shard placement crdt base",
+    "services/served-streams.ts api replica traffic contracts eventual transport ports wire shard placement crdt base",
   ),
   services: deterministic("contracts transport ports wire base"),
   buckets: system(
@@ -146,6 +146,10 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   replica: deterministic(
     "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/planner.ts base",
+  ),
+  traffic: deterministic(
+    "contracts logging ports commands/command-table.ts shard store/flat-string.ts placement/shard-map.ts base",
+    "node:buffer",
   ),
   contracts: deterministic("config cluster host transport ports shard placement/shard-map.ts base"),
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
@@ -203,6 +207,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/eventual/legacy/undated-tombstones.ts": "src/eventual/replica.ts",
   "src/client-access/legacy/old-client-channel.ts": "src/client-access/serve-clients.ts",
   "src/client-access/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
+  "src/client-access/legacy/served-request-meter.ts": "src/client-access/connected-clients.ts",
   "src/eventual-api/legacy/stalled-keyspace-writes.ts": "src/eventual-api/keyspace-calls.ts",
   "src/eventual-api/legacy/unprepared-keyspace-writes.ts": "src/eventual-api/remote-keyspaces.ts",
   "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",

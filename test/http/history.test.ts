@@ -1,6 +1,7 @@
 /**
  * The last hour of a machine and of a fleet in numbers, from counters that only grow, or begin again.
  */
+
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
@@ -8,8 +9,10 @@ import { DiskUse } from "../../src/http/disk-use.ts";
 import { FleetHistory } from "../../src/http/fleet-history.ts";
 import { History } from "../../src/http/history.ts";
 import { quantile } from "../../src/http/history-steps.ts";
+import { SystemClock } from "../../src/net/system-clock.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
 import { RespStats } from "../../src/server/resp-stats.ts";
+import { RequestMeter } from "../../src/traffic/request-meter.ts";
 import { FakeAdmin } from "../server/fake-door.ts";
 
 const BEGUN_MS = 1_000_000;
@@ -18,6 +21,7 @@ const OTHER = nodeId("00000000000000bb");
 interface Machine {
   readonly admin: FakeAdmin;
   readonly stats: RespStats;
+  readonly meter: RequestMeter;
   readonly history: History;
   readonly fleet: FleetHistory;
 }
@@ -28,13 +32,13 @@ let other: Machine;
 function openMachine(): Machine {
   const admin = new FakeAdmin();
   admin.counters = { reads_total: 50, cache_hits_total: 0, cache_misses_total: 0 };
-  const stats = new RespStats(COMMAND_SPECS.length);
-  const history = new History(admin, stats, () => [
-    { time: "2026-12-24T11:00:00.000Z", command: "get", tookMs: 120, address: "10.0.0.9:1" },
-    { time: "2026-12-24T11:00:01.000Z", command: "sort", tookMs: 900, address: "10.0.0.9:1" },
-  ]);
+  const stats = new RespStats(COMMAND_SPECS);
+  const meter = new RequestMeter(new SystemClock());
+  meter.slowLog.keep({ atMs: 0, tookMs: 120, args: ["get"], address: "10.0.0.9:1", name: "" });
+  meter.slowLog.keep({ atMs: 1_000, tookMs: 900, args: ["sort"], address: "10.0.0.9:1", name: "" });
+  const history = new History(admin, () => stats, meter);
   history.step(BEGUN_MS);
-  return { admin, stats, history, fleet: new FleetHistory(admin, history) };
+  return { admin, stats, meter, history, fleet: new FleetHistory(admin, history) };
 }
 
 beforeEach(() => {
@@ -61,7 +65,7 @@ test("rates are what was counted in each step, also after a counter began again"
 });
 
 test("times are those of the step alone", async () => {
-  const reads = own.stats.latency("read", "ok");
+  const { reads } = own.meter.counts.client;
   for (let count = 0; count < 100; count++) reads.observe(0.4);
   own.history.step(BEGUN_MS + 10_000);
   for (let count = 0; count < 100; count++) reads.observe(40);
@@ -78,7 +82,7 @@ test("an hour is kept", async () => {
 test("of the disks in a fleet the fullest one is shown, and none where there is no data directory", async () => {
   const disk = new DiskUse(tmpdir());
   await disk.look();
-  const durable = new History(other.admin, null, () => [], disk);
+  const durable = new History(other.admin, () => null, other.meter, disk);
   durable.step(BEGUN_MS);
   own.admin.figures.set(OTHER, () => durable.tell(0));
   durable.close();
@@ -101,8 +105,8 @@ test("a fleet is the sum of its machines, each asked for what is new alone", asy
   });
   own.admin.counters = { reads_total: 1_050 };
   other.admin.counters = { reads_total: 3_050 };
-  own.stats.latency("read", "ok").observe(0.4);
-  for (let count = 0; count < 9; count++) other.stats.latency("read", "ok").observe(40);
+  own.meter.counts.redis.reads.observe(0.4);
+  for (let count = 0; count < 9; count++) other.meter.counts.redis.reads.observe(40);
   for (const { history } of [own, other]) history.step(BEGUN_MS + 10_000);
   const first = await own.fleet.answer("all");
   expect(first.series.reads).toEqual([0, 400]);

@@ -1,9 +1,12 @@
 /** Users at the HTTP door: how they say who they are, and what they may do. */
+
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { Users } from "../../src/access/users.ts";
 import { NO_REQUEST_NOTES } from "../../src/logging/request-log.ts";
+import { SystemClock } from "../../src/net/system-clock.ts";
 import { rightsOf } from "../../src/server/command-rights.ts";
 import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
+import { RequestMeter } from "../../src/traffic/request-meter.ts";
 import { ROUTES } from "../docs/routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 
@@ -21,7 +24,7 @@ beforeEach(async () => {
     ...NO_REQUEST_NOTES,
     notLetIn: (describe: () => string) => void strangers.push(describe()),
   };
-  fixture = await openHttpDoor({ more: { users, requests } });
+  fixture = await openHttpDoor({ more: { users, meter: new RequestMeter(new SystemClock(), {}, requests) } });
 });
 
 afterEach(() => fixture.server.close());

@@ -1,6 +1,9 @@
 /** An id joins what a client was answered to a line in the log of the node. */
+
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import type { RequestNotes } from "../../src/logging/request-log.ts";
+import { SystemClock } from "../../src/net/system-clock.ts";
+import { RequestMeter } from "../../src/traffic/request-meter.ts";
 import { clusterError } from "../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 
@@ -13,7 +16,7 @@ const requests: RequestNotes = {
 let fixture: HttpDoorFixture;
 
 beforeAll(async () => {
-  fixture = await openHttpDoor({ more: { requests } });
+  fixture = await openHttpDoor({ more: { meter: new RequestMeter(new SystemClock(), {}, requests) } });
 });
 
 afterEach(() => {
@@ -73,7 +76,9 @@ test("every error has the id in its body", async () => {
 });
 
 test("slow requests for values are logged with their shard, others take the time they need", async () => {
-  const slow = await openHttpDoor({ more: { requests, slowRequestMs: Number.MIN_VALUE } });
+  const slow = await openHttpDoor({
+    more: { meter: new RequestMeter(new SystemClock(), { slowRequestMs: Number.MIN_VALUE }, requests) },
+  });
   try {
     await slow.fetch("/kv/secret", { method: "DELETE", headers: { "x-request-id": "call-8" } });
     await slow.fetch("/status");

@@ -1,6 +1,9 @@
 /** What tells people how a node is: MONITOR, LATENCY, MEMORY and DEBUG. */
+
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { SystemClock } from "../../src/net/system-clock.ts";
 import { type LongTurn, TurnWatch } from "../../src/scheduler/turn-watch.ts";
+import { RequestMeter } from "../../src/traffic/request-meter.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;
@@ -11,7 +14,10 @@ beforeEach(async () => {
   watch.onLong = (listener) => {
     onLong = listener;
   };
-  fixture = await openRespDoor({ turns: watch, more: { slowRequestMs: 60_000 } });
+  fixture = await openRespDoor({
+    turns: watch,
+    more: { meter: new RequestMeter(new SystemClock(), { slowRequestMs: 60_000 }) },
+  });
 });
 
 afterEach(() => fixture.close());

@@ -42,7 +42,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
       ecosystem/adapters platforms/three-nodes integration/changes-command integration/client integration/collections
       integration/durability/backup-restore integration/durability/durable-restart integration/eventual
       integration/local-command integration/membership/fourth-joins-under-load integration/messages integration/placement-rules
-      integration/processes integration/security/users integration/splits integration/workers/workers
+      integration/processes integration/request-meter integration/security/users integration/splits integration/workers/workers
     `),
   ],
   "full-compute": [

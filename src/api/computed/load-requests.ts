@@ -41,7 +41,9 @@ export class LoadRequests {
   }
 
   read(shard: ShardId, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
-    return this.#send((sink) => this.source.router.read(shard, query, consistency, this.#timeoutMs, sink));
+    return this.#send((sink) =>
+      this.source.cache.requests.read(shard, query, consistency, this.#timeoutMs, sink),
+    );
   }
 
   async lookUp({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
@@ -56,7 +58,7 @@ export class LoadRequests {
   }
 
   write(shard: ShardId, command: StepCommand): Promise<Reply> {
-    return this.#send((sink) => this.source.router.write(shard, command, this.#timeoutMs, sink));
+    return this.#send((sink) => this.source.cache.requests.write(shard, command, this.#timeoutMs, sink));
   }
 
   /** The replies to `steps`; null if a condition does not hold. Rejects if a step is refused. */
@@ -64,8 +66,8 @@ export class LoadRequests {
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[] = [],
   ): Promise<readonly Reply[] | null> {
-    const { router } = this.source;
-    const reply = await this.#send((sink) => router.transact(steps, conditions, this.#timeoutMs, sink));
+    const { requests } = this.source.cache;
+    const reply = await this.#send((sink) => requests.transact(steps, conditions, this.#timeoutMs, sink));
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
   }
 

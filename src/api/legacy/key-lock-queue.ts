@@ -46,7 +46,7 @@ export class WaitingLine {
     const query = { type: "call", args: ["ZRANGE", line, "0", "0"] } as const;
     for (;;) {
       const found = (await promisedReply((sink) =>
-        router.read(router.shardOf(line), query, "linearizable", cache.requestTimeoutMs, sink),
+        cache.requests.read(router.shardOf(line), query, "linearizable", cache.requestTimeoutMs, sink),
       )) as readonly string[];
       const [first] = found.map(textFromBinary);
       if (first !== undefined && first === this.#ticket?.key) return true;

@@ -73,7 +73,7 @@ async function freeOf({ router, cache }: DataSource, keys: readonly string[]): P
   const binary = keys.map(binaryFromText);
   const query = { type: "get-many", keys: binary } as const;
   const found = (await promisedReply((sink) =>
-    router.read(router.shardOf(binary[0] ?? ""), query, "linearizable", cache.requestTimeoutMs, sink),
+    cache.requests.read(router.shardOf(binary[0] ?? ""), query, "linearizable", cache.requestTimeoutMs, sink),
   )) as readonly unknown[];
   return keys.filter((_, at) => found[at] === null);
 }

@@ -212,10 +212,10 @@ export class LockTicket implements Grant, TicketListener {
   }
 
   #send(command: LogOp): Promise<Reply> {
-    const { router, cache } = this.#source;
+    const { cache } = this.#source;
     this.#followSplit();
     return new Promise((resolve, reject) =>
-      router.write(this.#shard, command, cache.requestTimeoutMs, {
+      cache.requests.write(this.#shard, command, cache.requestTimeoutMs, {
         reply: (reply) => (reply instanceof ErrorReply ? reject(this.#errorOf(reply)) : resolve(reply)),
         fail: reject,
       }),

@@ -16,11 +16,11 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
     if (services.keyspaces !== null) return services.keyspaces;
     throw new CremaError("CREMA_NOT_READY", "this node has no eventual keyspaces");
   };
-  const path = "/eventual/*";
+  const route = { path: "/eventual/*", keyOf: (request: HttpRequest) => placeIn(request).join("/") };
   return [
     {
       method: "GET",
-      path,
+      ...route,
       right: "get",
       run: async (request) => {
         const [keyspace, key] = placeIn(request);
@@ -31,7 +31,7 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
     },
     {
       method: "PUT",
-      path,
+      ...route,
       right: "set",
       bodyBytesMax: VALUE_BYTES_MAX,
       run: async (request) => {
@@ -42,7 +42,7 @@ export function eventualRoutes(services: HttpServices): readonly Route[] {
     },
     {
       method: "DELETE",
-      path,
+      ...route,
       right: "del",
       run: async (request) => {
         const [keyspace, key] = placeIn(request);

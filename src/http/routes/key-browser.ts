@@ -61,6 +61,7 @@ export function keyBrowserRoutes(services: HttpServices): readonly Route[] {
     {
       method: "GET",
       path: "/keys/*",
+      keyOf: (request) => storedName(request, services.shardApi),
       right: "type",
       run: async (request) => ({ body: await browser.show(request) }),
     },

@@ -61,15 +61,16 @@ export function keyEditorRoutes(services: HttpServices): readonly Route[] {
     return { status: 204 };
   }
 
+  const route = { path: "/keys/*", keyOf: (request: HttpRequest) => storedName(request, services.shardApi) };
   return [
     {
       method: "PUT",
-      path: "/keys/*",
+      ...route,
       right: ["set", "hset", "lset", "zadd"],
       bodyBytesMax: BODY_BYTES_MAX,
       run: edit,
     },
-    { method: "DELETE", path: "/keys/*", right: "del", run: remove },
+    { method: "DELETE", ...route, right: "del", run: remove },
   ];
 }
 

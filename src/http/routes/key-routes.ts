@@ -26,7 +26,7 @@ const TTL_HEADER = "crema-ttl-ms";
 export function keyRoutes(services: HttpServices): readonly Route[] {
   const values = new Values(services);
   const shardOf = ({ parameter }: HttpRequest) => knownShard(services.shardApi, [binaryFromText(parameter)]);
-  const route = { path: "/kv/*", shardOf };
+  const route = { path: "/kv/*", shardOf, keyOf };
   return [
     { ...route, method: "GET", right: "get", run: (request) => values.get(request) },
     {

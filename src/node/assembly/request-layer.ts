@@ -14,6 +14,7 @@ import { Changes, callChanges } from "../../changes/stream/changes.ts";
 import { METHOD_CHANGES, readRequest } from "../../changes/stream/protocol.ts";
 import { Watches } from "../../changes/watches.ts";
 import { answerUser } from "../../client-access/change-rights.ts";
+import { ConnectedClients } from "../../client-access/connected-clients.ts";
 import { likelyReplicas } from "../../cluster/cluster-map.ts";
 import { ancestorsOf } from "../../cluster/settings/restore-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
@@ -30,6 +31,8 @@ import { quorumLoss } from "../../routing/group-quorum.ts";
 import { Router } from "../../routing/router.ts";
 import { ServiceRegistry } from "../../services/service-registry.ts";
 import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
+import { MeteredRequests } from "../../traffic/metered-requests.ts";
+import { OWN_PROGRAM, RequestMeter } from "../../traffic/request-meter.ts";
 import type { Channel } from "../../transport/channel.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
@@ -41,6 +44,8 @@ export interface RequestLayer {
   readonly forwarding: Forwarding;
   readonly router: Router;
   readonly crossShard: CrossShardExecutor;
+  readonly meter: RequestMeter;
+  readonly connectedClients: ConnectedClients;
   readonly cache: CacheApi;
   readonly watches: Watches;
   readonly changeServer: ChangeServer;
@@ -61,7 +66,7 @@ export interface RequestLayerDeps {
   readonly node: Member &
     Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards" | "knownLeaders">;
-  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "services" | "partBytesMax">;
+  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "meter" | "services" | "partBytesMax">;
   readonly scripts: DataLayer["scripts"];
   readonly capacity: DataLayer["capacity"];
   readonly random: Random;
@@ -181,12 +186,16 @@ export function createRequestLayer({
   const snapshots = bulk.onIncoming;
   bulk.onIncoming = (header, from) => backups.incoming(header, from) ?? snapshots(header, from);
 
-  const cache = new CacheApi(router, node.options);
+  const meter = ports.meter ?? new RequestMeter(clock, node.options);
+  const requests = new MeteredRequests(router, meter.recorder("embedded", OWN_PROGRAM), clock);
+  const cache = new CacheApi(requests, node.options);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {
     forwarding,
     router,
     crossShard,
+    meter,
+    connectedClients: new ConnectedClients(meter, calls, clock),
     cache,
     watches,
     changeServer,

@@ -28,7 +28,6 @@ export interface RouteDeps extends Pick<RequestApi, "allows" | "write"> {
   readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
-  readonly counters: { writes: number };
 }
 
 /** Starts `job`, or returns why it cannot. `isExclusive`: see `HandoverDeps.transact`. */
@@ -84,7 +83,6 @@ export function startTransaction(
       const refused = limitError(wholeOf(part), router.commands, router);
       if (refused !== null) return refused;
     }
-    router.counters.writes++;
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);

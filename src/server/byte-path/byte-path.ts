@@ -7,7 +7,7 @@
  * @see docs/decisions/0001-request-lanes.md
  */
 import type { ArgumentBytes } from "../../base/argument-bytes.ts";
-import { DATABASE_MARK_START } from "../../base/databases.ts";
+import { DATABASE_MARK_START, nameIn } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { ByteCommand } from "../../commands/command-spec.ts";
 import type { ByteRequests } from "../../contracts/request-api.ts";
@@ -83,7 +83,7 @@ export class BytePath implements RingOwner {
     const client = this.#client;
     const ring = this.#ring;
     if (this.queue.size !== 0 || args.count < 2 || !isPlain(client)) return "declined";
-    const { commands, shardApi, turns } = client.services;
+    const { commands, shardApi, turns, meter } = client.services;
     const entry = commands.find(args.name);
     const requests = shardApi.byBytes;
     if (entry?.bytes == null || requests === undefined || !arityAllows(entry.arity, args.count))
@@ -110,6 +110,8 @@ export class BytePath implements RingOwner {
       ? this.#readLocally(requests, shard, entry, args)
       : this.#send(requests, shard, entry, entry.bytes, args, keyHash);
     if (!isTaken) return "declined";
+    if (meter.sampler.isDue())
+      meter.sampler.sample([nameIn(client.database, args.stringAt(1))], entry.writes);
     client.lastCommand = entry.name;
     this.#startedSince++;
     return "taken";
@@ -210,9 +212,11 @@ export class BytePath implements RingOwner {
   #count(nowMs: number): void {
     const entry = this.#uncountedEntry;
     if (this.#uncounted === 0 || entry === null) return;
-    const { stats, times } = this.#client.services;
+    const { stats, times, meter } = this.#client.services;
     const tookMs = nowMs - this.#uncountedSinceMs;
     stats.recordBytePath(entry, tookMs, this.#uncounted);
+    meter.counts.redis.record(entry.writes, tookMs, this.#uncounted);
+    this.#client.rate.add(this.#uncounted, nowMs);
     times.recordMany(entry.name, tookMs, this.#uncounted);
     this.#uncounted = 0;
   }

@@ -1,6 +1,9 @@
 /** SLOWLOG, by a clock that goes as the test says. */
+
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
 import type { RequestNotes } from "../../../src/logging/request-log.ts";
+import { SystemClock } from "../../../src/net/system-clock.ts";
+import { RequestMeter } from "../../../src/traffic/request-meter.ts";
 import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "../resp-fixture.ts";
 
@@ -16,7 +19,8 @@ beforeAll(async () => {
     failed() {},
     notLetIn() {},
   };
-  fixture = await openRespDoor({ more: { requests, slowRequestMs: 100, slowRequestsKept: 3 } });
+  const meter = new RequestMeter(new SystemClock(), { slowRequestMs: 100, slowRequestsKept: 3 }, requests);
+  fixture = await openRespDoor({ more: { meter } });
 });
 
 beforeEach(async () => {
@@ -136,7 +140,7 @@ describe("SLOWLOG", () => {
     await client.ask("SLOWLOG", "RESET");
     await client.ask("CLIENT", "SETNAME", "secret");
     await askSlowly([["SET", "secret", "value"]], [150]);
-    expect(fixture.server.slowCommands()).toEqual([
+    expect(fixture.server.services.slowLog.commands()).toEqual([
       {
         time: expect.stringMatching(/^\d{4}-.+Z$/),
         command: "set",

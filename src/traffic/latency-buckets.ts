@@ -22,6 +22,15 @@ export class LatencyBuckets {
     this.total += count;
   }
 
+  /** Adds the observations of another histogram, which took `totalMs` together. */
+  merge(counts: ArrayLike<number>, totalMs: number): void {
+    for (let bucket = 0; bucket < this.counts.length; bucket++) {
+      (this.counts[bucket] as number) += counts[bucket] ?? 0;
+      this.total += counts[bucket] ?? 0;
+    }
+    this.totalMs += totalMs;
+  }
+
   reset(): void {
     this.counts.fill(0);
     this.totalMs = 0;

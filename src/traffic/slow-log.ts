@@ -1,5 +1,5 @@
 /**
- * The latest slow requests of Redis clients, for SLOWLOG. What is kept of each is as Redis shortens it, so that a slow request with a large
+ * The latest slow requests of all entrances, for SLOWLOG. What is kept of each is as Redis shortens it, so that a slow request with a large
  * value does not stay in memory.
  */
 import { Buffer } from "node:buffer";

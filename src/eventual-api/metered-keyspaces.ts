@@ -1,0 +1,58 @@
+/** The entrance of the typed API for eventual keyspaces: records each call on data. A key counts as `keyspace/key`, as in ACL rules. */
+import { CremaError } from "../base/errors.ts";
+import type { Clock } from "../ports/clock.ts";
+import { SUMMARY_KEYS_MAX } from "../traffic/metered-requests.ts";
+import { type RequestRecorder, type RequestSummary, recordOutcome } from "../traffic/request-meter.ts";
+import type { KeyspaceApi } from "./keyspace-api.ts";
+
+/** null: administration and watches, which are not counted. */
+const KINDS: Readonly<Record<keyof KeyspaceApi, "read" | "write" | null>> = Object.freeze({
+  get: "read",
+  entries: "read",
+  count: "read",
+  members: "read",
+  put: "write",
+  putMany: "write",
+  delete: "write",
+  add: "write",
+  forgetCounter: "write",
+  include: "write",
+  exclude: "write",
+  watch: null,
+  create: null,
+  drop: null,
+  list: null,
+  repair: null,
+});
+
+export function meteredKeyspaces(
+  api: KeyspaceApi,
+  recorder: RequestRecorder,
+  clock: Pick<Clock, "nowMs">,
+): KeyspaceApi {
+  const methods = Object.entries(KINDS).map(([name, kind]) => {
+    const call = (...args: readonly unknown[]): unknown =>
+      Reflect.apply(api[name as keyof KeyspaceApi], api, args);
+    const metered = (...args: readonly unknown[]): unknown => {
+      const startedMs = clock.nowMs();
+      const request = { isWrite: kind === "write", summary: () => summaryOf(name, args) };
+      const record = (error: CremaError | null): void =>
+        recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
+      const result = call(...args) as Promise<unknown>;
+      // The caller gets the rejection. Any other error than a CremaError is an invalid argument, and no request was made.
+      result.then(
+        () => record(null),
+        (error: unknown) => error instanceof CremaError && record(error),
+      );
+      return result;
+    };
+    return [name, kind === null ? call : metered];
+  });
+  return Object.fromEntries(methods) as KeyspaceApi;
+}
+
+function summaryOf(method: string, [keyspace, subject]: readonly unknown[]): RequestSummary {
+  const entries = Array.isArray(subject) ? subject.slice(0, SUMMARY_KEYS_MAX) : [[subject]];
+  const keys = entries.flatMap(([key]) => (typeof key === "string" ? [`${String(keyspace)}/${key}`] : []));
+  return { name: `eventual-${method.toLowerCase()}`, keys, shard: null };
+}

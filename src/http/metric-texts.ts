@@ -263,6 +263,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "UDP gossip packets received. No growth while other members are alive means that UDP is blocked.",
     gossip_datagrams_malformed_total: "UDP packets on the cluster port that are not valid gossip.",
     gossip_exchanges_total: "Full exchanges of the member list over TCP that this node started.",
+    clock_skew_seconds:
+      "How far the wall clock is ahead of the median of the members' clocks; negative if it is behind.",
     gossip_local_health:
       "Lifeguard's local health score, from 0 (healthy) to 7. A lasting value above 0 means that the node lacks processor time or network capacity.",
     swim_packets_sent_total: "Gossip packets that the SWIM protocol produced.",

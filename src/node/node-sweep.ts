@@ -43,6 +43,7 @@ export interface SweepingNode extends ServingMember {
   readonly knownLeaders: KnownLeaders;
   readonly outages: OutageWatch;
   readonly responsiveness: Responsiveness;
+  readonly clockSkew: { poll(): void };
   readonly splits: SplitDriver;
   readonly autoSplit: AutoSplit;
   readonly oldClients: { look(): void };
@@ -104,6 +105,7 @@ export class NodeSweep {
     const { turns, capacity, moves, otherClusters, lifecycle, hooks } = this.#node;
     turns.begins("sweep", "for expired and idle keys");
     this.#node.responsiveness.tick(SWEEP_MS);
+    this.#node.clockSkew.poll();
     this.#node.shardClocks.look();
     this.#expiry.look();
     capacity.sweep();

@@ -50,6 +50,7 @@ export interface MeteredNode extends ReadinessView {
   readonly relays: Relays;
   readonly turns: TurnWatch;
   readonly responsiveness: Responsiveness;
+  readonly clockSkew: { readonly skewMs: number };
   readonly view: Pick<ClusterView, "members">;
   storeCounters(): Readonly<Record<string, number>>;
   notReadyReason(): string | null;
@@ -188,6 +189,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     members_without_udp: node.portWatch.blocked("udp").length,
     members_without_tcp: node.portWatch.blocked("tcp").length,
     members_relayed: node.relays.problems().length,
+    clock_skew_seconds: Math.round(node.clockSkew.skewMs) / 1_000,
     gossip_local_health: node.gossip.localHealth,
     ready: node.notReadyReason() === null ? 1 : 0,
   };

@@ -13,6 +13,8 @@ import type { Login } from "./logins.ts";
 
 /** A ping between members carries the time at which it was sent, and its pong repeats that. */
 const PING_TIME_BYTES = 8;
+/** From `SINCE.clockReadings` on, the pong adds the wall clock of its sender. */
+const PONG_WITH_CLOCK_BYTES = 16;
 
 /** What the handshake agreed on. */
 export interface ChannelTerms {
@@ -40,8 +42,8 @@ export class Channel {
   onFrame: (type: number, body: Uint8Array) => void = () => {};
   /** Nothing waits to be sent any more. */
   onDrain: () => void = () => {};
-  /** A ping of this end has returned. */
-  onRoundTrip: (roundTripMs: number) => void = () => {};
+  /** A ping of this end has returned. `peerWallMs` is null if the other end does not report its clock. */
+  onRoundTrip: (roundTripMs: number, peerWallMs: number | null) => void = () => {};
   /** Called once. Null: this end or the other said goodbye. An error: the other end may be dead. */
   onClose: (error: Error | null) => void = () => {};
 
@@ -172,7 +174,8 @@ export class Channel {
         this.#pong(body);
         return;
       case FRAME_PONG:
-        if (body.length === PING_TIME_BYTES) this.#timeRoundTrip(new ByteReader(body).f64());
+        if (body.length === PING_TIME_BYTES || body.length === PONG_WITH_CLOCK_BYTES)
+          this.#timeRoundTrip(new ByteReader(body));
         return;
       case FRAME_GOODBYE:
         this.#farewell = true;
@@ -185,13 +188,19 @@ export class Channel {
   #pong(ping: Uint8Array): void {
     const writer = this.#frames.beginFrame(FRAME_PONG);
     if (writer === null) return;
-    if (ping.length === PING_TIME_BYTES) writer.raw(ping);
+    if (ping.length === PING_TIME_BYTES) {
+      writer.raw(ping);
+      if (this.terms.protocol >= SINCE.clockReadings) writer.f64(this.#frames.wallMs);
+    }
     this.#frames.endFrame();
   }
 
-  #timeRoundTrip(sentAtMs: number): void {
-    const roundTripMs = this.lastHeardMs - sentAtMs;
-    if (Number.isFinite(roundTripMs) && roundTripMs >= 0) this.onRoundTrip(roundTripMs);
+  #timeRoundTrip(pong: ByteReader): void {
+    const roundTripMs = this.lastHeardMs - pong.f64();
+    // Earlier frames may have delayed this one, so the reading is advanced to the present.
+    const wallMs = pong.remaining > 0 ? pong.f64() + (this.#frames.nowMs - this.lastHeardMs) : Number.NaN;
+    if (Number.isFinite(roundTripMs) && roundTripMs >= 0)
+      this.onRoundTrip(roundTripMs, Number.isFinite(wallMs) ? wallMs : null);
   }
 
   #closed(error: Error | null): void {

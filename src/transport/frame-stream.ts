@@ -126,6 +126,10 @@ export class FrameStream {
     return this.#context.clock.nowMs();
   }
 
+  get wallMs(): number {
+    return this.#context.clock.wallMs();
+  }
+
   /** When bytes last came, in monotonic milliseconds. */
   get lastHeardMs(): number {
     return this.#lastHeardMs;

@@ -82,7 +82,7 @@ export class PeerLinks {
   /** A link of either direction has sent all that it was given. */
   onDrain: (channel: Channel) => void = () => {};
   /** A ping on the outgoing link to `node` has returned. */
-  onRoundTrip: (node: NodeId, roundTripMs: number) => void = () => {};
+  onRoundTrip: (node: NodeId, roundTripMs: number, peerWallMs: number | null) => void = () => {};
   /** A node of another cluster was met. `dialled`: where this node found it; null: it came by itself. */
   onForeignCluster: (remote: Identity, dialled: Address | null) => void = () => {};
   /** A member of a cluster dialled while this node has none. */
@@ -161,7 +161,7 @@ export class PeerLinks {
       onUp: (channel) => {
         channel.onFrame = (type, body) => this.#dispatch(channel, type, body);
         channel.onDrain = () => this.onDrain(channel);
-        channel.onRoundTrip = (roundTripMs) => this.onRoundTrip(node, roundTripMs);
+        channel.onRoundTrip = (roundTripMs, peerWallMs) => this.onRoundTrip(node, roundTripMs, peerWallMs);
         this.onMet(channel.remote, channel.terms.release);
         this.onUp(node, channel);
       },

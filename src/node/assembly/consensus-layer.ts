@@ -4,10 +4,13 @@ import type { CloseStack } from "../../base/close-stack.ts";
 import type { GroupId, NodeId } from "../../base/ids.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
+import { ClockSkew } from "../../cluster/clock-skew.ts";
+import { findMember } from "../../cluster/cluster-map.ts";
 import type { ControlPlaneParts } from "../../cluster/control-plane.ts";
 import { ControlPlane } from "../../cluster/control-plane.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
 import { LeaderTable } from "../../cluster/leader-table.ts";
+import { machineOf } from "../../cluster/machine-members.ts";
 import { AutoRecovery } from "../../cluster/recovery/auto-recovery.ts";
 import { Responsiveness } from "../../cluster/responsiveness/responsiveness.ts";
 import type { PresumedState } from "../../contracts/member.ts";
@@ -34,6 +37,7 @@ export interface ConsensusLayer {
   readonly leaders: LeaderTable;
   readonly knownLeaders: KnownLeaders;
   readonly responsiveness: Responsiveness;
+  readonly clockSkew: ClockSkew;
   /** The leader of `group` as far as this node knows. */
   leaderOf(group: GroupId): NodeId | null;
   presumedState(member: NodeId): PresumedState;
@@ -167,8 +171,36 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
     },
     onError: (error) => base.log("error", `failed to compare delays with other members: ${describe(error)}`),
   });
-  links.onRoundTrip = (peer, roundTripMs) => responsiveness.meter.pongReceived(peer, roundTripMs);
-  return { groups, shards, gossip, control, leaders, knownLeaders, responsiveness, leaderOf, presumedState };
+  const clockSkew = new ClockSkew({
+    clock,
+    self: base.nodeId,
+    links,
+    machineOf: (node) => {
+      const member = control.map === null ? null : findMember(control.map, node);
+      return member === null ? null : machineOf(member);
+    },
+    onChange: (problem) => {
+      if (problem === null)
+        base.log("info", "the wall clock no longer differs from the clocks of other members");
+      else base.log("warn", `${problem}, which distorts expiry times: synchronise the clocks with NTP`);
+    },
+  });
+  links.onRoundTrip = (peer, roundTripMs, peerWallMs) => {
+    responsiveness.meter.pongReceived(peer, roundTripMs);
+    if (peerWallMs !== null) clockSkew.pongReceived(peer, roundTripMs, peerWallMs);
+  };
+  return {
+    groups,
+    shards,
+    gossip,
+    control,
+    leaders,
+    knownLeaders,
+    responsiveness,
+    clockSkew,
+    leaderOf,
+    presumedState,
+  };
 }
 
 function createGroups({ base, ports, random, above }: ConsensusLayerDeps): MultiRaft {

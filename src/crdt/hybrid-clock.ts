@@ -44,7 +44,7 @@ export class HybridClock {
   }
 
   /** Follows the clock that gave `stamp`. False: it is too far ahead. */
-  observe({ ms, count }: Stamp, wallMs: number): boolean {
+  observe({ ms, count }: HybridTime, wallMs: number): boolean {
     if (ms > wallMs + DRIFT_MS_MAX) return false;
     if (ms > this.#ms) {
       this.#ms = ms;
@@ -71,6 +71,14 @@ export class HybridClock {
 }
 
 export type HybridTime = Pick<Stamp, "ms" | "count">;
+
+/** Earlier than every stamp. */
+export const TIME_ZERO: HybridTime = Object.freeze({ ms: 0, count: 0 });
+
+/** Returns the later of two times, and `one` if they are equal. */
+export function laterTime(one: HybridTime, other: HybridTime): HybridTime {
+  return isLater(one, other.ms, other.count) ? one : other;
+}
 
 function isLater(stamp: HybridTime, ms: number, count: number): boolean {
   return stamp.ms > ms || (stamp.ms === ms && stamp.count >= count);

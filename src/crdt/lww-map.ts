@@ -98,9 +98,9 @@ export class LwwMap {
     this.#sweeping = this.#tombstones.values();
   }
 
-  /** Accepts unknown records of any age again, until the next {@link LwwMap.purge}. */
-  resetFloor(): void {
-    this.#floorMs = 0;
+  /** Accepts unknown records from `floorMs` on again, until the next {@link LwwMap.purge}. */
+  lowerFloor(floorMs: number): void {
+    this.#floorMs = Math.min(this.#floorMs, floorMs);
   }
 
   /** Looks at the next `tombstonesMax` tombstones, and removes the old ones. True while there are more to look at. */

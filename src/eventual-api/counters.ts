@@ -6,6 +6,7 @@ import { groupKey } from "../crdt/group-key.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import { type Demand, TooFewAnswersError } from "../eventual/consistency.ts";
 import type { Eventual } from "../eventual/eventual.ts";
+import type { Findings } from "../eventual/stamp-inquiries.ts";
 
 const KNOWN_HERE: Demand = Object.freeze({ consistency: "none", timeoutMs: 1 });
 
@@ -16,6 +17,7 @@ export async function changeCounter(
   counter: string,
   by: number,
   demand: Demand,
+  findings: Findings,
 ): Promise<number> {
   const { replica } = eventual;
   const key = groupKey(counter, replica.clock.writer);
@@ -23,7 +25,7 @@ export async function changeCounter(
   const own = collection.map.get(key);
   // A part from before a drop of the keyspace may not have been swept yet.
   const before = own !== undefined && collection.isLiving(own, 0) ? Number(own.value) : 0;
-  await eventual.write(id, key, String(before + by), 0, counter, demand);
+  await eventual.write(id, key, String(before + by), 0, counter, demand, findings);
   // Who does not hold the counter has only its own part, and need not wait for the others to have counted.
   const reach = eventual.isHere(collection, counter) ? KNOWN_HERE : demand;
   try {

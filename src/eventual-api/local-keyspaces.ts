@@ -2,7 +2,7 @@
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { EVENTUAL_BYTES_MAX } from "../base/limits.ts";
+import { EVENTUAL_BYTES_MAX, KEY_BYTES_MAX } from "../base/limits.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import { KINDS, SETTINGS_ID } from "../eventual/collection.ts";
 import {
@@ -14,14 +14,18 @@ import {
 import type { Eventual } from "../eventual/eventual.ts";
 import { type KeyedRecord, recordBytes } from "../eventual/replica.ts";
 import { type KeyspaceSettings, resolveSettings } from "../eventual/settings.ts";
+import type { Findings } from "../eventual/stamp-inquiries.ts";
 import type { Clock } from "../ports/clock.ts";
 import { changeCounter, countOf } from "./counters.ts";
 import type { EntriesPage, KeyspaceApi, KeyspaceStatus, Wait } from "./keyspace-api.ts";
 import { KeyspaceWatch } from "./keyspace-watch.ts";
 import { isStamp, type Plan, type PreparedWrite, type Reservation, recordsOf } from "./prepared-write.ts";
-import { expiryOf, reserve, retraction, settingsChange } from "./preparing.ts";
+import { ANY_GROUP, expiryOf, reserve, retraction, settingsChange } from "./preparing.ts";
 import { inclusion, memberOf, membersOf } from "./sets.ts";
 import { allWrites } from "./write-outcome.ts";
+
+/** A drop waits this long for all members, and succeeds without them. */
+const DROP_DEMAND: Demand = Object.freeze({ consistency: "all", timeoutMs: 500 });
 
 /** What it needs of the node. */
 export interface EventualSource {
@@ -51,9 +55,11 @@ export class LocalKeyspaces implements KeyspaceApi {
     try {
       const source = this.#openForWrite();
       const id = this.#valuesOf(keyspace);
-      checkRoom(source, id, key, value);
-      const expiresMs = ttlMs === 0 ? 0 : expiryOf(ttlMs, source.clock.wallMs());
-      return source.eventual.write(id, key, value, expiresMs, key, demandOf(source, id, wait));
+      return stamping(source, id, [key], wait, (demand, findings) => {
+        checkRoom(source, id, key, value);
+        const expiresMs = ttlMs === 0 ? 0 : expiryOf(ttlMs, source.clock.wallMs());
+        return source.eventual.write(id, key, value, expiresMs, key, demand, findings);
+      });
     } catch (error) {
       return Promise.reject(error);
     }
@@ -71,22 +77,23 @@ export class LocalKeyspaces implements KeyspaceApi {
   async delete(keyspace: string, key: string, wait: Wait): Promise<boolean> {
     const source = this.#openForWrite();
     const id = this.#valuesOf(keyspace);
-    const demand = demandOf(source, id, wait);
-    const existed = exists(source, id, key, demand);
-    await source.eventual.write(id, key, null, 0, key, demand);
-    return await existed;
+    return await stamping(source, id, [key], wait, async (demand, findings) => {
+      const existed = exists(source, id, key, demand);
+      await source.eventual.write(id, key, null, 0, key, demand, findings);
+      return await existed;
+    });
   }
 
   async get(keyspace: string, key: string, wait: Wait): Promise<string | null> {
     const source = this.#open();
     const id = this.#valuesOf(keyspace);
-    return (await source.eventual.read(id, key, demandOf(source, id, wait))).get(key)?.value ?? null;
+    return (await read(source, id, key, wait)).get(key)?.value ?? null;
   }
 
   async entries(keyspace: string, from: number): Promise<EntriesPage> {
     const { eventual, clock } = this.#open();
     const id = this.#valuesOf(keyspace);
-    const { records, next } = await eventual.page(id, from);
+    const { records, next } = await eventual.inOrder(id, null, () => eventual.page(id, from));
     const nowMs = eventual.replica.clock.read(clock.wallMs());
     const collection = eventual.replica.collection(id);
     const entries = records.flatMap(({ key, record }) =>
@@ -102,14 +109,16 @@ export class LocalKeyspaces implements KeyspaceApi {
   async add(keyspace: string, counter: string, by: number, wait: Wait): Promise<number> {
     const source = this.#openForWrite();
     const id = KINDS.counters + keyspace;
-    checkRoom(source, id, counter, "");
-    return await changeCounter(source.eventual, id, counter, by, demandOf(source, id, wait));
+    return await stamping(source, id, [counter], wait, (demand, findings) => {
+      checkRoom(source, id, counter, "");
+      return changeCounter(source.eventual, id, counter, by, demand, findings);
+    });
   }
 
   async count(keyspace: string, counter: string, wait: Wait): Promise<number> {
     const source = this.#open();
     const id = KINDS.counters + keyspace;
-    return countOf(await source.eventual.read(id, counter, demandOf(source, id, wait)));
+    return countOf(await read(source, id, counter, wait));
   }
 
   async forgetCounter(keyspace: string, counter: string, wait: Wait): Promise<void> {
@@ -117,12 +126,13 @@ export class LocalKeyspaces implements KeyspaceApi {
   }
 
   async include(keyspace: string, set: string, members: readonly string[], wait: Wait): Promise<void> {
-    const { eventual, clock } = this.#openForWrite();
+    const source = this.#openForWrite();
     const id = KINDS.sets + keyspace;
-    await this.commit(
-      inclusion(id, set, members, reserve(eventual.replica, id, [], 0, clock.wallMs())),
-      wait,
-    );
+    await stamping(source, id, [set], wait, (demand, findings) => {
+      const above = () => findings.above(set);
+      const reserved = reserve(source.eventual.replica, id, [], 0, source.clock.wallMs(), { above });
+      return commit(source, inclusion(id, set, members, reserved), demand);
+    });
   }
 
   async exclude(keyspace: string, set: string, members: readonly string[], wait: Wait): Promise<number> {
@@ -134,38 +144,43 @@ export class LocalKeyspaces implements KeyspaceApi {
   async members(keyspace: string, set: string, wait: Wait): Promise<readonly string[]> {
     const source = this.#open();
     const id = KINDS.sets + keyspace;
-    return membersOf(await source.eventual.read(id, set, demandOf(source, id, wait)));
+    return membersOf(await read(source, id, set, wait));
   }
 
   async create(keyspace: string, given: Partial<KeyspaceSettings>): Promise<void> {
-    await this.commit(this.planSettings(null, keyspace, given).write, {});
+    await this.#changeSettings(keyspace, given);
   }
 
   async drop(keyspace: string): Promise<boolean> {
-    const { write, result } = this.planSettings(null, keyspace, null);
-    await this.commit(write, {});
-    return result;
+    return await this.#changeSettings(keyspace, null);
   }
 
   /** Reserves stamps for a write of `keys` in the collection `id`. `isKnown`: the first key has a value here. */
-  reserve(
+  async reserve(
     seen: Stamp | null,
     id: string,
     keys: readonly string[],
     ttlMs: number,
-  ): Reservation & { readonly isKnown: boolean } {
-    const { eventual, clock } = this.#openAfter(seen);
-    const reserved = reserve(eventual.replica, id, keys, ttlMs, clock.wallMs());
-    const known = eventual.replica.get(id, keys[0] ?? "");
-    const isKnown = known !== undefined && eventual.replica.collection(id).isLiving(known, reserved.stamp.ms);
-    return { ...reserved, isKnown };
+    wait: Wait = {},
+  ): Promise<Reservation & { readonly isKnown: boolean }> {
+    const source = this.#openAfter(seen);
+    const { replica } = source.eventual;
+    // Other members would close their links on a question that they cannot decode.
+    if (![id.slice(1), ...keys].every((name) => typeof name === "string" && name.length <= KEY_BYTES_MAX))
+      throw new TypeError("malformed keyspace or key");
+    return await stamping(source, id, keys.length === 0 ? [ANY_GROUP] : keys, wait, async (_, findings) => {
+      const reserved = reserve(replica, id, keys, ttlMs, source.clock.wallMs(), findings);
+      const known = replica.get(id, keys[0] ?? "");
+      const isKnown = known !== undefined && replica.collection(id).isLiving(known, reserved.stamp.ms);
+      return { ...reserved, isKnown, ...(findings.isComplete ? {} : { needsRecheck: true }) };
+    });
   }
 
   /** Prepares the removal of a counter's parts as they are known: a process that counts at the same time brings its part back. */
   async planForgetCounter(keyspace: string, counter: string, wait: Wait): Promise<Plan<null>> {
     const source = this.#openForWrite();
     const id = KINDS.counters + keyspace;
-    const parts = await source.eventual.read(id, counter, demandOf(source, id, wait));
+    const parts = await read(source, id, counter, wait);
     return {
       write: retraction(source.eventual.replica, id, [...parts], source.clock.wallMs()),
       result: null,
@@ -182,7 +197,7 @@ export class LocalKeyspaces implements KeyspaceApi {
     const source = this.#openForWrite();
     const id = KINDS.sets + keyspace;
     const unwanted = new Set(members);
-    const records = await source.eventual.read(id, set, demandOf(source, id, wait));
+    const records = await read(source, id, set, wait);
     const found = [...records].filter(([key]) => unwanted.has(memberOf(key)));
     return {
       write: retraction(source.eventual.replica, id, found, source.clock.wallMs()),
@@ -191,27 +206,18 @@ export class LocalKeyspaces implements KeyspaceApi {
   }
 
   /** Prepares new settings; null prepares a drop. The result is whether the keyspace had settings or data. */
-  planSettings(seen: Stamp | null, keyspace: string, given: Partial<KeyspaceSettings> | null): Plan<boolean> {
-    const settings = given === null ? null : resolveSettings(given);
-    const { eventual, clock } = this.#openAfter(seen);
-    const result = eventual.replica.keyspace(keyspace).settings !== null || keysOf(eventual, keyspace) > 0;
-    return { write: settingsChange(eventual.replica, keyspace, settings, clock.wallMs()), result };
+  async planSettings(
+    seen: Stamp | null,
+    keyspace: string,
+    given: Partial<KeyspaceSettings> | null,
+  ): Promise<Plan<boolean>> {
+    return await planningSettings(this.#openAfter(seen), keyspace, given, async (plan) => plan);
   }
 
   /** Applies a prepared write; repeating it changes nothing more. Resolves to whether it deleted a value that was there. */
   async commit(write: PreparedWrite, wait: Wait): Promise<boolean> {
     const source = this.#openForWrite();
-    const records = recordsOf(write);
-    const { id } = write;
-    const demand = demandOf(source, id, wait);
-    const deleted = id.startsWith(KINDS.values)
-      ? records.find(({ record }) => record.value === null)
-      : undefined;
-    const existed = deleted !== undefined && exists(source, id, deleted.key, demand);
-    const applied = allWrites(records.map((keyed) => apply(source, keyed, demand)));
-    if (id === SETTINGS_ID) source.eventual.age();
-    await applied;
-    return await existed;
+    return await commit(source, write, wait);
   }
 
   async list(): Promise<readonly KeyspaceStatus[]> {
@@ -229,6 +235,14 @@ export class LocalKeyspaces implements KeyspaceApi {
 
   async repair(): Promise<number> {
     return await this.#open().eventual.repair();
+  }
+
+  #changeSettings(keyspace: string, given: Partial<KeyspaceSettings> | null): Promise<boolean> {
+    const source = this.#openForWrite();
+    return planningSettings(source, keyspace, given, async ({ write, result }) => {
+      await commit(source, write, {});
+      return result;
+    });
   }
 
   #valuesOf(keyspace: string): string {
@@ -259,7 +273,7 @@ export class LocalKeyspaces implements KeyspaceApi {
   #open(): EventualSource {
     const source = this.#source();
     const { replica } = source.eventual;
-    if (replica.isClosed) throw new CremaError("CREMA_CLOSED", "this node is closed");
+    checkOpen(source);
     const refusal = source.router?.refusal ?? null;
     if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
     if (source.holdsKeyspaces?.() === false)
@@ -274,6 +288,69 @@ export class LocalKeyspaces implements KeyspaceApi {
       { retryable: true },
     );
   }
+}
+
+function checkOpen({ eventual }: EventualSource): void {
+  if (eventual.replica.isClosed) throw new CremaError("CREMA_CLOSED", "this node is closed");
+}
+
+/** Runs `write` once the stamps that it must exceed are known, and after the earlier calls on `groups`. */
+function stamping<Result>(
+  source: EventualSource,
+  id: string,
+  groups: readonly string[],
+  wait: Wait,
+  write: (demand: Demand, findings: Findings) => Promise<Result>,
+): Promise<Result> {
+  const demand = demandOf(source, id, wait);
+  return source.eventual.afterInquiry(id, groups, demand, (findings) => {
+    checkOpen(source);
+    return write(demand, findings);
+  });
+}
+
+/** Like {@link stamping}, for new settings. `given` null plans a drop. */
+function planningSettings<Result>(
+  source: EventualSource,
+  keyspace: string,
+  given: Partial<KeyspaceSettings> | null,
+  use: (plan: Plan<boolean>) => Promise<Result>,
+): Promise<Result> {
+  const { eventual, clock } = source;
+  const settings = given === null ? null : resolveSettings(given);
+  const demand = demandOf(source, SETTINGS_ID, {});
+  return eventual.afterSettingsInquiry(keyspace, settings === null, demand, (above, latestMs) => {
+    checkOpen(source);
+    const result = eventual.replica.keyspace(keyspace).settings !== null || keysOf(eventual, keyspace) > 0;
+    return use({
+      write: settingsChange(eventual.replica, keyspace, settings, clock.wallMs(), above, latestMs),
+      result,
+    });
+  });
+}
+
+/** Reads `group` after the earlier calls on it. */
+function read(source: EventualSource, id: string, group: string, wait: Wait): ReturnType<Eventual["read"]> {
+  const { eventual } = source;
+  const demand = demandOf(source, id, wait);
+  return eventual.inOrder(id, [group], () => eventual.read(id, group, demand));
+}
+
+/** @see LocalKeyspaces.commit */
+async function commit(source: EventualSource, write: PreparedWrite, wait: Wait): Promise<boolean> {
+  const records = recordsOf(write);
+  const { id } = write;
+  const demand = demandOf(source, id, wait);
+  const deleted = id.startsWith(KINDS.values)
+    ? records.find(({ record }) => record.value === null)
+    : undefined;
+  const existed = deleted !== undefined && exists(source, id, deleted.key, demand);
+  const applied = allWrites(records.map((keyed) => apply(source, keyed, demand)));
+  if (id === SETTINGS_ID) source.eventual.age();
+  await applied;
+  if (write.needsRecheck === true)
+    await allWrites(records.map((keyed) => source.eventual.recheck(keyed, demand)));
+  return await existed;
 }
 
 function demandOf({ eventual, options }: EventualSource, id: string, wait: Wait): Demand {
@@ -306,7 +383,16 @@ async function apply(source: EventualSource, keyed: KeyedRecord, demand: Demand)
   eventual.replica.merge(keyed, clock.wallMs());
   // A member that does not own a counter keeps its own part, and must not add to one that was deleted.
   if (id.startsWith(KINDS.counters)) eventual.broadcast(keyed, group);
-  await eventual.spread(keyed, group, demand);
+  if (id !== SETTINGS_ID || eventual.replica.keyspace(key).settings !== null) {
+    await eventual.spread(keyed, group, demand);
+    return;
+  }
+  // A drop may be dated ahead of other clocks, and would then remove what their members write until they hear of it.
+  const heard = eventual.spread(keyed, group, DROP_DEMAND).catch((error: unknown) => {
+    // The drop stays in force and reaches the remaining members by repair. The caller has asked for no confirmation of theirs.
+    if (!(error instanceof TooFewAnswersError)) throw error;
+  });
+  await (demand.consistency === "none" ? heard : Promise.all([heard, eventual.spread(keyed, group, demand)]));
 }
 
 function keysOf({ replica }: Eventual, keyspace: string): number {

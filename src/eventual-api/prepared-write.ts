@@ -17,6 +17,8 @@ export interface Reservation {
   readonly exceptions: readonly (readonly [index: number, stamp: Stamp])[];
   /** `LwwRecord.expiresMs` of every record. */
   readonly expiresMs: number;
+  /** Set if required holders missed the inquiry for their stamps. The commit then checks that the write has won. */
+  readonly needsRecheck?: boolean;
 }
 
 export interface PreparedWrite extends Reservation {

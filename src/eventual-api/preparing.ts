@@ -1,26 +1,41 @@
 /** Prepares writes on a member. Apart from its clock, nothing changes here. @see PreparedWrite */
 
+import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
-import { compareStamps, type Stamp } from "../crdt/stamp.ts";
+import type { Stamp } from "../crdt/stamp.ts";
 import { KINDS, SETTINGS_ID } from "../eventual/collection.ts";
 import type { Replica } from "../eventual/replica.ts";
 import { encodeSettings, type KeyspaceSettings } from "../eventual/settings.ts";
+import type { Findings } from "../eventual/stamp-inquiries.ts";
 import type { PreparedWrite, Reservation } from "./prepared-write.ts";
 
-/** Stamps for `keys` of the collection `id` that win against everything known here. `ttlMs` 0: the values do not expire. */
+/** The group that an inquiry names for an addition to a set. Any holder will do, because only a drop or a purge can beat an addition. */
+export const ANY_GROUP = "";
+
+/** Stamps for `keys` of the collection `id` that win against everything known here, and against `findings`. `ttlMs` 0: the values do not expire. */
 export function reserve(
   replica: Replica,
   id: string,
   keys: readonly string[],
   ttlMs: number,
   wallMs: number,
+  findings: Pick<Findings, "above">,
 ): Reservation {
   const collection = replica.collection(id);
-  const stamp = replica.stampAfter(collection, undefined, wallMs);
+  const above = keys.map((key) => findings.above(key));
+  // Once the clock has followed these times, only keys from a clock that is far ahead need a stamp of their own.
+  for (const time of above) if (time !== null) replica.clock.observe(time, wallMs);
+  const stamp = replica.stampAfter(
+    collection,
+    undefined,
+    wallMs,
+    keys.length === 0 ? findings.above(ANY_GROUP) : null,
+  );
   const exceptions = keys.flatMap((key, index): (readonly [number, Stamp])[] => {
     const known = collection.map.get(key);
-    if (known === undefined || compareStamps(known.stamp, stamp) < 0) return [];
-    return [[index, replica.stampAfter(collection, known, wallMs)]];
+    const held = laterTime(known?.stamp ?? TIME_ZERO, above[index] ?? TIME_ZERO);
+    if (laterTime(held, stamp) === stamp) return [];
+    return [[index, replica.stampAfter(collection, known, wallMs, held)]];
   });
   return { stamp, exceptions, expiresMs: expiryOf(ttlMs, wallMs) };
 }
@@ -42,19 +57,25 @@ export function retraction(
   return { id, entries: records.map(([key]) => [key, null]), stamp, exceptions, expiresMs: stamp.ms };
 }
 
-/** Gives the keyspace `name` new settings; null drops it. */
+/** Gives the keyspace `name` new settings; null drops it. The change wins against settings up to `above`, and a drop covers records up to `latestMs`. */
 export function settingsChange(
   replica: Replica,
   name: string,
   settings: KeyspaceSettings | null,
   wallMs: number,
+  above: HybridTime | null,
+  latestMs: number,
 ): PreparedWrite {
   const nowMs = replica.clock.read(wallMs);
   const known = replica.keyspace(name);
   // A drop is later than everything known here, and earlier than what is written next.
-  const erasedMs = Math.max(known.erasedMs, settings === null ? nowMs + 1 : 0);
+  const erasedMs = Math.max(known.erasedMs, settings === null ? Math.max(nowMs, latestMs) + 1 : 0);
   if (settings === null) replica.clock.raise(nowMs + 1);
   const expiredMs = replica.collection(KINDS.values + name).horizonMs(nowMs);
   const entries = [[name, encodeSettings({ settings, erasedMs, expiredMs })] as const];
-  return { id: SETTINGS_ID, entries, ...reserve(replica, SETTINGS_ID, [name], 0, wallMs) };
+  return {
+    id: SETTINGS_ID,
+    entries,
+    ...reserve(replica, SETTINGS_ID, [name], 0, wallMs, { above: () => above }),
+  };
 }

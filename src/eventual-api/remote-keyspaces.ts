@@ -53,17 +53,21 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
     id: string,
     keys: readonly string[],
     ttlMs: number,
-  ): Promise<Reservation & { readonly isKnown: boolean }> => ask("reserve", members.seen, id, keys, ttlMs);
+    wait: Wait,
+  ): Promise<Reservation & { readonly isKnown: boolean }> =>
+    ask("reserve", members.seen, id, keys, ttlMs, wait);
   const store = async (
     keyspace: string,
     entries: readonly (readonly [string, string | null])[],
     ttlMs: number,
+    wait: Wait,
   ): Promise<Plan<boolean>> => {
     const id = KINDS.values + keyspace;
     const { isKnown, ...reserved } = await reserve(
       id,
       entries.map(([key]) => key),
       ttlMs,
+      wait,
     );
     return { write: { ...reserved, id, entries }, result: isKnown };
   };
@@ -79,12 +83,12 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
     repair: () => ask("repair"),
     put: async (keyspace, key, value, ttlMs, wait) => {
       await write("put", [keyspace, key, value, ttlMs, wait], wait, () =>
-        store(keyspace, [[key, value]], ttlMs),
+        store(keyspace, [[key, value]], ttlMs, wait),
       );
     },
     putMany: async (keyspace, entries, ttlMs, wait) => {
       // All entries share one stamp, so only the last of each key may travel.
-      const prepare = () => store(keyspace, [...new Map(entries)], ttlMs);
+      const prepare = () => store(keyspace, [...new Map(entries)], ttlMs, wait);
       await write("putMany", [keyspace, entries, ttlMs, wait], wait, prepare);
     },
     delete: (keyspace, key, wait) =>
@@ -92,13 +96,13 @@ export function remoteKeyspaces(parts: RemoteKeyspaceDeps): KeyspaceApi {
         "delete",
         [keyspace, key, wait],
         wait,
-        () => store(keyspace, [[key, null]], 0),
+        () => store(keyspace, [[key, null]], 0, wait),
         (isKnown, hasDeleted) => isKnown || hasDeleted,
       ),
     include: (keyspace, set, added, wait) =>
       write("include", [keyspace, set, added, wait], wait, async () => {
         const id = KINDS.sets + keyspace;
-        return { write: inclusion(id, set, added, await reserve(id, [], 0)), result: undefined };
+        return { write: inclusion(id, set, added, await reserve(id, [], 0, wait)), result: undefined };
       }),
     exclude: (keyspace, set, removed, wait) =>
       write("exclude", [keyspace, set, removed, wait], wait, () =>

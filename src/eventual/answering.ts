@@ -3,7 +3,8 @@
 import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
-import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
+import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
+import { branchOf, type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
@@ -18,12 +19,15 @@ import {
   ASK_LEAVES,
   ASK_READ,
   ASK_RECORDS,
+  ASK_STAMPS,
   ASK_SURVEY,
   ASK_TAKE,
   ASK_TWIGS,
   digestNumber,
+  type HeldStamps,
   isAmong,
   NO_DIGESTS,
+  readAskedGroups,
   readBranch,
   readDigest,
   readDigestList,
@@ -32,6 +36,7 @@ import {
   writeBranches,
   writeDigest,
   writeDigests,
+  writeHeldStamps,
   writeSurvey,
 } from "./questions.ts";
 import type { Receiving } from "./receiving.ts";
@@ -66,7 +71,10 @@ export class Answering implements Responder {
     if (kind === ASK_KEEP) return receiving.keep(question);
     if (kind === ASK_TAKE) return receiving.take(readOffer(question));
     if (kind === ASK_SURVEY) {
-      const survey = this.#node.surveyed(from, question.varint());
+      const hasAllMs = question.varint();
+      if (question.remaining > 0) replica.checkFloor(question.varint());
+      const whole = this.#node.surveyed(from, hasAllMs);
+      const survey = speaks < SINCE.stampInquiries ? { ...whole, latest: new Map() } : whole;
       writeSurvey(answer, speaks < SINCE.eventualConfirmations ? { ...survey, syncedMs: null } : survey);
       return null;
     }
@@ -81,6 +89,9 @@ export class Answering implements Responder {
     switch (kind) {
       case ASK_READ:
         writeGroup(answer, collection, question.latin1(KEY_BYTES_MAX));
+        break;
+      case ASK_STAMPS:
+        writeHeldStamps(answer, this.#heldStamps(collection, readAskedGroups(question)));
         break;
       case ASK_BRANCHES:
         writeBranches(answer, collection);
@@ -105,6 +116,19 @@ export class Answering implements Responder {
         question.fail("unknown eventual keyspace request");
     }
     return null;
+  }
+
+  #heldStamps(collection: Collection | undefined, groups: readonly string[]): HeldStamps {
+    const { replica, clock } = this.#node;
+    return {
+      clockMs: replica.clock.read(clock.wallMs()),
+      horizonMs: Math.max(replica.floorMs, collection?.horizonMs(0) ?? 0),
+      latest: collection?.latest ?? TIME_ZERO,
+      groups: groups.map((group) => ({
+        stamp: collection?.isGrouped === false ? (collection.map.get(group)?.stamp ?? null) : null,
+        isWhole: collection?.isWhole(branchOf(group)) ?? false,
+      })),
+    };
   }
 }
 

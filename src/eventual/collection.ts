@@ -4,6 +4,7 @@
  */
 import type { NodeId } from "../base/ids.ts";
 import { groupOfKey } from "../crdt/group-key.ts";
+import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { type LwwListener, LwwMap, type LwwRecord } from "../crdt/lww-map.ts";
 import { branchOf, RangeDigests } from "../crdt/range-digests.ts";
 import { BRANCHES, type Owners } from "./owners.ts";
@@ -37,6 +38,7 @@ export class Collection {
   readonly #compared = new Set<NodeId>();
   /** Counts how often parts were added. */
   generation = 0;
+  #latest = TIME_ZERO;
 
   constructor(id: string, floorMs: number, listener: LwwListener) {
     this.id = id;
@@ -48,6 +50,7 @@ export class Collection {
       isYoung: (key) => this.#young[branchOf(this.groupOf(key))] === 1,
       listener: (key, before, now) => {
         this.digests.changed(key, before, now);
+        if (now !== undefined) this.noteStamp(now.stamp);
         if (this.#groups !== null) this.#index(key, before, now);
         listener(key, before, now);
       },
@@ -57,6 +60,21 @@ export class Collection {
   /** Of the keyspace, without the kind. */
   get name(): string {
     return this.id.slice(1);
+  }
+
+  /** Whether this collection holds counters or sets, which consist of several records each. */
+  get isGrouped(): boolean {
+    return this.#groups !== null;
+  }
+
+  /** The latest stamp that this replica has held, or that another one has reported. */
+  get latest(): HybridTime {
+    return this.#latest;
+  }
+
+  /** Records that some replica holds a record with the stamp `time`. */
+  noteStamp(time: HybridTime): void {
+    this.#latest = laterTime(this.#latest, time);
   }
 
   groupOf(key: string): string {

@@ -14,9 +14,15 @@ export class CommonPast {
   /** By member: it says to have all that was written anywhere before that. */
   readonly #claimedMs = new Map<NodeId, number>();
 
-  /** `peers`: all other members that live. */
-  constructor(peers: () => readonly NodeId[]) {
+  /** The time that a replica without living peers trusts, minus the monotonic clock; null before the first purge of an empty replica. */
+  #trustedOffsetMs: number | null;
+  /** When its clock was first found far ahead of that time, on the monotonic clock. */
+  #jumpedAtMs: number | null = null;
+
+  /** `peers`: all other members that live. `latestMs`: the latest stamp that the replica starts with, or 0. `nowMs`: the monotonic clock. */
+  constructor(peers: () => readonly NodeId[], latestMs: number, nowMs: number) {
     this.#peers = peers;
+    this.#trustedOffsetMs = latestMs === 0 ? null : latestMs - nowMs;
   }
 
   /** Everything was taken from `peer` that it had when its clock said `clockMs`. */
@@ -39,10 +45,27 @@ export class CommonPast {
   }
 
   /** What was deleted before that can be purged, if it is kept for `keptMs` at least. */
-  floorMs(clockMs: number, keptMs: number): number {
+  floorMs(clockMs: number, keptMs: number, nowMs: number): number {
     const commonMs = this.#least(this.hasAllMs(clockMs), this.#claimedMs);
     const stepMs = Math.max(1, Math.floor(keptMs / STEPS));
-    return Math.max(0, Math.floor((commonMs - keptMs) / stepMs) * stepMs);
+    const trustedMs = this.#trusted(commonMs, nowMs, keptMs, stepMs);
+    return Math.max(0, Math.floor((trustedMs - keptMs) / stepMs) * stepMs);
+  }
+
+  /**
+   * Returns `commonMs`, unless it rests on one clock that has jumped forward by more than `stepMs`. Such a jump counts only after `keptMs`
+   * on the monotonic clock, or it would purge tombstones that absent members still need.
+   */
+  #trusted(commonMs: number, nowMs: number, keptMs: number, stepMs: number): number {
+    if (commonMs === 0) return 0;
+    const expectedMs = this.#trustedOffsetMs === null ? commonMs : this.#trustedOffsetMs + nowMs;
+    if (this.#peers().length === 0 && commonMs > expectedMs + stepMs) {
+      this.#jumpedAtMs ??= nowMs;
+      if (nowMs - this.#jumpedAtMs < keptMs) return expectedMs;
+    }
+    this.#jumpedAtMs = null;
+    this.#trustedOffsetMs = commonMs - nowMs;
+    return commonMs;
   }
 
   /** Who does not count any more is forgotten: when it comes back, it has missed something. */

@@ -1,13 +1,15 @@
 /**
- * The eventual keyspaces of one node: beside the strong path, and without a leader. A write is done as soon as it is in this node's memory; the others are
- * told at once, and who misses it fetches it later.
+ * The eventual keyspaces of one node: beside the strong path, and without a leader. A write gets a stamp above what its replicas hold, and is done as soon as it is in
+ * this node's memory. The other replicas are told at once, and fetch later what they have missed.
  */
 import type { NodeId } from "../base/ids.ts";
+import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { isNewer, type LwwRecord } from "../crdt/lww-map.ts";
 import { branchOf } from "../crdt/range-digests.ts";
 import type { Channel } from "../transport/channel.ts";
 import { Answering } from "./answering.ts";
-import type { Collection } from "./collection.ts";
+import { CallQueue } from "./call-queue.ts";
+import { type Collection, KINDS } from "./collection.ts";
 import { CommonPast } from "./common-past.ts";
 import { type Demand, TooFewAnswersError } from "./consistency.ts";
 import { type EventualPeers, Exchanges } from "./exchanges.ts";
@@ -26,6 +28,7 @@ import type { KeyedRecord, Replica } from "./replica.ts";
 import { DEFAULT_SETTINGS } from "./settings.ts";
 import { Spreading } from "./spreading.ts";
 import { StallWatch } from "./stall-watch.ts";
+import { type Findings, NO_FINDINGS, StampInquiries } from "./stamp-inquiries.ts";
 
 /** Writes that wait for nobody, in one turn of the event loop: a program that writes in a loop leaves time for the links, too. */
 const WRITES_IN_TURN_MAX = 400;
@@ -45,6 +48,8 @@ export class Eventual {
   readonly #spreading: Spreading;
   readonly #receiving: Receiving;
   readonly #farewell: Farewell;
+  readonly #inquiries: StampInquiries;
+  readonly #queue = new CallQueue();
   readonly #reading = new Set<Quota>();
   readonly #surveyedBackAtMs = new Map<NodeId, number>();
   #writes = 0;
@@ -56,7 +61,8 @@ export class Eventual {
     this.#node = node;
     this.replica = replica;
     this.#neighbourhood = new Neighbourhood(node);
-    this.#past = new CommonPast(() => this.#neighbourhood.living);
+    const latestMs = [...replica.collections.values()].reduce((ms, { latest }) => Math.max(ms, latest.ms), 0);
+    this.#past = new CommonPast(() => this.#neighbourhood.living, latestMs, node.clock.nowMs());
     this.stalls = new StallWatch(node.clock);
     this.#receiving = new Receiving(node.clock, replica, this.#neighbourhood);
     const answering = new Answering({
@@ -74,7 +80,8 @@ export class Eventual {
       neighbourhood: this.#neighbourhood,
       past: this.#past,
     };
-    this.#repair = new Repair(parts);
+    this.#inquiries = new StampInquiries(parts);
+    this.#repair = new Repair(parts, (peer, survey) => this.#inquiries.surveyed(peer, survey));
     this.#pages = new Pages(parts);
     this.#farewell = new Farewell(parts);
     replica.onSettings = () => this.#repair.suspect();
@@ -108,7 +115,52 @@ export class Eventual {
     return owners.at(owners.isUniform ? 0 : branchOf(group));
   }
 
-  /** @see Replica.write */
+  /** Runs `call` once the earlier calls on `groups` of the collection `id` have been applied. `groups` null: on its whole keyspace. */
+  inOrder<Result>(
+    id: string,
+    groups: readonly string[] | null,
+    call: () => Promise<Result>,
+  ): Promise<Result> {
+    return this.#queue.run(this.replica.collection(id).name, groups, null, call);
+  }
+
+  /** Like {@link Eventual.inOrder}, for a call that stamps records. It first asks their holders, where that is necessary. */
+  afterInquiry<Result>(
+    id: string,
+    groups: readonly string[],
+    demand: Demand,
+    call: (findings: Findings) => Promise<Result>,
+  ): Promise<Result> {
+    const collection = this.replica.collection(id);
+    const inquiry = this.#inquiries.begin(collection, groups, demand);
+    return this.#queue.run(collection.name, groups, inquiry, (findings) => call(findings ?? NO_FINDINGS));
+  }
+
+  /**
+   * Like {@link Eventual.afterInquiry}, for a change of the settings of `keyspace`. For a drop, `call` also gets a time that no record of
+   * the keyspace exceeds on any member.
+   */
+  afterSettingsInquiry<Result>(
+    keyspace: string,
+    isDrop: boolean,
+    demand: Demand,
+    call: (above: HybridTime | null, latestMs: number) => Promise<Result>,
+  ): Promise<Result> {
+    const kinds = isDrop ? [KINDS.values, KINDS.counters, KINDS.sets] : [];
+    const collections = kinds.map((kind) => this.replica.collection(kind + keyspace));
+    const everywhere = this.#neighbourhood.ownersOf(DEFAULT_SETTINGS).at(0);
+    const settings = this.#inquiries.begin(this.replica.collection(KINDS.settings), [keyspace], demand);
+    const asked = everywhere.others.length === 0 ? [] : collections;
+    const latest = asked.map((each) => this.#inquiries.latestOf(each, everywhere, demand));
+    const ready =
+      settings === null && latest.length === 0 ? null : Promise.all([settings, Promise.all(latest)]);
+    return this.#queue.run(keyspace, null, ready, (found) => {
+      const times = [...(found?.[1] ?? []), ...collections.map((each) => each.latest)];
+      return call(found?.[0]?.above(keyspace) ?? null, Math.max(0, ...times.map(({ ms }) => ms)));
+    });
+  }
+
+  /** Stamps and applies a write at once. Call it from {@link Eventual.afterInquiry}, with its `findings`. @see Replica.write */
   write(
     id: string,
     key: string,
@@ -116,9 +168,35 @@ export class Eventual {
     expiresMs: number,
     group: string,
     demand: Demand,
+    findings = NO_FINDINGS,
   ): Promise<void> {
-    const written = this.replica.write(id, key, value, expiresMs, this.#node.clock.wallMs());
-    return this.spread(written, group, demand);
+    const written = this.replica.write(
+      id,
+      key,
+      value,
+      expiresMs,
+      this.#node.clock.wallMs(),
+      findings.above(group),
+    );
+    const { waitedMs, isComplete } = findings;
+    const left = waitedMs < 1 ? demand : { ...demand, timeoutMs: demand.timeoutMs - Math.floor(waitedMs) };
+    const confirmed = this.spread(written, group, left);
+    return isComplete ? confirmed : confirmed.then(() => this.recheck(written, left));
+  }
+
+  /**
+   * Rejects with {@link TooFewAnswersError} unless `written` has won on the members that `demand` requires. It is for a write that they have
+   * confirmed, but whose inquiry they had missed.
+   */
+  async recheck({ id, key, record }: KeyedRecord, demand: Demand): Promise<void> {
+    const collection = this.replica.collection(id);
+    if (collection.isGrouped) return;
+    const place = this.placeOf(collection, key);
+    if (await this.#inquiries.isUnbeaten(collection, place, key, record.stamp, demand)) return;
+    const needed = new Quota(place, needsOf(demand.consistency, place)).needed;
+    const what =
+      "the write may have lost to a value with a later timestamp, which its holders did not report in time";
+    throw new TooFewAnswersError(what, [], needed, false);
   }
 
   /**
@@ -202,7 +280,7 @@ export class Eventual {
 
   /** Copies this node's records to members that stay. Resolves to whether they have confirmed everything. @see Farewell.run */
   beforeLeaving(terms: FarewellTerms): Promise<boolean> {
-    return this.#farewell.run(terms);
+    return this.#queue.drained?.then(() => this.#farewell.run(terms)) ?? this.#farewell.run(terms);
   }
 
   /** The node is about to end: from now on it takes no write and confirms no copy, so that a last {@link beforeLeaving} covers everything. */
@@ -239,6 +317,7 @@ export class Eventual {
   /** Says and hears nothing more. What it holds stays with the replica. Idempotent. */
   close(): void {
     this.stalls.close();
+    this.#inquiries.close();
     this.#farewell.close();
     this.#repair.close();
     this.#spreading.close();
@@ -317,6 +396,7 @@ export class Eventual {
       floorMs: replica.floorMs,
       syncedMs: replica.syncedMs,
       roots: new Map([...replica.collections].map(([id, { digests }]) => [id, digests.root])),
+      latest: new Map([...replica.collections].map(([id, { latest }]) => [id, latest])),
     };
   }
 }

@@ -88,7 +88,7 @@ export class Exchanges {
   /** What `read` makes of the answer; null without one. `needs` is the cluster version that the peer must speak. */
   ask<Answer>(
     peer: NodeId,
-    write: (writer: ByteWriter) => void,
+    write: (writer: ByteWriter, speaks: number) => void,
     read: (answer: ByteReader) => Answer,
     {
       timeoutMs = ANSWER_TIMEOUT_MS,
@@ -102,7 +102,7 @@ export class Exchanges {
           channel === null ||
           this.#closed ||
           channel.terms.protocol < needs ||
-          !send(channel, QUESTION, id, write)
+          !send(channel, QUESTION, id, (writer) => write(writer, channel.terms.protocol))
         ) {
           resolve(null);
           return;

@@ -2,18 +2,20 @@
  * What replicas ask each other, as bytes. A repair goes from the digests of keyspaces to those of ranges, and ends with the digests of single
  * records: only what differs travels.
  */
+import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { type Digest, FANOUT, LEAVES, RangeDigests, TWIGS, twigOf } from "../crdt/range-digests.ts";
+import type { Stamp } from "../crdt/stamp.ts";
 import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import type { Collection } from "./collection.ts";
-import { ID_BYTES_MAX, RecordReader } from "./record-codec.ts";
+import { ID_BYTES_MAX, RECORD_KEY_BYTES_MAX, RecordReader } from "./record-codec.ts";
 import type { KeyedRecord } from "./replica.ts";
 
 /** "Keep these, and tell me when you have." Records to the end. */
 export const ASK_KEEP = 1;
 /** A collection and a group; its records are answered. */
 export const ASK_READ = 2;
-/** What the asker knows to have of all others; a {@link Survey} is answered. */
+/** What the asker knows to have of all others, and its clock from `SINCE.stampInquiries` on; a {@link Survey} is answered. */
 export const ASK_SURVEY = 3;
 /** A collection; the digests of its branches are answered, and which of them are whole there. */
 export const ASK_BRANCHES = 4;
@@ -27,6 +29,8 @@ export const ASK_RECORDS = 6;
 export const ASK_LACKING = 7;
 /** A step of a hand-off, answered once the records are stored. Needs `SINCE.eventualConfirmations`. @see Offer */
 export const ASK_TAKE = 9;
+/** A collection and groups; {@link HeldStamps} are answered. Needs `SINCE.stampInquiries`. */
+export const ASK_STAMPS = 10;
 
 /** Of a collection that is not there. */
 export const NO_DIGESTS = new RangeDigests();
@@ -42,6 +46,20 @@ export interface Survey {
   readonly roots: ReadonlyMap<string, Digest>;
   /** `Replica.syncedMs`; null unless both ends speak `SINCE.eventualConfirmations`. */
   readonly syncedMs: number | null;
+  /** `Collection.latest` of each collection; empty unless both ends speak `SINCE.stampInquiries`. */
+  readonly latest: ReadonlyMap<string, HybridTime>;
+}
+
+/** What a write must exceed to replace the records of another replica. */
+export interface HeldStamps {
+  /** The hybrid clock of that replica. */
+  readonly clockMs: number;
+  /** The replica refuses older records, because of a drop or a purge. */
+  readonly horizonMs: number;
+  /** @see Collection.latest */
+  readonly latest: HybridTime;
+  /** In the order of the question. `stamp` is null without a record, and for counters and sets. @see Collection.isWhole */
+  readonly groups: readonly { readonly stamp: Stamp | null; readonly isWhole: boolean }[];
 }
 
 /** Parts of a leaf: of twig 0 the lowest bit is set, and so on. */
@@ -103,7 +121,7 @@ export function readDigests(reader: ByteReader, count = FANOUT): Uint32Array {
 
 export function writeSurvey(
   writer: ByteWriter,
-  { clockMs, hasAllMs, floorMs, roots, syncedMs }: Survey,
+  { clockMs, hasAllMs, floorMs, roots, syncedMs, latest }: Survey,
 ): void {
   writer.varint(clockMs);
   writer.varint(hasAllMs);
@@ -114,6 +132,10 @@ export function writeSurvey(
     writeDigest(writer, root);
   }
   if (syncedMs !== null) writer.varint(syncedMs);
+  for (const [id, time] of latest) {
+    writer.latin1(id);
+    writeTime(writer, time);
+  }
 }
 
 /** Throws `WireError`, as all that read here. */
@@ -124,7 +146,59 @@ export function readSurvey(reader: ByteReader): Survey {
   const roots = new Map<string, Digest>();
   for (let left = reader.count(9); left > 0; left--)
     roots.set(reader.latin1(ID_BYTES_MAX), readDigest(reader));
-  return { clockMs, hasAllMs, floorMs, roots, syncedMs: reader.remaining > 0 ? reader.varint() : null };
+  const syncedMs = reader.remaining > 0 ? reader.varint() : null;
+  const latest = new Map<string, HybridTime>();
+  while (reader.remaining > 0) latest.set(reader.latin1(ID_BYTES_MAX), readTime(reader));
+  return { clockMs, hasAllMs, floorMs, roots, syncedMs, latest };
+}
+
+export function writeStampsQuestion(writer: ByteWriter, id: string, groups: readonly string[]): void {
+  writer.u8(ASK_STAMPS);
+  writer.latin1(id);
+  writer.varint(groups.length);
+  for (const group of groups) writer.latin1(group);
+}
+
+/** Reads the groups, which follow the collection in the question. */
+export function readAskedGroups(reader: ByteReader): readonly string[] {
+  return Array.from({ length: reader.count(1) }, () => reader.latin1(RECORD_KEY_BYTES_MAX));
+}
+
+export function writeHeldStamps(
+  writer: ByteWriter,
+  { clockMs, horizonMs, latest, groups }: HeldStamps,
+): void {
+  writer.varint(clockMs);
+  writer.varint(horizonMs);
+  writeTime(writer, latest);
+  for (const { stamp, isWhole } of groups) {
+    writer.bool(isWhole);
+    writer.bool(stamp !== null);
+    if (stamp === null) continue;
+    writeTime(writer, stamp);
+    writer.hex64(stamp.writer);
+  }
+}
+
+/** `count`: the number of groups in the question. */
+export function readHeldStamps(reader: ByteReader, count: number): HeldStamps {
+  const clockMs = reader.varint();
+  const horizonMs = reader.varint();
+  const latest = readTime(reader);
+  const groups = Array.from({ length: count }, () => {
+    const isWhole = reader.bool();
+    return { isWhole, stamp: reader.bool() ? { ...readTime(reader), writer: reader.bootNonce() } : null };
+  });
+  return { clockMs, horizonMs, latest, groups };
+}
+
+function writeTime(writer: ByteWriter, { ms, count }: HybridTime): void {
+  writer.varint(ms);
+  writer.u16(count);
+}
+
+function readTime(reader: ByteReader): HybridTime {
+  return { ms: reader.varint(), count: reader.u16() };
 }
 
 /** What another replica has of the branches of one collection. */

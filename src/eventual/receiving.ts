@@ -78,6 +78,8 @@ export class Receiving {
     this.refresh(collection);
     const isOwner = branch !== null && collection.isOwn(branch);
     if (this.isSealed || !(isOwner || isFarewell)) return REFUSED;
+    // The sender would drop the records below the floor as obsolete. It offers them again after the next repair.
+    if (this.#replica.hasUncheckedFloor) return REFUSED;
     collection.pledge(branch);
     const lacking = branch === null ? [] : lackingOf(collection, branch, digests);
     const obsolete: number[] = [];

@@ -3,11 +3,12 @@
  * one does the same, so a repair goes one way only, and a lost one is made up for by the next. Who did not answer is asked again soon; and so is everybody
  * when something was missed, for that may have come by a detour.
  */
+import { SINCE } from "../base/cluster-version.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Timer } from "../ports/clock.ts";
 import { Fetching } from "./fetching.ts";
 import { HandOff } from "./hand-off.ts";
-import { ASK_SURVEY, readSurvey } from "./questions.ts";
+import { ASK_SURVEY, readSurvey, type Survey } from "./questions.ts";
 import type { RepairParts } from "./repair-parts.ts";
 
 /** So long it takes at most, from when they reach each other, until all replicas are equal. */
@@ -25,6 +26,7 @@ export class Repair {
   readonly #parts: RepairParts;
   readonly #fetching: Fetching;
   readonly #handOff: HandOff;
+  readonly #onSurvey: (peer: NodeId, survey: Survey) => void;
   /** Being compared with. */
   readonly #running = new Map<NodeId, Promise<boolean>>();
   /** To be compared with once more when that is over. */
@@ -47,7 +49,9 @@ export class Repair {
   #isSweeping = false;
   #closed = false;
 
-  constructor(parts: RepairParts) {
+  /** `onSurvey` is called with each survey that a peer returns. */
+  constructor(parts: RepairParts, onSurvey: (peer: NodeId, survey: Survey) => void) {
+    this.#onSurvey = onSurvey;
     this.#parts = parts;
     this.#fetching = new Fetching(parts);
     this.#handOff = new HandOff(parts);
@@ -91,7 +95,10 @@ export class Repair {
       if (node.knowsMembers()) collection.ripen(neighbourhood.living);
     }
     this.age();
-    if (node.knowsMembers()) this.#purge(past.floorMs(replica.clock.read(wallMs), replica.tombstonesKeptMs));
+    if (node.knowsMembers()) {
+      const floorMs = past.floorMs(replica.clock.read(wallMs), replica.tombstonesKeptMs, node.clock.nowMs());
+      this.#purge(floorMs, neighbourhood.living.length === 0);
+    }
     void this.#handOver();
     const done = await Promise.all(neighbourhood.others.map((peer) => this.#compare(peer, ON_ITS_WAY_MS)));
     return done.filter(Boolean).length;
@@ -193,8 +200,8 @@ export class Repair {
     return past.hasAllMs(replica.clock.read(node.clock.wallMs()));
   }
 
-  #purge(floorMs: number): void {
-    this.#parts.replica.purge(floorMs);
+  #purge(floorMs: number, isAlone = false): void {
+    this.#parts.replica.purge(floorMs, isAlone);
     if (!this.#isSweeping) this.#sweep();
   }
 
@@ -207,17 +214,21 @@ export class Repair {
   /** False: no answer came, and the next round goes on from there. */
   async #fetch(peer: NodeId, youngMs: number): Promise<boolean> {
     const { exchanges, replica, past, node } = this.#parts;
-    const hasAllMs = past.hasAllMs(replica.clock.read(node.clock.wallMs()));
+    const clockMs = replica.clock.read(node.clock.wallMs());
+    const hasAllMs = past.hasAllMs(clockMs);
     const { unverified } = replica;
     const survey = await exchanges.ask(
       peer,
-      (question) => {
+      (question, speaks) => {
         question.u8(ASK_SURVEY);
         question.varint(hasAllMs);
+        if (speaks >= SINCE.stampInquiries) question.varint(clockMs);
       },
       readSurvey,
     );
     if (survey === null) return false;
+    replica.checkFloor(survey.clockMs);
+    this.#onSurvey(peer, survey);
     past.claimed(peer, survey.hasAllMs);
     const untilMs = survey.clockMs - youngMs;
     if (!(await this.#fetching.fetch(peer, survey, youngMs === 0 ? Number.MAX_SAFE_INTEGER : untilMs)))

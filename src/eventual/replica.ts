@@ -3,7 +3,7 @@
  * new id: what was written while the node was cut off is not lost with the node.
  */
 import type { BootNonce } from "../base/ids.ts";
-import { after, HybridClock } from "../crdt/hybrid-clock.ts";
+import { after, HybridClock, type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import type { Stamp } from "../crdt/stamp.ts";
 import { entryBytes, HEAP_COSTS, heapBytesOf } from "../store/memory-cost.ts";
@@ -50,6 +50,8 @@ export class Replica {
   /** With what is done when there is nothing more to hear. */
   readonly #listeners = new Map<ReplicaListener, () => void>();
   #floorMs = 0;
+  /** The floor without the part that this replica has raised while it was the only living member. */
+  #sharedFloorMs = 0;
   #syncedMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
   /** Counts old values taken from a replica that may have missed their deletion. Earlier comparisons do not cover them. */
@@ -147,21 +149,37 @@ export class Replica {
     return record === undefined ? null : { id: SETTINGS_ID, key, record };
   }
 
-  /** `value`: null to delete. `expiresMs`: 0 for a value that stays. */
-  write(id: string, key: string, value: string | null, expiresMs: number, wallMs: number): KeyedRecord {
+  /** `value`: null to delete. `expiresMs`: 0 for a value that stays. `above`: @see stampAfter */
+  write(
+    id: string,
+    key: string,
+    value: string | null,
+    expiresMs: number,
+    wallMs: number,
+    above: HybridTime | null = null,
+  ): KeyedRecord {
     const collection = this.collection(id);
     const known = collection.map.get(key);
-    const record = { value, stamp: this.stampAfter(collection, known, wallMs), expiresMs };
+    const record = { value, stamp: this.stampAfter(collection, known, wallMs, above), expiresMs };
     collection.map.merge(key, record, known);
     this.#syncedMs = Math.min(this.#syncedMs, record.stamp.ms);
     return { id, key, record };
   }
 
-  /** A new stamp that wins against `known`, and against the last drop of the keyspace even if that came from a clock far ahead. */
-  stampAfter(collection: Collection, known: LwwRecord | undefined, wallMs: number): Stamp {
+  /**
+   * Returns a new stamp that wins against `known`, against the last drop of the keyspace, and against `above`, which other replicas
+   * have reported. Any of them may come from a clock that is far ahead.
+   */
+  stampAfter(
+    collection: Collection,
+    known: LwwRecord | undefined,
+    wallMs: number,
+    above: HybridTime | null = null,
+  ): Stamp {
+    if (above !== null) this.clock.observe(above, wallMs);
     const horizonMs = collection.horizonMs(0);
-    if (known !== undefined && known.stamp.ms >= horizonMs) return this.clock.next(wallMs, known.stamp);
-    return this.clock.next(wallMs, horizonMs === 0 ? null : { ms: horizonMs, count: 0 });
+    const held = laterTime(known?.stamp ?? TIME_ZERO, above ?? TIME_ZERO);
+    return this.clock.next(wallMs, held.ms >= horizonMs ? held : { ms: horizonMs, count: 0 });
   }
 
   /**
@@ -186,8 +204,9 @@ export class Replica {
     return () => this.#listeners.delete(listener);
   }
 
-  /** What was deleted before `floorMs` can go. @see sweep */
-  purge(floorMs: number): void {
+  /** What was deleted before `floorMs` can go. `isAlone`: no other clock has confirmed that time. @see sweep */
+  purge(floorMs: number, isAlone = false): void {
+    if (!isAlone) this.#sharedFloorMs = Math.max(this.#sharedFloorMs, floorMs);
     if (floorMs <= this.#floorMs) return;
     this.#floorMs = floorMs;
     // What is written from now on must not seem older.
@@ -195,13 +214,27 @@ export class Replica {
     for (const { map } of this.#collections.values()) map.purge(floorMs);
   }
 
+  /** Whether the floor rests on this node's clock alone. It must not make another replica drop a record. @see checkFloor */
+  get hasUncheckedFloor(): boolean {
+    return this.#floorMs > this.#sharedFloorMs;
+  }
+
+  /**
+   * Lowers an unchecked floor to what the clock of another member allows. Either clock may be the wrong one, and the lower floor loses no
+   * value.
+   */
+  checkFloor(peerClockMs: number): void {
+    if (!this.hasUncheckedFloor) return;
+    const allowedMs = Math.min(this.#floorMs, peerClockMs - this.tombstonesKeptMs);
+    this.#lowerFloor(Math.max(this.#sharedFloorMs, allowedMs));
+  }
+
   /**
    * Forgets the floor, as a restart does. Call this before the replica enters another cluster: a floor holds only among the members that agreed on
-   * it. That of a lone node with a fast clock can lie in the future, and would make the other members drop their records.
+   * it.
    */
   resetFloor(): void {
-    this.#floorMs = 0;
-    for (const { map } of this.#collections.values()) map.resetFloor();
+    this.#lowerFloor(0);
   }
 
   /** What has ended by now can go. @see sweep */
@@ -223,6 +256,12 @@ export class Replica {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const onClose of [...this.#listeners.values()]) onClose();
+  }
+
+  #lowerFloor(floorMs: number): void {
+    this.#floorMs = floorMs;
+    this.#sharedFloorMs = floorMs;
+    for (const { map } of this.#collections.values()) map.lowerFloor(floorMs);
   }
 
   #limitSynced(ms: number, wallMs: number): void {

@@ -230,7 +230,7 @@ describe("settings", () => {
   test("that lift a time to live keep what was alive, also on a member that hears of them late", async () => {
     await start(3);
     await create({ ttlMs: 3_000 });
-    await space(0).put("expired", "v");
+    await cluster.settle(space(0).put("expired", "v"));
     await cluster.run(3_100);
     await cluster.settle(space(0).put("alive", "v", { consistency: "all" }));
     isolate(2);
@@ -246,7 +246,7 @@ describe("settings", () => {
     member(0).clock.wallSkewMs = 3_600_000;
     await cluster.settle(new Keyspaces(door(0)).drop("ks"));
     await cluster.run(1_000);
-    await space(1).put("k", "v");
+    await cluster.settle(space(1).put("k", "v"));
     expect(await space(1).get("k")).toBe("v");
   });
 });
@@ -273,7 +273,11 @@ describe("a counter", () => {
 describe("a client", () => {
   test("does not bring back a key with a put that arrives after the delete", async () => {
     await start(3);
-    const write = { id: "vks", entries: [["k", "v"]] as const, ...door(0).reserve(null, "vks", ["k"], 0) };
+    const write = {
+      id: "vks",
+      entries: [["k", "v"]] as const,
+      ...(await cluster.settle(door(0).reserve(null, "vks", ["k"], 0))),
+    };
     await cluster.settle(door(1).commit(write, { consistency: "all" }));
     await cluster.settle(space(1).delete("k", { consistency: "all" }));
     await cluster.settle(door(0).commit(write, { consistency: "all" }));

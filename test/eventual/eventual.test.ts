@@ -69,15 +69,15 @@ async function failureOf(call: Promise<unknown>): Promise<TooFewAnswersError> {
 
 describe("an eventual keyspace", () => {
   test("tells every member of a write at once", async () => {
-    await profiles(0).put("ann", "Ännchen");
-    await profiles(1).put("bob", new Uint8Array([0, 255]));
+    await cluster.settle(profiles(0).put("ann", "Ännchen"));
+    await cluster.settle(profiles(1).put("bob", new Uint8Array([0, 255])));
     expect(await profiles(0).get("ann")).toBe("Ännchen");
     await cluster.run(100);
     for (const at of [0, 1, 2]) {
       expect(await profiles(at).get("ann")).toBe("Ännchen");
       expect(await profiles(at).getBytes("bob")).toEqual(new Uint8Array([0, 255]));
     }
-    expect(await profiles(2).delete("ann")).toBe(true);
+    expect(await cluster.settle(profiles(2).delete("ann"))).toBe(true);
     expect(await profiles(2).delete("ann")).toBe(false);
     await cluster.run(100);
     expect([0, 1, 2].map((at) => Object.keys(entries(at)))).toEqual([["bob"], ["bob"], ["bob"]]);
@@ -89,11 +89,11 @@ describe("an eventual keyspace", () => {
     await cluster.run(1_000);
     isolate(2);
     await cluster.run(20_000);
-    await profiles(0).put("both", "majority");
-    await profiles(0).delete("old1");
+    await cluster.settle(profiles(0).put("both", "majority"));
+    await cluster.settle(profiles(0).delete("old1"));
     await cluster.run(10);
-    await profiles(2).put("both", "minority");
-    await profiles(2).put("new", "n");
+    await cluster.settle(profiles(2).put("both", "minority"));
+    await cluster.settle(profiles(2).put("new", "n"));
     await cluster.run(20_000);
     expect(entries(0).both).toBe("majority");
     expect(entries(2)).toMatchObject({ both: "minority", old1: "v" });
@@ -109,6 +109,7 @@ describe("an eventual keyspace", () => {
   });
 
   test("leaves time for others while a program writes in a loop", async () => {
+    await cluster.settle(profiles(0).put("first", "asks the other members"));
     let written = 0;
     let writtenAtNextTurn = 0;
     node(0).clock.defer(() => {
@@ -137,7 +138,7 @@ describe("an eventual keyspace", () => {
 
   test("is given whole to a member that joins", async () => {
     await putMany(3_000, (key) => profiles(key % 3).put(`key${key}`, "v".repeat(200)));
-    await profiles(0).put("large", "x".repeat(5_000_000));
+    await cluster.settle(profiles(0).put("large", "x".repeat(5_000_000)));
     members.push(cluster.start(4, [1], { shards: 2 }));
     expect(await cluster.until(() => node(3).eventual.replica.keys === 3_001, 30_000)).toBe(true);
     expect(entries(3)).toEqual(entries(0));
@@ -173,7 +174,7 @@ describe("consistency", () => {
 
   test("of a read finds what this node has missed", async () => {
     isolate(2);
-    await profiles(0).put("k", "v");
+    await cluster.settle(profiles(0).put("k", "v"));
     await cluster.run(100);
     expect(await profiles(2).get("k")).toBeNull();
     expect((await failureOf(profiles(2).get("k", { consistency: "quorum" }))).answered).toEqual([]);
@@ -205,13 +206,13 @@ describe("a deleted key", () => {
       );
     members = [1, 2, 3].map(start);
     expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
-    await profiles(0).put("k", "v");
-    await profiles(0).put("other", "v");
+    await cluster.settle(profiles(0).put("k", "v"));
+    await cluster.settle(profiles(0).put("other", "v"));
     await cluster.run(6_000);
     const [, , third] = members;
     if (third === undefined) throw new Error("there is no third member");
     cluster.kill(third);
-    await profiles(0).delete("k");
+    await cluster.settle(profiles(0).delete("k"));
     const purged = (): boolean => [0, 1].every((at) => node(at).eventual.replica.tombstones === 0);
     expect(purged()).toBe(false);
     expect(await cluster.until(purged, 120_000)).toBe(true);
@@ -234,10 +235,10 @@ describe("a deleted key", () => {
       ),
     );
     expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
-    await profiles(0).put("k", "v");
+    await cluster.settle(profiles(0).put("k", "v"));
     await cluster.run(6_000);
     isolate(2);
-    await profiles(0).delete("k");
+    await cluster.settle(profiles(0).delete("k"));
     await cluster.run(120_000);
     expect(node(0).eventual.replica.tombstones).toBe(1);
     cluster.network.heal();

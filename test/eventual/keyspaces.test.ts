@@ -133,9 +133,9 @@ describe("settings", () => {
     await cluster.run(100);
     const [first, , , last] = members as [VirtualMember, VirtualMember, VirtualMember, VirtualMember];
     for (const { address } of members.slice(0, 3)) cluster.network.partition(last.address, address);
-    expect(await new Keyspaces(door(0)).drop("ks")).toBe(true);
-    await keyspace(0).put("new", "n");
-    expect(await new Keyspaces(door(0)).drop("nothing")).toBe(false);
+    expect(await cluster.settle(new Keyspaces(door(0)).drop("ks"))).toBe(true);
+    await cluster.settle(keyspace(0).put("new", "n"));
+    expect(await cluster.settle(new Keyspaces(door(0)).drop("nothing"))).toBe(false);
     await cluster.run(1_000);
     expect(await keyspace(3).get("k")).toBe("old");
     cluster.network.heal();
@@ -149,13 +149,13 @@ describe("settings", () => {
 describe("counters and sets", () => {
   test("lose nothing that both sides of a partition do", async () => {
     const [one, , , last] = members as [VirtualMember, VirtualMember, VirtualMember, VirtualMember];
-    await keyspace(0).set("tags").add(["red", "green"]);
+    await cluster.settle(keyspace(0).set("tags").add(["red", "green"]));
     await cluster.run(100);
     for (const { address } of members.slice(0, 3)) cluster.network.partition(last.address, address);
-    expect(await keyspace(0).counter("hits").add(5)).toBe(5);
-    expect(await keyspace(3).counter("hits").add(-2)).toBe(-2);
+    expect(await cluster.settle(keyspace(0).counter("hits").add(5))).toBe(5);
+    expect(await cluster.settle(keyspace(3).counter("hits").add(-2))).toBe(-2);
     expect(await keyspace(0).set("tags").delete(["red", "green"])).toBe(2);
-    await keyspace(3).set("tags").add("red");
+    await cluster.settle(keyspace(3).set("tags").add("red"));
     cluster.network.heal();
     await cluster.run(REPAIR_INTERVAL_MS);
     for (const at of [0, 1, 2, 3]) {
@@ -163,7 +163,7 @@ describe("counters and sets", () => {
       expect(await keyspace(at).set("tags").members()).toEqual(["red"]);
       expect(await keyspace(at).set("tags").has("green")).toBe(false);
     }
-    await keyspace(0).counter("hits").delete();
+    await cluster.settle(keyspace(0).counter("hits").delete());
     await cluster.run(100);
     expect(await keyspace(3).counter("hits").value()).toBe(0);
     expect(one.node.eventual.replica.keys).toBeGreaterThan(0);
@@ -188,7 +188,7 @@ describe("a client", () => {
     await expect(run(own.put("large", large))).rejects.toMatchObject({ code: "CREMA_VALUE_TOO_LARGE" });
     await run(keyspace(0).put("large", large, { consistency: "all" }));
     await expect(run(own.get("large"))).rejects.toMatchObject({ code: "CREMA_VALUE_TOO_LARGE" });
-    await keyspace(0).delete("large");
+    await cluster.settle(keyspace(0).delete("large"));
     expect(await run(new Keyspaces(client.keyspaces).repair())).toBe(3);
     for (const { address } of members)
       for (const other of members) cluster.network.partition(address, other.address);
@@ -208,10 +208,10 @@ describe("a watch", () => {
       (await Promise.all(watches.map((watch) => watch.next()))).map(({ value }) => value);
     const first = next();
     await cluster.run(500);
-    await keyspace(0).put("b", "not asked for");
-    await keyspace(0).put("a1", "v");
+    await cluster.settle(keyspace(0).put("b", "not asked for"));
+    await cluster.settle(keyspace(0).put("a1", "v"));
     await cluster.run(3_000);
-    await keyspace(0).delete("a1");
+    await cluster.settle(keyspace(0).delete("a1"));
     expect(await cluster.settle(first)).toEqual([
       { key: "a1", value: "v" },
       { key: "a1", value: "v" },

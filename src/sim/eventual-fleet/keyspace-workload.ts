@@ -138,7 +138,7 @@ export class KeyspaceWorkload implements ProgramWorkload {
 }
 
 /** Reads all of the keyspace `name` through `node`. */
-export async function contentsOf(node: ClusterNode, name: KeyspaceName): Promise<Contents> {
+export async function contentsOf(node: ClusterNode, name: string): Promise<Contents> {
   const keyspace = new EventualKeyspace(name, new LocalKeyspaces(() => node));
   const entries = new Map<string, string>();
   for await (const [key, value] of keyspace.entries()) entries.set(key, value);

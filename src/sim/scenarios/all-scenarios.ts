@@ -2,6 +2,7 @@
  * Every scenario there is. A new one is added here and nowhere else.
  */
 
+import { eventualClocks } from "../eventual-fleet/eventual-clocks.ts";
 import { automaticRecovery, recoveryInPartition } from "./automatic-recovery.ts";
 import { busyBackup } from "./backups/busy-backup.ts";
 import { faultyBucket } from "./backups/faulty-bucket.ts";
@@ -107,6 +108,7 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   faultyBucket,
   busyBackup,
   eventualKeyspaces,
+  eventualClocks,
   workers,
   membersWithoutData,
   dataMembersReplaced,

@@ -96,4 +96,39 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     world,
     caughtBy: ["eventual-history"],
   },
+  {
+    name: "write-ignores-held-stamps",
+    what: "A write is stamped by the local clock, although its holders have reported a later value.",
+    edits: [
+      {
+        file: "src/eventual/stamp-inquiries.ts",
+        find: "laterTime(horizon, stamps.get(group) ?? TIME_ZERO)",
+        replace: "horizon",
+      },
+    ],
+    world: "eventual-clocks",
+    caughtBy: ["eventual-order"],
+  },
+  {
+    name: "silent-holder-holds-nothing",
+    what: "A write whose holders do not respond is stamped by the local clock, although another clock is known to be ahead.",
+    edits: [
+      {
+        file: "src/eventual/stamp-inquiries.ts",
+        find: "laterTime(held, ceiling ?? TIME_ZERO)",
+        replace: "held",
+      },
+    ],
+    world: "eventual-clocks",
+    caughtBy: ["eventual-order"],
+  },
+  {
+    name: "drop-by-the-local-clock",
+    what: "A drop covers only the records that are older than the local clock.",
+    edits: [
+      { file: "src/eventual-api/preparing.ts", find: "Math.max(nowMs, latestMs) + 1", replace: "nowMs + 1" },
+    ],
+    world: "eventual-clocks",
+    caughtBy: ["eventual-order"],
+  },
 ] satisfies readonly Mutant[]);

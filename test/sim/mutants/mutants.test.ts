@@ -51,6 +51,7 @@ const OTHER_FINDERS = [
   "eventual-once",
   "eventual-refusals",
   "eventual-history",
+  "eventual-order",
   "crash",
   "one-answer",
   "scenario",

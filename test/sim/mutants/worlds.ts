@@ -440,6 +440,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "unequal-shards": { patience: 1, scenario: "unequal-shards", options: {} },
   "unequal-machines": { patience: 1, scenario: "unequal-machines", options: {} },
   "bulk-readers": { patience: 1, scenario: "bulk-readers", options: {} },
+  "eventual-clocks": { patience: 1, scenario: "eventual-clocks", options: {} },
   "eventual-keyspaces": { patience: 1, scenario: "eventual-keyspaces", options: {} },
   "health-verdicts": { patience: 1, scenario: "health-verdicts", options: {} },
   "broken-links": { patience: 1, scenario: "broken-links", options: {} },

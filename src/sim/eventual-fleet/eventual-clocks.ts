@@ -1,0 +1,136 @@
+/**
+ * One wall clock after another jumps, and its member writes eventual keyspaces that lie on some or all of five members. Members and a
+ * client then replace or delete those keys, or drop the keyspace, at every consistency level. The writes of a key never overlap, so
+ * the checker `eventual-order` requires that the last confirmed one stays, whatever the clocks say.
+ */
+import { CremaError } from "../../base/errors.ts";
+import type { Consistency } from "../../eventual/consistency.ts";
+import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
+import { EventualKeyspace } from "../../eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi } from "../../eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../eventual-api/local-keyspaces.ts";
+import type { FleetLife } from "../machine.ts";
+import { clientProgram } from "../program.ts";
+import type { Scenario } from "../scenarios/scenario.ts";
+import type { ScenarioWorld } from "../scenarios/scenario-world.ts";
+import { KeyspaceBooks } from "./keyspace-books.ts";
+import { contentsOf } from "./keyspace-workload.ts";
+
+const NODES = 5;
+const KEYS = 30;
+const REPLICAS = [1, 2, 3, 3, 3, "all"] as const;
+/** Both below and above the difference up to which a hybrid clock follows another one. */
+const SKEWS_MS = [120_000, 120_000, -120_000, 20_000, 3_600_000];
+const LEVELS: readonly Consistency[] = ["none", "none", "none", "one", "quorum", "each-quorum", "all"];
+/** What happens between the first and the second write of the keys. */
+const TWISTS = ["nothing", "clock corrected", "writer cut off", "keys move", "drop"] as const;
+const CALL_LIMIT_MS = 30_000;
+const WHOLE_LIMIT_MS = 120_000;
+
+export const eventualClocks: Scenario = {
+  name: "eventual-clocks",
+  meaning:
+    "wall clocks jump while eventual keyspaces lie on some members: the last confirmed write of a key stays",
+  storage: "either",
+  shards: [1],
+  async run(world) {
+    await world.found(NODES, () => ({ deadGraceMs: 600_000 }));
+    const client = clientProgram(world.fleet, world.livingSeeds()).source;
+    await finish(world, client.connect(CALL_LIMIT_MS));
+    for (const twist of world.random.shuffle([...TWISTS]))
+      await new Round(world, twist).run(client.keyspaces);
+  },
+};
+
+/** One wrong clock, and one keyspace that is named after the twist. */
+class Round {
+  readonly #world: ScenarioWorld;
+  readonly #twist: (typeof TWISTS)[number];
+  readonly #books = new KeyspaceBooks();
+  readonly #keys = Array.from({ length: KEYS }, (_, at) => `key${at}`);
+
+  constructor(world: ScenarioWorld, twist: (typeof TWISTS)[number]) {
+    this.#world = world;
+    this.#twist = twist;
+  }
+
+  async run(client: KeyspaceApi): Promise<void> {
+    const world = this.#world;
+    const twist = this.#twist;
+    const { lives, network } = world.fleet;
+    const wrong = world.pick(lives);
+    const other = world.pick(lives.filter((life) => life !== wrong));
+    await this.#configure(other);
+    await world.pass(world.drawMs(3 * REPAIR_INTERVAL_MS));
+    wrong.process.wallSkewMs = world.pick(SKEWS_MS);
+    world.say(`${twist}: the wall clock of ${wrong.name} is off by ${wrong.process.wallSkewMs} ms`);
+    const first = apiOf(wrong.process.wallSkewMs > 0 ? wrong : other);
+    await finish(world, Promise.all(this.#keys.map((key) => this.#write(first, key, "first", "all"))));
+
+    let writers = [client, ...lives.map(apiOf)];
+    if (twist === "clock corrected") wrong.process.wallSkewMs = 0;
+    if (twist === "keys move" || twist === "writer cut off") await world.pass(REPAIR_INTERVAL_MS);
+    if (twist === "keys move") await this.#configure(other);
+    if (twist === "writer cut off") {
+      for (const life of lives) if (life !== other) network.partition(other.address, life.address);
+      writers = [apiOf(other)];
+    }
+    if (twist === "drop") await this.#drop(world.pick(writers));
+    const second = (key: string): Promise<void> =>
+      this.#write(world.pick(writers), key, world.pick(["second", null]), world.pick(LEVELS));
+    await finish(world, Promise.all(this.#keys.filter(() => world.random.nextBelow(4) > 0).map(second)));
+
+    network.heal();
+    wrong.process.wallSkewMs = 0;
+    await world.whole("the cluster is healthy with wrong clocks", WHOLE_LIMIT_MS);
+    await world.pass(2 * REPAIR_INTERVAL_MS);
+    await this.#check();
+  }
+
+  async #configure(life: FleetLife): Promise<void> {
+    const settings = { replicas: this.#world.pick(REPLICAS) };
+    await finish(this.#world, new Keyspaces(apiOf(life)).create(this.#twist, settings));
+  }
+
+  async #drop(api: KeyspaceApi): Promise<void> {
+    await finish(this.#world, new Keyspaces(api).drop(this.#twist));
+    for (const key of this.#keys) this.#books.begin(key, null).outcome = "confirmed";
+  }
+
+  async #write(api: KeyspaceApi, key: string, value: string | null, consistency: Consistency): Promise<void> {
+    const keyspace = new EventualKeyspace(this.#twist, api);
+    const write = this.#books.begin(key, value);
+    const options = { consistency, timeoutMs: 2_000 };
+    try {
+      await (value === null ? keyspace.delete(key, options) : keyspace.put(key, value, options));
+      write.outcome = "confirmed";
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      if (!error.ambiguous) write.outcome = "refused";
+    }
+    write.endedMs = this.#world.nowMs;
+  }
+
+  async #check(): Promise<void> {
+    const world = this.#world;
+    const confirmed = this.#books.all.filter(({ outcome }) => outcome === "confirmed").length;
+    world.measure(`confirmed writes (${this.#twist})`, confirmed);
+    for (const { name, node } of world.fleet.lives) {
+      const lost = this.#books.lost(await finish(world, contentsOf(node, this.#twist)));
+      if (lost === null) continue;
+      const rule = "a confirmed write is not beaten by a value that its replicas already held";
+      const details = `keyspace "${this.#twist}" on ${name}: ${lost}`;
+      world.judge.fail("eventual-order", rule, details, world.judge.everybody());
+    }
+  }
+}
+
+function apiOf({ node }: FleetLife): KeyspaceApi {
+  return new LocalKeyspaces(() => node);
+}
+
+async function finish<Result>(world: ScenarioWorld, call: Promise<Result>): Promise<Result> {
+  await world.settled(call, "calls on eventual keyspaces end", CALL_LIMIT_MS);
+  return await call;
+}

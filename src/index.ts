@@ -83,6 +83,7 @@ export type {
 } from "./contracts/change-feed.ts";
 export type { EventMachine, LogEntry, NodeEvent } from "./contracts/node-events.ts";
 export type { PlacementSuggestion } from "./contracts/placement-api.ts";
+export type { Problem, ProblemSeverity } from "./contracts/problems.ts";
 export type { EntryCommand, QuarantinedReplica, SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 export type { Promoted, PromoteOptions, ReplicaState, ReplicaStatus } from "./contracts/replica-api.ts";
 export type {

@@ -2,7 +2,7 @@
 import type { RecordedEvent } from "../src/contracts/recorded-event.ts";
 import type { ClusterStatus } from "../src/index.ts";
 import { describeEvent } from "../src/status/events/event-text.ts";
-import { namesIn } from "./remembered.ts";
+import { namesIn, withoutRepeatedAddress } from "./remembered.ts";
 
 /** These say the same whichever node has emitted them. */
 const OF_CLUSTER = /^(member-|leader-changed$|shard-moved$)/;
@@ -13,9 +13,4 @@ export function recordText(
 ): string {
   const text = `${OF_CLUSTER.test(event.type) ? "" : `${machine}: `}${describeEvent(event)}`;
   return withoutRepeatedAddress(namesIn(status).within(text, names));
-}
-
-/** Omits the address of a member that is named by it. */
-export function withoutRepeatedAddress(text: string): string {
-  return text.replace(/( (\S+)(?: joined)?) at \2(?=[,:]? |$)/g, "$1");
 }

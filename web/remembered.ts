@@ -3,7 +3,7 @@
  */
 
 import type { ClusterStatus } from "../src/index.ts";
-import { troublesOf } from "../src/status/health/status-problems.ts";
+import { problemsOf } from "../src/status/health/status-problems.ts";
 import { type MachineStatus, machinesIn } from "../src/status/machine-status.ts";
 import { labelsOf } from "../src/status/node-labels.ts";
 
@@ -50,5 +50,13 @@ export const namesIn = remembered((status) => {
 
 export const troublesIn = remembered((status) => {
   const names = namesIn(status);
-  return troublesOf(status, names.of).map(({ state, text }) => ({ state, text: names.within(text) }));
+  return problemsOf(status).map((problem) => ({
+    ...problem,
+    text: withoutRepeatedAddress(names.within(problem.text)),
+  }));
 });
+
+/** Omits the address of a member that is named by it. */
+export function withoutRepeatedAddress(text: string): string {
+  return text.replace(/((?:^| )(\S+)(?: joined)?) at \2(?=[,:]? |$)/g, "$1");
+}

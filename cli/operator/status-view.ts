@@ -6,7 +6,9 @@ import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../.
 import {
   groupState,
   memberState,
-  memberTroubles,
+  problemsOf,
+  sentences,
+  troubledMembers,
   troublesIn,
 } from "../../src/status/health/status-problems.ts";
 import { type MachineStatus, machinesIn } from "../../src/status/machine-status.ts";
@@ -35,10 +37,10 @@ const OUTCOMES: Readonly<Record<LossOutcome, string>> = {
 /** Headline, what is wrong, members, shards and memory. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
   if (status.replica !== undefined)
-    return [...replicaLines(status.replica), ...warnings(troublesIn(status), colours)];
+    return [...replicaLines(status.replica), ...problemLines(status, colours)];
   return [
     ...headlines(status, colours),
-    ...warnings(troublesIn(status), colours),
+    ...problemLines(status, colours),
     ...backupLines(status),
     ...splitLines(status),
     ...mergeLines(status),
@@ -53,7 +55,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
 }
 
 export function memberLines(status: ClusterStatus, colours: Colours): readonly string[] {
-  const troubles = warnings(memberTroubles(status), colours);
+  const troubles = warnings(sentences(status, troubledMembers(status)), colours);
   return [...memberTable(status, colours), ...(troubles.length === 0 ? [] : ["", ...troubles])];
 }
 
@@ -170,6 +172,15 @@ function backupLines({ backup }: ClusterStatus): readonly string[] {
     backup.ageMs === null
       ? "backup: none is complete yet"
       : `backup: ${(backup.ageMs / 1_000).toFixed(1)} s old`,
+  ];
+}
+
+/** The list of problems. A `warning` fails `--check`, and a `note` does not. */
+function problemLines(status: ClusterStatus, colours: Colours): readonly string[] {
+  const notes = problemsOf(status).filter(({ failsCheck }) => !failsCheck);
+  return [
+    ...warnings(troublesIn(status), colours),
+    ...sentences(status, notes).map((note) => `note: ${note}`),
   ];
 }
 

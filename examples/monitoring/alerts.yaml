@@ -1,32 +1,304 @@
-# Alerts for Prometheus over what every node serves at /metrics. What each means and what to do: docs/guides/monitoring.md, "Alerts".
-# `job` is the name that prometheus.yaml beside this file gives to the nodes.
+# Alerts for Prometheus, explained in docs/guides/monitoring.md under "Alerts". `job` is the name that prometheus.yaml gives to the nodes.
+# Every node reports the problems of the whole cluster in crema_problems, so an alert names the affected machine in the label `node`.
+#
+# Generated from src/contracts/problems.ts: `npx vitest run test/examples/monitoring.test.ts --update` rewrites this file.
 
 groups:
   - name: crema
     rules:
       - alert: CremaNodeDown
-        expr: up{job="crema"} == 0
+        expr: up{job="crema"} == 0 or on() max by (node) (crema_problems{job="crema",kind="member-down"}) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} does not answer. Its shards have other leaders; if it stays away its replicas are made anew."
+          summary: "A node does not respond{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Restart or replace the node. Where its shards keep a majority, its replicas are replaced after --dead-grace. If it will not return, remove it with crema leave."
 
       - alert: CremaNoQuorum
-        expr: max(crema_shards_without_quorum{job="crema"}) > 0
+        expr: max by (node) (crema_problems{job="crema",kind="no-quorum"}) > 0
         for: 15s
         labels:
           severity: critical
         annotations:
-          summary: "Of some shards a majority of the voters does not answer: they take no writes before it is back. crema shards names them."
+          summary: "A shard or the system group has lost its majority and refuses writes{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Start or reconnect the missing machines, or repair their disks. If they are permanently lost, use crema recover."
 
-      - alert: CremaNodeNotReady
-        expr: crema_ready{job="crema"} == 0
+      - alert: CremaNoLeader
+        expr: max by (node) (crema_problems{job="crema",kind="no-leader"}) > 0
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} cannot serve. /readyz says why."
+          summary: "A shard or the system group has no leader{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "An election takes a second or two. If this persists, see crema events."
+
+      - alert: CremaFewCopies
+        expr: max by (node) (crema_problems{job="crema",kind="few-copies"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A shard or the system group has lost replicas{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Restart the missing machines. Otherwise spare machines take their replicas after --dead-grace; add one if there is none."
+
+      - alert: CremaNodeNotReady
+        expr: crema_ready{job="crema"} == 0 or on() max by (node) (crema_problems{job="crema",kind="not-ready"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node is not ready{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "See /readyz and the log of that node."
+
+      - alert: CremaClusterConflict
+        expr: max by (node) (crema_problems{job="crema",kind="cluster-conflict"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A node conflicts with another cluster and refuses requests{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Save the node's data with crema backup, and restart it with a seed of the correct cluster."
+
+      - alert: CremaStoreFailed
+        expr: max by (node) (crema_problems{job="crema",kind="store-failed"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The log store of a node has failed{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Save the node's log, which has the cause, and restart the node."
+
+      - alert: CremaGroupStopped
+        expr: max by (node) (crema_problems{job="crema",kind="groups-failed"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replica could not be loaded, or violated an invariant{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Save the node's log, which names the groups and the cause, and restart the node."
+
+      - alert: CremaShardQuarantined
+        expr: max by (node) (crema_problems{job="crema",kind="shard-quarantined"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A replica cannot apply a log entry{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Save the logs. If no healthy replica is available, use crema recover."
+
+      - alert: CremaWritesDiscarded
+        expr: max by (node) (crema_problems{job="crema",kind="writes-discarded"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A recovery has discarded writes{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check what the application has lost, then run crema recover --acknowledge."
+
+      - alert: CremaDiskFull
+        expr: max by (node) (crema_problems{job="crema",kind="disk-full"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A node has less free disk space than --min-free-disk{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Free some disk space. The node resumes automatically."
+
+      - alert: CremaDiskStalls
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="disk-stalled"}[2m])) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A disk does not confirm writes in time{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the disk's queue length, I/O credits and other users. The node resumes automatically."
+
+      - alert: CremaMemberSlow
+        expr: max by (node) (crema_problems{job="crema",kind="member-slow"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A member responds more slowly than its peers{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the event loop, disk or network link that crema status names. If the delay is expected, use --avoid-leadership."
+
+      - alert: CremaWritesRefused
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="writes-refused"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Writes are refused because a node is full{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Add nodes, raise the limit, enlarge the heap, or delete keys."
+
+      - alert: CremaMemoryNearLimit
+        expr: max by (node) (crema_problems{job="crema",kind="memory-near-limit"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node is near a limit at which it refuses writes{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Add nodes, raise the limit, enlarge the heap, or delete keys."
+
+      - alert: CremaMassEviction
+        expr: max by (node) (crema_problems{job="crema",kind="mass-eviction"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Eviction has suddenly shrunk the data of a node{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Look for a lowered limit, a lost machine, or a client that writes large values."
+
+      - alert: CremaEvictionSurge
+        expr: max by (node) (crema_problems{job="crema",kind="eviction-surge"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node evicts much faster than before{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Look for a client that floods the cache. If the keys are needed, add nodes or raise the limit."
+
+      - alert: CremaRequestsFail
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="requests-fail"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "More than 1% of the requests through a node fail{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the errors that clients receive. Another problem is usually the cause."
+
+      - alert: CremaBusy
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="busy"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node rejects requests because its queues are full{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Add nodes, or slow down the clients."
+
+      - alert: CremaProcessPauses
+        expr: max by (node) (crema_problems{job="crema",kind="process-pauses"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The process of a node was paused repeatedly{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check for a CPU quota, swapping, or a paused virtual machine."
+
+      - alert: CremaSlowTurns
+        expr: max by (node) (crema_problems{job="crema",kind="slow-turns"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Long event loop turns delay requests{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "The node's log names the slow operations."
+
+      - alert: CremaPortBlocked
+        expr: max by (node) (crema_problems{job="crema",kind="port-blocked"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The cluster port is blocked for UDP or TCP{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Open it for UDP and TCP between all machines."
+
+      - alert: CremaLinkRelayed
+        expr: max by (node) (crema_problems{job="crema",kind="link-relayed"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node reaches another only through a relay{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Repair the network between the two nodes."
+
+      - alert: CremaHandshakesRefused
+        expr: max by (node) (crema_problems{job="crema",kind="handshakes-refused"}) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Connections with another node are refused{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "The log names the peer: a node of another cluster, or one with the same id. Stop the wrong one."
+
+      - alert: CremaPeerSlow
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="peer-slow"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node drops messages to a slow peer{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the other machines and the network."
+
+      - alert: CremaCheckpointsFail
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="checkpoints-fail"}[30m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A checkpoint failed, so the Raft log keeps growing{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the disk. The node's log has the cause."
+
+      - alert: CremaSnapshotsFail
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="snapshots-fail"}[10m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Snapshot transfers fail repeatedly{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the network, and the memory of the receiving machines."
+
+      - alert: CremaBackupOld
+        expr: max by (node) (crema_problems{job="crema",kind="backup-failing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The automatic backup fails or is overdue{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the backup location. The log of the system group's leader has the cause."
+
+      - alert: CremaExportStalled
+        expr: max by (node) (crema_problems{job="crema",kind="export-stalled"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An export of the change stream fails or has stalled{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the receiver of the export."
+
+      - alert: CremaClientsRefused
+        expr: max by (node) (max_over_time(crema_problems{job="crema",kind="clients-refused"}[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node is at its limit of Redis connections{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Spread clients over more nodes, or pool connections."
+
+      - alert: CremaWorkersMissing
+        expr: max by (node) (crema_problems{job="crema",kind="workers-missing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A machine does not run the workers that it should{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "If this persists, see the machine's log."
+
+      - alert: CremaReadReplicaBehind
+        expr: max by (node) (crema_problems{job="crema",kind="replica-behind"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A read replica does not follow its source{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check the source cluster, the network, and the replica's memory."
+
+      - alert: CremaMisconfigured
+        expr: max by (node) (crema_problems{job="crema",kind="misconfigured"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The address, seeds or weight of a node do not work as configured{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Correct the option or the seed provider that crema status names."
+
+      - alert: CremaOtherProblem
+        expr: max by (node) (crema_problems{job="crema",kind="other"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A node of another release reports a problem{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "See the log of the node."
 
       - alert: CremaNobodyReady
         expr: max(crema_ready{job="crema"}) == 0
@@ -34,43 +306,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "No node can serve everything: some shard has no leader. crema status names it."
-
-      - alert: CremaGroupStopped
-        expr: crema_groups_failed{job="crema"} > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: "A replica on {{ $labels.instance }} stopped: a broken invariant, or its disk could not be read. The log says which and why."
-
-      - alert: CremaShardQuarantined
-        expr: crema_shards_quarantined{job="crema"} > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: "A replica on {{ $labels.instance }} cannot apply a log entry. crema status names shard and index."
-
-      - alert: CremaDiskFull
-        expr: crema_disk_full{job="crema"} == 1
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.instance }} has less free disk than --min-free-disk and writes nothing. It goes on when there is space."
-
-      - alert: CremaDiskStalls
-        expr: avg_over_time(crema_disk_stalled{job="crema"}[10m]) > 0.1
-        labels:
-          severity: warning
-        annotations:
-          summary: "The disk of {{ $labels.instance }} confirms no writes for a second and more, again or still. Others lead its shards meanwhile."
-
-      - alert: CremaMemberSlow
-        expr: crema_slow_event_loop{job="crema"} + crema_slow_disk{job="crema"} + crema_slow_link{job="crema"} > 0
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} responds more slowly than its peers, which lead its shards. crema status names the cause."
+          summary: "No node is ready{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "crema status names the shards without a leader."
 
       - alert: CremaMemberMissing
         expr: max(crema_cluster_machines{job="crema"}) > count(up{job="crema"} == 1)
@@ -78,7 +315,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The cluster lists more members than answer here: one is away for long, or is not scraped."
+          summary: "The cluster has more machines than Prometheus can scrape{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Find the missing one with crema members."
 
       - alert: CremaMapBehind
         expr: max(crema_cluster_map_version{job="crema"}) - on() group_right() crema_cluster_map_version{job="crema"} > 0
@@ -86,123 +324,21 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has an old cluster map: it is cut off, or belongs to another cluster."
+          summary: "A node has an old cluster map{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "It is partitioned, or belongs to another cluster. Check the firewall, and crema status on both sides."
 
       - alert: CremaRestarts
         expr: changes(crema_process_start_time_seconds{job="crema"}[30m]) > 2
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} starts again and again. Its last words are in its log; exit code 137 is a memory limit."
-
-      - alert: CremaWritesRefused
-        expr: rate(crema_capacity_writes_refused_total{job="crema"}[5m]) > 0
-        for: 5m
-        labels:
-          severity: critical
-        annotations:
-          summary: "{{ $labels.instance }} refuses writes: a node that holds the shard is full."
-
-      - alert: CremaRequestsFail
-        expr: >-
-          rate(crema_request_failures_total{job="crema"}[5m])
-          > 0.01 * (rate(crema_writes_total{job="crema"}[5m]) + rate(crema_reads_total{job="crema"}[5m]))
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "More than one request of a hundred through {{ $labels.instance }} fails."
-
-      - alert: CremaBusy
-        expr: rate(crema_requests_busy_total{job="crema"}[5m]) > 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} turns requests away: more wait than it takes."
-
-      - alert: CremaProcessPauses
-        expr: increase(crema_swim_pauses_total{job="crema"}[15m]) > 3
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} was not running for moments: too little processor time, memory swapped out, or a paused machine."
-
-      - alert: CremaSlowTurns
-        expr: crema_nodejs_eventloop_lag_p99_seconds{job="crema"} > 0.25
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} is late at what it does: overloaded, or short of heap and collecting garbage."
-
-      - alert: CremaPortBlocked
-        expr: crema_members_without_udp{job="crema"} + crema_members_without_tcp{job="crema"} > 0
-        for: 2m
-        labels:
-          severity: warning
-        annotations:
-          summary: "UDP or TCP of the cluster port does not pass between {{ $labels.instance }} and other nodes: a firewall."
-
-      - alert: CremaLinkRelayed
-        expr: crema_members_relayed{job="crema"} > 0
-        for: 2m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} reaches some members only through a relay. crema status names them."
-
-      - alert: CremaHandshakesRefused
-        # A node that joins may be refused once or twice before all know it.
-        expr: increase(crema_link_handshakes_refused_total{job="crema"}[10m]) > 5
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} and another node refuse each other: another cluster, another release, or one id twice."
-
-      - alert: CremaPeerSlow
-        expr: rate(crema_link_frames_dropped_total{job="crema"}[5m]) > 0
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} cannot send to another node as fast as it should: a slow machine or network."
-
-      - alert: CremaCheckpointsFail
-        expr: increase(crema_checkpoints_failed_total{job="crema"}[30m]) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "A checkpoint on {{ $labels.instance }} failed: the log grows until one succeeds."
-
-      - alert: CremaSnapshotsFail
-        # Those that a dying node broke off are over within the first quarter of an hour.
-        expr: increase(crema_snapshots_failed_total{job="crema"}[15m]) > 0
-        for: 20m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Replicas from {{ $labels.instance }} have been breaking off on their way to others for 20 minutes: a joining node is not filled."
-
-      # The nodes that do not write the backup report its age too, so the alert also fires when no node writes it.
-      - alert: CremaBackupOld
-        expr: max(crema_backup_age_seconds{job="crema"}) > 60
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "The last good backup is {{ $value | humanizeDuration }} old: the log of the system group's leader has the reason."
-
-      - alert: CremaClientsRefused
-        expr: increase(crema_resp_connections_rejected_total{job="crema"}[10m]) > 0
-        labels:
-          severity: warning
-        annotations:
-          summary: "{{ $labels.instance }} has as many Redis clients as it takes (10,000)."
+          summary: "A process restarts repeatedly{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Check its log and exit code. 137 is a memory limit."
 
       - alert: CremaFileDescriptors
         expr: crema_process_open_fds{job="crema"} > 0.8 * crema_process_max_fds{job="crema"}
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} is running out of file descriptors: raise LimitNOFILE."
+          summary: "A process is near its limit of file descriptors{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Raise LimitNOFILE."

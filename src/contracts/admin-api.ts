@@ -16,6 +16,7 @@ import type { Feed, FeedOptions } from "./feed.ts";
 import type { MemberClientsApi } from "./member-clients-api.ts";
 import type { NodeEvent } from "./node-events.ts";
 import type { PlacementApi } from "./placement-api.ts";
+import type { Finding, Problem } from "./problems.ts";
 import type { SkipOrder, SkipPlan } from "./quarantine.ts";
 import type { RecentEvents } from "./recorded-event.ts";
 import type { ReplicaAdmin } from "./replica-api.ts";
@@ -67,8 +68,10 @@ export interface AdminApi {
   readonly restores: RestoreApi;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
-  /** What is wrong with this node's address and network although it may be ready, for people. */
-  problems(): readonly string[];
+  /** The problems that this node has detected in itself. It may be ready with them. */
+  problems(): readonly Finding[];
+  /** The `problemList` of the status, at most five seconds old. */
+  clusterProblems(): Promise<readonly Problem[]>;
   /** Whether this node may be stopped now, and what that would cost. */
   safeToStop(): Promise<StopVerdict>;
   clusterStatus(): Promise<ClusterStatus>;

@@ -4,6 +4,7 @@ import type { Slowness } from "../cluster/cluster-map.ts";
 import type { RebalanceProgress } from "../cluster/rebalancing/rebalance-progress.ts";
 import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 import type { PlacementSuggestion } from "./placement-api.ts";
+import type { Problem } from "./problems.ts";
 import type { QuarantinedReplica } from "./quarantine.ts";
 import type { ReplicaStatus } from "./replica-api.ts";
 
@@ -131,7 +132,9 @@ export interface ClusterStatus {
   readonly recovery?: { readonly id: string; readonly beganAtMs: number };
   /** What recoveries have discarded in the last 24 hours, unless it was acknowledged. Each is also among the `problems`. Absent if there is nothing. */
   readonly discarded?: readonly DiscardedWrites[];
-  /** Human-readable problems with the responding node's address, network or seeds, and with the cluster's backups and exports. Absent if there are none. */
+  /** All problems of the cluster, as `crema status` prints them. Absent from releases before 0.6.0. */
+  readonly problemList?: readonly Problem[];
+  /** The texts of the `problemList` entries that fail `crema status --check`, except those that `members` and the groups show. Absent if there are none. */
   readonly problems?: readonly string[];
   /** Absent without `backupTo`. */
   readonly backup?: BackupStatus;

@@ -69,7 +69,7 @@ export interface HistoryAnswer {
   }[];
   /** By what they were asked, the busiest first. */
   readonly machines: readonly MachineLoad[];
-  /** Names of alarms of docs/guides/monitoring.md, and the machines that raise them now. */
+  /** The alert names of the problems that members have detected in themselves. The status has the whole list. */
   readonly alarms: readonly { readonly alarm: string; readonly nodeIds: readonly string[] }[];
   /** Living members that told nothing. */
   readonly silent: readonly string[];

@@ -4,10 +4,10 @@
  */
 
 import type { AdminApi } from "../contracts/admin-api.ts";
+import { PROBLEM_KINDS } from "../contracts/problems.ts";
 import { processMemory } from "../server/process-memory.ts";
 import type { RespStats } from "../server/resp-stats.ts";
 import type { RequestMeter } from "../traffic/request-meter.ts";
-import { Alarms } from "./alarms.ts";
 import { DiskUse } from "./disk-use.ts";
 import { COUNTED, FIGURES, STEP_MS, Steps, stepOf } from "./history-steps.ts";
 import type { ToldHistory } from "./told-history.ts";
@@ -21,7 +21,6 @@ export class History {
   readonly #resp: () => RespStats | null;
   readonly #meter: RequestMeter;
   readonly #steps = new Steps();
-  readonly #alarms = new Alarms();
   readonly #disk: DiskUse;
   #timer: NodeJS.Timeout | undefined;
   #counters: Counters;
@@ -71,7 +70,6 @@ export class History {
         latencies.map((count, at) => gain(count, latenciesBefore[at])),
       ),
     );
-    this.#alarms.step(gained, gauges);
   }
 
   /** Steps that ended after `after`, in steps since 1970, and all that is not bound to one. */
@@ -83,7 +81,7 @@ export class History {
         calls === 0 ? [] : [[name, calls, totalMs]],
       ),
       slow: [...this.#meter.slowLog.commands()].sort((a, b) => b.tookMs - a.tookMs).slice(0, SLOW_TOLD_MAX),
-      alarms: this.#alarms.raised,
+      alarms: [...new Set(this.#admin.problems().map(({ kind }) => PROBLEM_KINDS[kind].alert))],
     };
   }
 
@@ -96,10 +94,8 @@ export class History {
     this.#timer.unref();
   }
 
-  /** With what the Redis door counts and the node does not. */
   #read(): Counters {
-    const rejected = this.#resp()?.connectionsRejected ?? 0;
-    return { ...this.#admin.metrics().counters, resp_connections_rejected_total: rejected };
+    return { ...this.#admin.metrics().counters };
   }
 }
 

@@ -60,6 +60,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
   },
   "Node and cluster": {
     ready: "1 while this node can serve every shard, as reported by /readyz, otherwise 0.",
+    problems:
+      "Problems of the whole cluster, as this node lists them in its status. The label node names the affected machine, if there is one.",
     events_total: "Events emitted by this node.",
     long_turns_total:
       "Event loop turns longer than --long-turn (50 ms), during which no request was served. The log names the work that ran in them.",
@@ -286,7 +288,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Pauses of this process that it detected, caused by a processor quota, swapping or a suspended machine.",
   },
   Workers: {
-    workers: "Workers that this machine is to run. With --workers, all other metrics have the label worker.",
+    workers:
+      "Workers that this machine is to run. With --workers, all other metrics except crema_problems have the label worker.",
     workers_serving:
       "Workers that accept connections. Fewer than crema_workers while one restarts, or until crema upgrade.",
   },

@@ -12,6 +12,7 @@ import { LatencyBuckets } from "../traffic/latency-buckets.ts";
 import { ENTRANCES, type RequestMeter } from "../traffic/request-meter.ts";
 import { machineMetricsText, workerCountsText } from "./machine-metrics.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
+import { problemMetricsText } from "./problem-metrics.ts";
 import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
 
 const PREFIX = "crema_";
@@ -63,11 +64,12 @@ export class MetricsPage {
 
   async text(): Promise<string> {
     const workers = this.#workers;
+    const problems = problemMetricsText(await this.#admin.clusterProblems(), this.#admin.members(), PREFIX);
     const page =
       workers === null
         ? await this.#ownText()
         : machineMetricsText(await workers.ask("metrics", null, "all"));
-    return `${page}\n${workerCountsText(workers?.counts ?? { wanted: 1, running: 1 }, PREFIX)}`;
+    return `${page}\n${problems}\n${workerCountsText(workers?.counts ?? { wanted: 1, running: 1 }, PREFIX)}`;
   }
 
   async #ownText(): Promise<string> {

@@ -32,6 +32,7 @@ export interface SweepingNode extends ServingMember {
   readonly turns: TurnWatch;
   readonly capacity: Capacity;
   readonly health: HealthReports;
+  readonly ownProblems: { poll(): void };
   readonly startGate: StartGate;
   readonly otherClusters: OtherClusters;
   readonly memberEvents: MemberEvents;
@@ -120,6 +121,7 @@ export class NodeSweep {
     moves.look();
     this.#node.memberEvents.releaseDue();
     this.#node.health.poll();
+    this.#node.ownProblems.poll();
     this.checkReadiness();
     this.#node.outages.look();
     this.#node.orphanWatch.look();

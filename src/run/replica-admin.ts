@@ -4,14 +4,18 @@ import { CacheApi } from "../api/cache-api.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { AdminApi, RuntimeConfig } from "../contracts/admin-api.ts";
+import { type Finding, findings } from "../contracts/problems.ts";
 import type { ReplicaAdmin } from "../contracts/replica-api.ts";
 import type { ClusterStatus, NodeMetrics } from "../contracts/status.ts";
 import type { CacheSource } from "../crema-cache.ts";
 import { patternsOf } from "../placement/key-rules.ts";
+import type { Clock, Timer } from "../ports/clock.ts";
 import { membersOnly, type ReadReplica } from "../read-replica/read-replica.ts";
+import { CounterProblems, requestCounts } from "../status/problems/counter-problems.ts";
+import { listOwnProblems } from "../status/problems/problem-list.ts";
 import { MeteredRequests } from "../traffic/metered-requests.ts";
 import { OWN_PROGRAM, type RequestMeter } from "../traffic/request-meter.ts";
-import type { ServersDeps } from "./servers.ts";
+import type { Servers, ServersDeps } from "./servers.ts";
 import type { World } from "./world.ts";
 
 const NO_GROUP = Object.freeze({
@@ -44,10 +48,58 @@ export function replicaSource(
   };
 }
 
+const READING_MS = 1_000;
+
+/** The problems that a read replica detects in itself. */
+export class ReplicaProblems {
+  readonly #replica: ReadReplica;
+  readonly #clock: Clock;
+  readonly #meter: RequestMeter;
+  readonly #servers: Pick<Servers, "clientsRefused">;
+  readonly #counters = new CounterProblems();
+  #timer: Timer | null = null;
+
+  constructor(
+    replica: ReadReplica,
+    { clock, meter }: Pick<World, "clock" | "meter">,
+    servers: Pick<Servers, "clientsRefused">,
+  ) {
+    this.#replica = replica;
+    this.#clock = clock;
+    this.#meter = meter;
+    this.#servers = servers;
+    this.#poll();
+  }
+
+  list(): readonly Finding[] {
+    this.#readCounters();
+    const texts = new Set([...this.#replica.status().problems, this.#replica.refusal?.message ?? null]);
+    return [...findings("replica-behind", [...texts]), ...this.#counters.findings()];
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #poll(): void {
+    this.#readCounters();
+    this.#timer = this.#clock.setTimer(READING_MS, () => this.#poll());
+  }
+
+  #readCounters(): void {
+    const counts = {
+      ...requestCounts(this.#meter),
+      clientsRefused: this.#servers.clientsRefused,
+    };
+    this.#counters.record({ counts, keys: 0, usedShare: 0 }, this.#clock.nowMs());
+  }
+}
+
 export function replicaInterfaces(
   replica: ReadReplica,
   meter: RequestMeter,
   nodeId: NodeId,
+  problems: ReplicaProblems,
   orders: ReplicaAdmin,
 ): Omit<ServersDeps, "world" | "options" | "durable" | "settings"> {
   const messages = refusing<ServersDeps["messages"]>({ names: () => new Set(), count: () => 0 });
@@ -71,14 +123,15 @@ export function replicaInterfaces(
       redirect: async () => null,
     },
     notReadyReason: () => replica.refusal?.message ?? null,
-    problems: () => replica.status().problems,
+    problems: () => problems.list(),
+    clusterProblems: async () => listOwnProblems(problems.list()).problemList,
     safeToStop: async () => {
       const { state, stored } = replica.status();
       const mayBeLast = !stored && (state === "disconnected" || state === "source-replaced");
       const reason = "the source is unreachable, and this copy is not stored: it may be the only one";
       return { reason: mayBeLast ? reason : null };
     },
-    clusterStatus: async () => statusOf(replica, nodeId),
+    clusterStatus: async () => statusOf(replica, nodeId, problems.list()),
     position: async () => replica.position(),
     members: () => [],
     metrics: () => metricsOf(replica, meter),
@@ -115,10 +168,9 @@ function refusing<Api extends object>(offered: Partial<Api>): Api {
   }) as Api;
 }
 
-function statusOf(replica: ReadReplica, nodeId: NodeId): ClusterStatus {
+function statusOf(replica: ReadReplica, nodeId: NodeId, problems: readonly Finding[]): ClusterStatus {
   const status = replica.status();
   const { source } = replica.copy;
-  const problems = [...new Set([...status.problems, replica.refusal?.message ?? []].flat())];
   return {
     nodeId,
     clusterId: status.sourceClusterId,
@@ -129,7 +181,7 @@ function statusOf(replica: ReadReplica, nodeId: NodeId): ClusterStatus {
     members: [],
     system: NO_GROUP,
     shards: [],
-    ...(problems.length === 0 ? {} : { problems }),
+    ...listOwnProblems(problems),
     replica: status,
   };
 }

@@ -25,6 +25,7 @@ import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts"
 import { misplacedOption } from "../config/replica-options.ts";
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
+import { findings } from "../contracts/problems.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
 import type { ReshardOptions, ReshardPlan, ReshardTarget } from "../contracts/reshard-api.ts";
 import { BY_PROGRAM } from "../contracts/settings-api.ts";
@@ -312,6 +313,10 @@ export class RunningNode {
     node.links.logins = () =>
       node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
     node.exportProblems.ofCollector = () => this.servers.pusher?.problem ?? null;
+    node.ownProblems.ofProcess = {
+      findings: () => findings("workers-missing", this.#world.worker?.machineState.problems ?? []),
+      clientsRefused: () => this.servers.clientsRefused,
+    };
     node.settings.ofProcess = () => this.settings.own();
     node.hooks.onMap = () => this.settings.mapChanged();
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
@@ -419,10 +424,6 @@ export class RunningNode {
   #adminApi(): AdminApi {
     const current = (): ClusterNode => this.node;
     const { worker } = this.#world;
-    const problems = (): readonly string[] => [
-      ...this.node.problems(),
-      ...(worker?.machineState.problems ?? []),
-    ];
     return {
       get nodeId() {
         return current().nodeId;
@@ -437,16 +438,13 @@ export class RunningNode {
       backups: backupApi(() => this.#restored(), this.settings),
       notReadyReason: () =>
         this.#named(this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null),
-      problems,
+      problems: () => this.node.ownProblems.list(),
+      clusterProblems: () => this.node.view.recentProblems(),
       safeToStop: async () => {
         const verdict = await this.node.view.safeToStop();
         return { ...verdict, reason: this.#named(verdict.reason) };
       },
-      clusterStatus: async () => {
-        const status = await this.node.view.status();
-        const all = [...(status.problems ?? []), ...(worker?.machineState.problems ?? [])];
-        return all.length === 0 ? status : { ...status, problems: all };
-      },
+      clusterStatus: () => this.node.view.status(),
       members: () => this.node.view.members(),
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),

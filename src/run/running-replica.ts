@@ -21,7 +21,7 @@ import { checkPromotion, promotedShardCount, refused } from "../read-replica/pro
 import { ReadReplica } from "../read-replica/read-replica.ts";
 import { openClientPorts } from "./open-client.ts";
 import { promotionOf } from "./promotion.ts";
-import { metricsOf, replicaInterfaces, replicaSource } from "./replica-admin.ts";
+import { metricsOf, ReplicaProblems, replicaInterfaces, replicaSource } from "./replica-admin.ts";
 import { RunningNode, type RunningNodeHooks } from "./running-node.ts";
 import { Servers } from "./servers.ts";
 import { openWorld, type World } from "./world.ts";
@@ -85,7 +85,8 @@ export class RunningReplica {
       resources.add(replica);
       const running = new RunningReplica({ given, options, hooks, world, directory, replica, resources });
       await replica.start();
-      const interfaces = replicaInterfaces(replica, world.meter, randomNodeId(ports.random), {
+      const problems = resources.add(new ReplicaProblems(replica, world, running.servers));
+      const interfaces = replicaInterfaces(replica, world.meter, randomNodeId(ports.random), problems, {
         status: () => replica.status(),
         waitFor: (position, timeoutMs) => replica.waitFor(position, { timeoutMs }),
         catchUp: (timeoutMs) => replica.catchUp({ timeoutMs }),

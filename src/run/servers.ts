@@ -80,6 +80,11 @@ export class Servers {
     return this.#http?.address ?? null;
   }
 
+  /** Redis connections that were refused at the client limit. */
+  get clientsRefused(): number {
+    return this.#resp?.stats.connectionsRejected ?? 0;
+  }
+
   /** Opens those that have a port. */
   async open({
     world,

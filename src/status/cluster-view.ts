@@ -17,7 +17,9 @@ import { timelineOf } from "../cluster/recovery/timeline.ts";
 import { discardReports } from "../cluster/settings/discard-reports.ts";
 import { shardModeOf } from "../cluster/settings/shard-mode.ts";
 import { isMerge } from "../cluster/split-commands.ts";
+import type { Problem } from "../contracts/problems.ts";
 import type {
+  BackupStatus,
   ClusterStatus,
   GroupStatus,
   MemberState,
@@ -29,15 +31,14 @@ import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { Quarantines } from "../replica/quarantine/quarantines.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import type { Rpc } from "../transport/rpc.ts";
-import { describeDiscard } from "./events/event-text.ts";
 import type { ExportProblems } from "./export-problems.ts";
 import type { HealthReports } from "./health/health-reports.ts";
 import { type HealthSurvey, surveyHealth, withoutTransients } from "./health/health-survey.ts";
-import { assessedMember, assessedReports, healthProblems, unsafeByHealth } from "./health/health-verdicts.ts";
+import { assessedMember, assessedReports, unsafeByHealth } from "./health/health-verdicts.ts";
 import { MemberTroubles, type ServingMember } from "./health/member-health.ts";
 import { stopVerdict, unsafeToStop } from "./health/safe-to-stop.ts";
-import { isDown } from "./health/status-problems.ts";
 import type { MemberReleases } from "./member-releases.ts";
+import { listProblems } from "./problems/problem-list.ts";
 import { differencesIn, type SettingDifferences } from "./setting-differences.ts";
 
 /** A member that knows what the others run. */
@@ -53,19 +54,22 @@ export interface ReportingMember extends ServingMember {
   readonly exportProblems: ExportProblems;
   readonly health: HealthReports;
   readonly splits: { mergeProgress(map: ClusterMap): Promise<{ readonly obstacles: readonly string[] }> };
-  problems(): readonly string[];
 }
 
 /** Who speaks this cluster version takes over from the other of two machines in order. @see cluster/rebalancing/electorate.ts */
 const HANDS_OVER_SINCE = 2;
 /** Reports gathered within this time are used again: many may ask at once. */
 const REPORTS_FRESH_MS = 250;
+/** Scrapes use a list of problems again for this long, so that frequent ones do not load all members. */
+const PROBLEMS_FRESH_MS = 5_000;
 
 export class ClusterView {
   readonly #node: ReportingMember;
   readonly #troubles: MemberTroubles;
   #gathering: Promise<HealthSurvey> | null = null;
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
+  #problems: readonly Problem[] = [];
+  #problemsAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: ReportingMember, calls: Rpc) {
     this.#node = node;
@@ -101,40 +105,18 @@ export class ClusterView {
 
   async status(): Promise<ClusterStatus> {
     const { control } = this.#node;
-    const [survey, settings, suggestedRules, backup, exports, usage] = await Promise.all([
-      this.#survey(),
+    const [[survey, backup, exports], settings, suggestedRules, usage] = await Promise.all([
+      this.#gatherHealth(),
       this.#node.settings.gather(),
       this.#node.suggestions.gather(),
-      this.#node.automaticBackups.status(),
-      this.#node.exportProblems.gather(),
       control.map === null ? null : control.usage.gather(control.map),
     ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
-    const { quarantined } = survey;
-    const reports = assessedReports(survey);
-    const members = this.members().map((member) => assessedMember(survey, member));
-    const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
-    const isSplitting = (group: GroupId) =>
-      reports.get(group)?.leader == null && this.#node.splitWatch.excuses(group);
-    const shards = (map?.shards ?? []).map(({ wanted }, shard) => ({
-      shard: shardId(shard),
-      ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
-      ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
-      ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
-    }));
-    const isServing = !shards.some((shard) => isDown(shard, members));
-    const discarded = discardReports(map?.shared, this.#node.clock.wallMs());
+    const { reports, members, system, shards, discarded, listed } = this.#assess(survey, backup, exports);
     const recovery = timelineOf(map ?? {});
     const isFixed = map !== null && usage !== null && shardModeOf(map) !== "auto" && map.split === undefined;
     const splitNeed = isFixed ? suggestedSplit(map, usage) : null;
-    const problems = [
-      this.#node.problems(),
-      backup?.problem ?? [],
-      exports,
-      healthProblems(survey, members, isServing),
-      discarded.map((each) => `${describeDiscard(each)}. 'crema recover --acknowledge' clears this`),
-    ].flat();
     return {
       nodeId: this.#node.nodeId,
       clusterId: this.#node.control.clusterId,
@@ -144,17 +126,23 @@ export class ClusterView {
       ...(map === null ? {} : await this.#reshardState(map)),
       replicationFactor: map?.replicationFactor ?? 0,
       members,
-      system: groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead),
+      system,
       shards,
       ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
       ...(recovery === undefined ? {} : { recovery }),
       ...(discarded.length === 0 ? {} : { discarded }),
-      ...(problems.length === 0 ? {} : { problems }),
+      ...listed,
       ...(backup === null ? {} : { backup }),
       ...(differences.length === 0 ? {} : { differences }),
       ...(suggestedRules.length === 0 ? {} : { suggestedRules }),
       ...(splitNeed === null ? {} : { suggestedSplit: splitNeed.reason }),
     };
+  }
+
+  /** The list of problems that the status has, or had at most {@link PROBLEMS_FRESH_MS} ago. */
+  async recentProblems(): Promise<readonly Problem[]> {
+    if (this.#node.clock.nowMs() - this.#problemsAtMs < PROBLEMS_FRESH_MS) return this.#problems;
+    return this.#assess(...(await this.#gatherHealth())).listed.problemList;
   }
 
   /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
@@ -198,6 +186,35 @@ export class ClusterView {
       unsafeToStop(map, reports, living, this.#node.nodeId, elders) ??
       unsafeByHealth(survey, workersWith(map, this.#node.nodeId))
     );
+  }
+
+  #gatherHealth(): Promise<[HealthSurvey, BackupStatus | null, exports: readonly string[]]> {
+    const { automaticBackups, exportProblems } = this.#node;
+    return Promise.all([this.#survey(), automaticBackups.status(), exportProblems.gather()]);
+  }
+
+  /** The states of members and groups, and the problems. */
+  #assess(survey: HealthSurvey, backup: BackupStatus | null, exports: readonly string[]) {
+    const { nodeId, clock, control, splitWatch } = this.#node;
+    const { map } = control;
+    const { quarantined } = survey;
+    const reports = assessedReports(survey);
+    const members = this.members().map((member) => assessedMember(survey, member));
+    const isDead = (node: NodeId) => map !== null && findMember(map, node)?.state === "dead";
+    const isSplitting = (group: GroupId) => reports.get(group)?.leader == null && splitWatch.excuses(group);
+    const shards = (map?.shards ?? []).map(({ wanted }, shard) => ({
+      shard: shardId(shard),
+      ...groupStatus(reports.get(groupOfShard(shardId(shard))), wanted, isDead),
+      ...(isSplitting(groupOfShard(shardId(shard))) ? { splitting: true as const } : {}),
+      ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
+    }));
+    const system = groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead);
+    const discarded = discardReports(map?.shared, clock.wallMs());
+    const state = { nodeId, members, system, shards, shardCount: map?.shardCount ?? 0 };
+    const listed = listProblems({ ...state, survey, backup, exports, discarded });
+    this.#problems = listed.problemList;
+    this.#problemsAtMs = clock.nowMs();
+    return { ...state, reports, discarded, listed };
   }
 
   #survey(): Promise<HealthSurvey> {

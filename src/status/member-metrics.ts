@@ -22,9 +22,9 @@ export class MemberMetrics {
   }
 
   /** Rejects with what a call fails with; CREMA_PROTOCOL: its program keeps none. */
-  async ask(member: NodeId, question: unknown): Promise<unknown> {
+  async ask(member: NodeId, question: unknown, timeoutMs = CALL_TIMEOUT_MS): Promise<unknown> {
     if (member === this.#self) return this.tell(question);
-    const options = { timeoutMs: CALL_TIMEOUT_MS, needs: ASKED_SINCE };
+    const options = { timeoutMs, needs: ASKED_SINCE };
     return await this.#calls.call(member, METHOD_FIGURES, question, options);
   }
 }

@@ -37,7 +37,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
     `cli/operator/move-text.ts status/node-labels.ts status/health/status-problems.ts status/machine-status.ts index
-     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
+     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/problems.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
@@ -212,6 +212,7 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/eventual-api/legacy/unprepared-keyspace-writes.ts": "src/eventual-api/remote-keyspaces.ts",
   "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",
   "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
+  "src/status/legacy/old-findings.ts": "src/status/health/health-reports.ts",
   "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",
   "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
   "src/shard/legacy/script-members.ts": "src/shard/execution/effort.ts",

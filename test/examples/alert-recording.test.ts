@@ -1,6 +1,6 @@
 /**
  * Records the figures in `examples/monitoring/alerts.test.yaml`: what Prometheus scrapes from three durable nodes that
- * start together, are joined by a fourth, and then lose two at once. Takes four minutes, and is only needed when an alert
+ * start together, are joined by a fourth, and then lose two at once. Takes two minutes, and is only needed when an alert
  * looks at a figure that was not recorded:
  *
  *   RECORD_ALERTS=yes npx vitest run test/examples/alert-recording.test.ts
@@ -17,9 +17,9 @@ import type { NodeProcess } from "../integration/node-process.ts";
 const FILE = "examples/monitoring/alerts.test.yaml";
 const INTERVAL_MS = 5_000;
 /** Scrapes: when the fourth node starts, when two are killed, and the last one. */
-const JOIN_AT = 8;
-const LOSS_AT = 24;
-const END_AT = 44;
+const JOIN_AT = 4;
+const LOSS_AT = 14;
+const END_AT = 20;
 /** How long nothing changes behind each recording: longer than any alert looks back or waits. */
 const REST = (60 * 60_000) / INTERVAL_MS;
 /** The second test begins so many scrapes before the loss. */
@@ -42,6 +42,7 @@ it.runIf(process.env.RECORD_ALERTS === "yes")("records a start, a join and a los
       port: String(ports[member]),
       "http-port": String(ports[member + 4]),
       "data-dir": join(folder, String(member)),
+      name: "abcd"[member] ?? "",
       seed,
     });
   const nodes = [0, 1, 2].map(start);
@@ -52,11 +53,16 @@ it.runIf(process.env.RECORD_ALERTS === "yes")("records a start, a join and a los
     const next = new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
     for (const [member] of nodes.entries()) {
       const http = `http://127.0.0.1:${ports[member + 4]}`;
-      const page = await textAt(`${http}/metrics`);
+      const page = await textAt(`${http}/metrics`, {}, INTERVAL_MS);
       const instance = `{instance="${"abcd"[member]}:7980", job="crema"}`;
       sample(series, `up${instance}`, at, page === null ? "0" : "1");
-      for (const [, name = "", value = ""] of (page ?? "").matchAll(/^(crema_\w+) (\S+)$/gm))
-        if (wanted.has(name)) sample(series, `${name}${instance}`, at, value);
+      const samples = (page ?? "").matchAll(/^(crema_\w+)(?:\{(.*)\})? (\S+)$/gm);
+      for (const [, name = "", labels, value = ""] of samples) {
+        // A kind of problem that is absent would only lengthen the file.
+        if (!wanted.has(name) || (name === "crema_problems" && value === "0")) continue;
+        const all = labels === undefined ? instance : instance.replace("}", `, ${labels}}`);
+        sample(series, `${name}${all}`, at, value);
+      }
       // Some load, whose failures are figures, too.
       for (let key = 0; key < 5; key++)
         await textAt(`${http}/kv/key-${key}`, { method: "PUT", body: "value" });
@@ -74,9 +80,9 @@ it.runIf(process.env.RECORD_ALERTS === "yes")("records a start, a join and a los
 });
 
 /** null when nobody answers. */
-async function textAt(url: string, init: RequestInit = {}): Promise<string | null> {
+async function textAt(url: string, init: RequestInit, timeoutMs = INTERVAL_MS / 50): Promise<string | null> {
   try {
-    return await (await fetch(url, { ...init, signal: AbortSignal.timeout(INTERVAL_MS / 10) })).text();
+    return await (await fetch(url, { ...init, signal: AbortSignal.timeout(timeoutMs) })).text();
   } catch {
     return null;
   }

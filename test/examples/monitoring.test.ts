@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { beforeAll, describe, expect, it } from "vitest";
 import { passwordOfSecret } from "../../cli/operator/secret-password.ts";
+import { PROBLEM_KINDS } from "../../src/contracts/problems.ts";
 import { METRIC_TEXTS } from "../../src/http/metric-texts.ts";
 import { CremaReplica } from "../../src/index.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
@@ -17,14 +18,13 @@ import { DOCUMENTS } from "../docs/markdown.ts";
 import { NodeProcess } from "../integration/node-process.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { newKey } from "../support/secret-file.ts";
+import { alertRules } from "./alert-rules.ts";
 import { settingsOf } from "./example-settings.ts";
 import { readYaml } from "./read-yaml.ts";
 
 interface Alert {
   readonly alert: string;
   readonly expr: string;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly annotations: { readonly summary: string };
 }
 
 interface Dashboard {
@@ -132,21 +132,20 @@ describe("/metrics", () => {
 
 describe("the alerts", () => {
   it("look at figures that a node tells", () => {
-    expect(alerts.flatMap(({ expr }) => unknownIn(expr))).toEqual([]);
+    expect(alerts.flatMap(({ expr }) => expr.split(" or on() ").flatMap(unknownIn))).toEqual([]);
   });
 
-  it("say how bad it is, in words that name the node where it concerns one", () => {
+  it("are generated from the kinds of problems, each under a name of its own", async () => {
+    await expect(alertRules()).toMatchFileSnapshot(`${ROOT}${FOLDER}/alerts.yaml`);
     expect(new Set(alerts.map(({ alert }) => alert)).size).toBe(alerts.length);
-    for (const { expr, labels, annotations } of alerts) {
-      expect(["warning", "critical"]).toContain(labels.severity);
-      const concernsAll = expr.startsWith("max(") && !expr.includes("group_right");
-      expect(annotations.summary.includes("{{ $labels.instance }}")).toBe(!concernsAll);
-    }
   });
 
   it("are explained in docs/guides/monitoring.md, each of them", () => {
-    const explained = [...readSource("docs/guides/monitoring.md").matchAll(/^\| `(Crema\w+)` \|/gm)];
+    const explained = [...readSource("docs/guides/monitoring.md").matchAll(/^\| `(Crema\w+)` \|([^|]*)\|/gm)];
     expect(explained.map(([, name]) => name)).toEqual(alerts.map(({ alert }) => alert));
+    expect(explained.flatMap(([, , kind = ""]) => kind.trim() || [])).toEqual(
+      Object.entries(PROBLEM_KINDS).map(([kind, { isNote }]) => `\`${kind}\`${isNote ? " (note)" : ""}`),
+    );
   });
 
   it("fire when they should on the figures of a real fleet", ({ skip }) => {

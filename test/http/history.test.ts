@@ -135,11 +135,10 @@ test("any machine is shown by itself, and one that does not answer is named", as
   await expect(own.fleet.answer(OTHER)).rejects.toThrow("keeps no metrics history");
 });
 
-test("an alarm is raised by the machine whose figures are bad, until they have been good for long enough", async () => {
-  other.admin.counters = { capacity_writes_refused_total: 7 };
-  other.history.step(BEGUN_MS + 10_000);
+test("the alarms are the alert names of the problems that a machine has detected", async () => {
+  other.admin.wrong = [{ kind: "writes-refused", text: "writes are refused" }];
   expect((await own.fleet.answer("all")).alarms).toEqual([{ alarm: "CremaWritesRefused", nodeIds: [OTHER] }]);
-  for (let step = 2; step <= 7; step++) other.history.step(BEGUN_MS + step * 10_000);
+  other.admin.wrong = [];
   expect((await own.fleet.answer("all")).alarms).toEqual([]);
 });
 

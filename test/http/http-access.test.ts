@@ -146,7 +146,7 @@ describe("whoever gives no password", () => {
   it("learns whether the node is well, and nothing else", async () => {
     fixture.admin.notReady = "shard 3 has no leader";
     fixture.admin.unsafeToStop = "node 5f3a is down";
-    fixture.admin.wrong = ["open UDP port 7946"];
+    fixture.admin.wrong = [{ kind: "port-blocked", text: "open UDP port 7946" }];
     const told = "the reason is shown only to users with the crema|status permission";
     expect((await ask("/healthz")).body).toBe('{"status":"ok"}');
     expect(await fixture.json("/readyz")).toEqual({ status: 503, body: { ready: false, reason: told } });

@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { readEventual } from "../../src/backup/eventual-pages.ts";
 import { findMember } from "../../src/cluster/cluster-map.ts";
+import { failingTexts } from "../../src/contracts/problems.ts";
 import { keyspacesOf } from "../../src/node/node-keyspaces.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
@@ -17,16 +18,21 @@ test("a member that restarts with weight 0 keeps its replicas until the upgrade,
   const member = await cluster.startDurable(1, [], { weight: 0 });
   const { node } = member;
   await cluster.run(3_000);
-  expect(node.problems()).toEqual([expect.stringContaining("'crema upgrade'")]);
+  expect(failingTexts(node.ownProblems.list())).toEqual([expect.stringContaining("'crema upgrade'")]);
 
   await cluster.settle(node.control.upgrade.run(5_000));
   expect(await cluster.until(() => findMember(node.control.map, node.nodeId).weight === 0, 3_000)).toBe(true);
-  expect(node.problems()).toEqual([expect.stringContaining("keeps its replicas until a member")]);
+  expect(failingTexts(node.ownProblems.list())).toEqual([
+    expect.stringContaining("keeps its replicas until a member"),
+  ]);
   expect(await cluster.settle(node.cache.consistentGet("key"))).toBe("kept");
 
   await cluster.startDurable(2, [1]);
   expect(await cluster.until(() => replicasOn(member) === 0 && cluster.ready, 15_000)).toBe(true);
-  expect([node.problems(), await cluster.settle(node.cache.consistentGet("key"))]).toEqual([[], "kept"]);
+  expect([
+    failingTexts(node.ownProblems.list()),
+    await cluster.settle(node.cache.consistentGet("key")),
+  ]).toEqual([[], "kept"]);
 });
 
 test("a recovery puts nothing on members of weight 0, and does not wait for one that has just died", async () => {

@@ -27,6 +27,7 @@ import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/contracts/admin-api.ts";
 import type { NodeEvent } from "../../src/contracts/node-events.ts";
+import { type Finding, type Problem, problem } from "../../src/contracts/problems.ts";
 import type { RequestApi } from "../../src/contracts/request-api.ts";
 import type {
   ClusterStatus,
@@ -415,7 +416,7 @@ export class FakeAdmin implements AdminApi {
   clusterId: ClusterId | null = null;
   readonly settings = { sharesCommands: false, sharesParameter: () => false };
   notReady: string | null = null;
-  wrong: readonly string[] = [];
+  wrong: readonly Finding[] = [];
   unsafeToStop: string | null = null;
   joined: (readonly Address[])[] = [];
   /** Of each order to join or to leave. */
@@ -450,8 +451,12 @@ export class FakeAdmin implements AdminApi {
     return this.notReady;
   }
 
-  problems(): readonly string[] {
+  problems(): readonly Finding[] {
     return this.wrong;
+  }
+
+  async clusterProblems(): Promise<readonly Problem[]> {
+    return this.wrong.map(({ kind, text }) => problem(kind, text));
   }
 
   async position(): Promise<string> {

@@ -36,12 +36,12 @@ test("UDP that is blocked for one machine is said once by each, and again when i
   ]);
   for (const other of [b, c])
     expect(heard(other)).toEqual([expect.stringMatching(/^port-blocked udp: .*10\.0\.0\.1:7946/)]);
-  expect(a.node.problems()).toEqual([expect.stringContaining("open UDP port 7946")]);
+  expect(a.node.portWatch.problems()).toEqual([expect.stringContaining("open UDP port 7946")]);
   expect(a.node.metrics().gauges).toMatchObject({ members_without_udp: 2, members_without_tcp: 0 });
   cluster.network.heal();
   await cluster.run(15_000);
   expect(heard(a).slice(1)).toEqual([expect.stringMatching(/^port-open udp: /)]);
-  expect(a.node.problems()).toEqual([]);
+  expect(a.node.portWatch.problems()).toEqual([]);
 });
 
 test("datagrams that pass one way only are told with their direction", async () => {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../src/base/ids.ts";
 import type { ClusterStatus } from "../../src/contracts/status.ts";
-import { recordText, withoutRepeatedAddress } from "../../web/machine-events.ts";
-import { fleetIn, troublesIn } from "../../web/remembered.ts";
+import { recordText } from "../../web/machine-events.ts";
+import { fleetIn, troublesIn, withoutRepeatedAddress } from "../../web/remembered.ts";
 import { drawnCluster } from "./drawn-cluster.ts";
 
 /** Three machines with two workers each. `m0` is dead, and so is the first worker of `m1`. */

@@ -2,6 +2,7 @@
  * What orchestrators ask: does the process live, may it get traffic, may it be stopped. Everybody gets a yes or no, and who may read the status
  * also what is behind it. And what people ask: status.
  */
+import { failingTexts } from "../../contracts/problems.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
@@ -23,7 +24,7 @@ export function healthRoutes({ admin, metrics }: HttpServices): readonly Route[]
       right: "nothing",
       run(request) {
         const reason = toldTo(request, admin.notReadyReason());
-        const problems = request.caller.mayKnow ? admin.problems() : [];
+        const problems = request.caller.mayKnow ? failingTexts(admin.problems()) : [];
         const more = problems.length === 0 ? {} : { problems };
         const replica = request.caller.mayKnow ? admin.replica?.status() : undefined;
         const lag = replica === undefined ? {} : { lagMs: replica.lagMs };

@@ -21,13 +21,13 @@ import { quorumLoss } from "../../routing/group-quorum.ts";
 import { CacheCounters } from "../../status/cache-counters.ts";
 import { ClusterView } from "../../status/cluster-view.ts";
 import { ExportProblems } from "../../status/export-problems.ts";
-import { weightProblem } from "../../status/health/data-members.ts";
 import { HealthReports } from "../../status/health/health-reports.ts";
 import { StartGate } from "../../status/health/start-gate.ts";
 import { MemberMetrics } from "../../status/member-metrics.ts";
 import { MemberReleases } from "../../status/member-releases.ts";
 import { OutageWatch } from "../../status/outage-watch.ts";
 import { PortWatch } from "../../status/port-watch.ts";
+import { OwnProblems } from "../../status/problems/own-problems.ts";
 import { Rebalancing } from "../../status/rebalancing.ts";
 import { SettingDifferences } from "../../status/setting-differences.ts";
 import { ShardMoves } from "../../status/shard-moves.ts";
@@ -87,15 +87,17 @@ export interface MembershipLayer {
   readonly shutdown: Shutdown;
   readonly automaticBackups: AutomaticBackups;
   readonly exportProblems: ExportProblems;
-  /** Problems with the node's address, network or seeds that do not keep it from serving. */
-  problems(): readonly string[];
+  readonly ownProblems: OwnProblems;
 }
 
 export interface MembershipLayerDeps {
   readonly node: BaseLayer &
     ConsensusLayer &
-    Pick<DataLayer, "holdsKeyspaces" | "eventual" | "capacity" | "shardClocks" | "quarantines"> &
-    Pick<RequestLayer, "router" | "changes" | "changeServer" | "watches" | "messageApi">;
+    Pick<
+      DataLayer,
+      "holdsKeyspaces" | "eventual" | "capacity" | "shardClocks" | "quarantines" | "transfers"
+    > &
+    Pick<RequestLayer, "router" | "meter" | "changes" | "changeServer" | "watches" | "messageApi">;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;
   readonly resources: CloseStack;
@@ -168,14 +170,6 @@ export function createMembershipLayer({
     );
 
   const releases = new MemberReleases();
-  const problems = (): readonly string[] =>
-    [
-      ownAddress.problem,
-      ...portWatch.problems(),
-      ...relays.problems(),
-      membership.seedProblem,
-      weightProblem(node),
-    ].filter((problem) => problem !== null);
   const settings = new SettingDifferences(node, calls);
   const suggestions = new RuleSuggestions(node, calls);
   const stores = ports.backupStores ?? { backupTo: null, restoreFrom: null };
@@ -185,8 +179,11 @@ export function createMembershipLayer({
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
-  const health = new HealthReports({ ...serving, relays, portWatch }, calls);
   const startGate = new StartGate(node);
+  const figures = new MemberMetrics(nodeId, calls);
+  const cacheCounters = new CacheCounters(node.groups);
+  const ownProblems = new OwnProblems({ ...serving, relays, portWatch, startGate, cacheCounters });
+  const health = new HealthReports({ ...serving, relays, ownProblems, figures }, calls);
   const orphanWatch = new OrphanWatch(node);
   const oldClients = new OldClientRequests(node, calls);
   const olderClients = new OlderClients(clock);
@@ -195,7 +192,7 @@ export function createMembershipLayer({
     olderClients: olderClients.names,
   }));
   const view = new ClusterView(
-    { ...serving, releases, settings, suggestions, problems, health, exportProblems, splits },
+    { ...serving, releases, settings, suggestions, health, exportProblems, splits },
     calls,
   );
   const resharding = new Resharding({ ...node, view, splits });
@@ -220,9 +217,9 @@ export function createMembershipLayer({
     portWatch,
     relays,
     releases,
-    figures: new MemberMetrics(nodeId, calls),
+    figures,
     clients: new MemberClients(node, calls),
-    cacheCounters: new CacheCounters(node.groups),
+    cacheCounters,
     settings,
     moves,
     outages,
@@ -240,6 +237,7 @@ export function createMembershipLayer({
       new NodeSweep({
         ...serving,
         health,
+        ownProblems,
         startGate,
         memberEvents,
         moves,
@@ -255,6 +253,6 @@ export function createMembershipLayer({
     shutdown: new Shutdown(serving),
     automaticBackups,
     exportProblems,
-    problems,
+    ownProblems,
   };
 }

@@ -54,7 +54,7 @@ const PACE_MS = 1_000;
 const HINTS_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
 /** Where writes will be refused at a limit, people are warned before; again after it has been left this far. */
-const NEAR_SHARE = 0.8;
+export const NEAR_SHARE = 0.8;
 const FAR_SHARE = 0.7;
 const LEFT_SHARE = 0.9;
 
@@ -209,6 +209,11 @@ export class Capacity {
     return Math.max(this.held.bytes / bytes, this.held.entries / entries, this.#memory.usedShare);
   }
 
+  /** The used share of the nearest limit at which writes are refused. A limit that eviction keeps does not count. */
+  get refusalShare(): number {
+    return this.limits.refuses ? this.usedShare : this.#memory.usedShare;
+  }
+
   /** For what lies beside the shards. */
   hasMemoryFor(bytes: number): boolean {
     return this.#memory.takes(bytes);
@@ -352,7 +357,7 @@ export class Capacity {
 
   /** Before writes are refused. Not where keys are removed instead: such a node lives at its limit. */
   #warn(): void {
-    const share = this.limits.refuses ? this.usedShare : this.#memory.usedShare;
+    const share = this.refusalShare;
     if (share < FAR_SHARE) this.#warned = false;
     if (share < NEAR_SHARE || this.#warned) return;
     this.#warned = true;

@@ -1,14 +1,17 @@
 /**
- * What only a member itself can notice: that it is unready, that its disk takes no writes, or that its links are blocked or relayed.
+ * What only a member itself can notice: that it is unready, that its disk takes no writes, or one of `problems/own-problems.ts`.
  * The status and safe-to-stop ask all members. For readiness, a node polls those that decline leadership.
  */
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import { askMembers } from "../../contracts/ask-members.ts";
+import { type Finding, isProblemKind } from "../../contracts/problems.ts";
+import { MEMBER_TROUBLES, type MemberTroubleKind } from "../../contracts/status.ts";
 import type { Relays } from "../../transport/relay/relays.ts";
 import type { Rpc } from "../../transport/rpc.ts";
-import type { PortWatch } from "../port-watch.ts";
-import type { ServingMember } from "./member-health.ts";
+import { findingsOfOldMember, linkProblemsFor } from "../legacy/old-findings.ts";
+import type { MemberMetrics } from "../member-metrics.ts";
+import { ownHindrance, type ServingMember } from "./member-health.ts";
 import { type ReadinessView, servingObstacle } from "./readiness.ts";
 import { WriteProbe, type WriteProbeDeps } from "./write-probe.ts";
 
@@ -19,9 +22,11 @@ const POLL_MS = 1_000;
 export interface HealthReport {
   /** Why it cannot serve; null if it can, or is stopping. */
   readonly unready: string | null;
+  /** The trouble of its own that makes it unready; null if there is none. */
+  readonly hindrance: MemberTroubleKind | null;
   /** Why none of its replicas can acknowledge a write; else null. */
   readonly unwritable: string | null;
-  readonly linkProblems: readonly string[];
+  readonly findings: readonly Finding[];
   /** The ids of the members that relay its links. */
   readonly relays: readonly string[];
   /** The addresses of running members that its trusted seed provider omits. */
@@ -33,7 +38,8 @@ export interface LinkWatchingMember extends ServingMember {
   readonly membership: ServingMember["membership"] &
     WriteProbeDeps["membership"] & { readonly omittedMembers: readonly string[] };
   readonly relays: Relays;
-  readonly portWatch: PortWatch;
+  readonly ownProblems: { list(): readonly Finding[] };
+  readonly figures: MemberMetrics;
 }
 
 /** Serves this node's report, and gathers those of the others. */
@@ -49,7 +55,10 @@ export class HealthReports {
     this.#node = { ...node, health: this };
     this.#calls = calls;
     this.#probe = new WriteProbe(node);
-    calls.handle(CALL.method, () => this.#own());
+    calls.handle(CALL.method, async () => {
+      const report = await this.#own();
+      return { ...report, linkProblems: linkProblemsFor(report.findings) };
+    });
   }
 
   /** Updates {@link unwritable} if that is due. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
@@ -76,31 +85,48 @@ export class HealthReports {
       askMembers(this.#node, this.#calls, CALL, null, only),
       only?.includes(nodeId) === false ? null : this.#own(),
     ]);
-    const reports = new Map(responses.map(([member, response]) => [member, reportIn(response)]));
+    const reports = new Map(
+      await Promise.all(
+        responses.map(
+          async ([member, response]) => [member, await this.#reportIn(member, response)] as const,
+        ),
+      ),
+    );
     return own === null ? reports : reports.set(nodeId, own);
   }
 
   async #own(): Promise<HealthReport> {
-    const { lifecycle, portWatch, relays } = this.#node;
+    const { lifecycle, ownProblems, relays } = this.#node;
     return {
       unwritable: await this.#probe.obstacle(),
       unready: lifecycle.isEnding ? null : servingObstacle(this.#node),
-      linkProblems: [...portWatch.problems(), ...relays.problems()],
+      hindrance: ownHindrance(this.#node)?.kind ?? null,
+      findings: ownProblems.list(),
       relays: relays.inUse,
       omitted: this.#node.membership.omittedMembers,
     };
   }
+
+  async #reportIn(member: NodeId, response: unknown): Promise<HealthReport> {
+    const fields = (response ?? {}) as Record<string, unknown>;
+    const { unready, unwritable, findings, linkProblems, relays, omitted } = fields;
+    return {
+      unready: typeof unready === "string" ? unready : null,
+      hindrance: MEMBER_TROUBLES.find((kind) => kind === fields.hindrance) ?? null,
+      unwritable: typeof unwritable === "string" ? unwritable : null,
+      findings: Array.isArray(findings)
+        ? findings.flatMap(findingIn)
+        : await findingsOfOldMember(member, stringsIn(linkProblems), this.#node.figures),
+      relays: stringsIn(relays),
+      omitted: stringsIn(omitted),
+    };
+  }
 }
 
-function reportIn(response: unknown): HealthReport {
-  const { unready, unwritable, linkProblems, relays, omitted } = (response ?? {}) as Record<string, unknown>;
-  return {
-    unready: typeof unready === "string" ? unready : null,
-    unwritable: typeof unwritable === "string" ? unwritable : null,
-    linkProblems: stringsIn(linkProblems),
-    relays: stringsIn(relays),
-    omitted: stringsIn(omitted),
-  };
+/** A member of a later release may know more kinds. */
+function findingIn(item: unknown): readonly Finding[] {
+  const { kind, text } = (item ?? {}) as Record<string, unknown>;
+  return typeof text === "string" ? [{ kind: isProblemKind(kind) ? kind : "other", text }] : [];
 }
 
 function stringsIn(list: unknown): readonly string[] {

@@ -6,8 +6,6 @@ import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../bas
 import { type GroupReport, standbysOf } from "../../cluster/group-report.ts";
 import { causeName } from "../../cluster/responsiveness/slow-text.ts";
 import type { MemberStatus, MemberTrouble, MemberTroubleKind } from "../../contracts/status.ts";
-import { omissionText } from "../loss-advice.ts";
-import { machinesIn } from "../machine-status.ts";
 import type { HealthSurvey } from "./health-survey.ts";
 
 /** Such a member may acknowledge a write now, but no majority should depend on it. */
@@ -46,34 +44,6 @@ function slowTrouble({ slowness, avoidsLeadership }: MemberStatus): MemberTroubl
   if (slowness === undefined || slowness.isRecovering || avoidsLeadership === true) return undefined;
   const reason = `its ${causeName(slowness.cause)} is slower than that of other members, which lead its shards`;
   return { kind: `slow-${slowness.cause}`, reason };
-}
-
-/**
- * Problems that the states of members and groups do not show, once per machine. `isServing`: no outage of a shard explains an
- * unready member.
- */
-export function healthProblems(
-  { health, troubles }: HealthSurvey,
-  members: readonly MemberStatus[],
-  isServing: boolean,
-): readonly string[] {
-  const omitted = [...new Set([...health.values()].flatMap((report) => report.omitted))].sort();
-  const ofMachines = machinesIn(members).flatMap(({ first: { address }, workers }) => {
-    const linksOf = ({ nodeId }: MemberStatus) => health.get(nodeId)?.linkProblems ?? [];
-    const affected = workers.filter((worker) => linksOf(worker).length > 0);
-    // The status has the responding node's own link problems already.
-    const links = affected.some(({ self }) => self) ? [] : affected.slice(0, 1).flatMap(linksOf);
-    const conditions = workers.flatMap(({ nodeId }) => {
-      const { unready = null, unwritable = null } = health.get(nodeId) ?? {};
-      if (troubles.has(nodeId)) return [];
-      if (unwritable !== null) return `cannot acknowledge writes: ${unwritable}`;
-      return unready !== null && isServing ? `is not ready: ${unready}` : [];
-    });
-    return [...links.map((problem) => `reports: ${problem}`), ...conditions.slice(0, 1)].map(
-      (text) => `${address} ${text}`,
-    );
-  });
-  return omitted.length === 0 ? ofMachines : [...ofMachines, omissionText(omitted)];
 }
 
 /** Why the members `stopping` are needed although the leaders find their groups complete; null if they are not. */

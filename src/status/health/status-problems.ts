@@ -1,7 +1,8 @@
 /**
- * What is wrong in a cluster, read off its status. Replicas on their way and machines that leave are no trouble. `crema status` and
- * the dashboard run this on the status of a node of any release.
+ * The problems that follow from the states of members and groups. Moving replicas and leaving machines are none. A node adds them to its
+ * list of problems. `crema status` and the dashboard derive them only for a node before release 0.6.0, which sends no list.
  */
+import { type Problem, type ProblemKind, problem } from "../../contracts/problems.ts";
 import type { ClusterStatus, GroupStatus, MemberStatus, MemberTroubleKind } from "../../contracts/status.ts";
 import { machinesIn } from "../machine-status.ts";
 import { labelsOf } from "../node-labels.ts";
@@ -22,6 +23,22 @@ const TROUBLE_WORDS: Readonly<Record<MemberTroubleKind, string>> = {
   "slow-event-loop": "slow event loop",
   "slow-disk": "slow disk",
   "slow-link": "slow link",
+};
+
+/** The kind of problem that each trouble of a member is. */
+export const TROUBLE_PROBLEMS: Readonly<Record<MemberTroubleKind, ProblemKind>> = {
+  "disk-full": "disk-full",
+  "disk-stalled": "disk-stalled",
+  "store-failed": "store-failed",
+  "groups-failed": "groups-failed",
+  waiting: "not-ready",
+  barred: "cluster-conflict",
+  removed: "not-ready",
+  stopping: "not-ready",
+  "hands-over": "not-ready",
+  "slow-event-loop": "member-slow",
+  "slow-disk": "member-slow",
+  "slow-link": "member-slow",
 };
 
 /** How a member is, in a word or two: what keeps it from its part says more than that it lives. */
@@ -54,71 +71,59 @@ export function isDown(group: GroupStatus, members: readonly MemberStatus[]): bo
   return ["no leader", "no quorum"].includes(groupState(group, members));
 }
 
-export interface Trouble {
-  /** Of a member or a group its state, as above: remedies go by it. `problem`: what the asked node finds wrong with itself. */
-  readonly state: string;
-  /** A sentence without a full stop. */
-  readonly text: string;
+/** The part of a status that describes members and groups. */
+export type ClusterState = Pick<ClusterStatus, "nodeId" | "members" | "system" | "shards" | "shardCount">;
+
+/** The list of problems in the status of a node of any release. */
+export function problemsOf(status: ClusterStatus): readonly Problem[] {
+  if (status.problemList !== undefined) return status.problemList;
+  const reported = (status.problems ?? []).map((text) => problem("other", text));
+  return status.replica === undefined ? [...reported, ...stateProblems(status)] : reported;
 }
 
-/** What a node is called, in place of the beginning of its id. */
-type NameOf = (nodeId: string) => string;
-
-/** The asked node's own problems first. Empty: the fleet is healthy. */
-export function troublesOf(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
-  const own = (status.problems ?? []).map((text) => ({ state: "problem", text }));
-  if (status.replica !== undefined) return own;
-  return [
-    ...own,
-    ...troubledMembers(status, nameOf),
-    ...quarantinedShards(status, nameOf),
-    ...troubledGroups(status),
-  ];
-}
-
-/** The same in sentences alone. */
+/** The problems that fail `crema status --check`, as that command prints them. Empty: the cluster is healthy. */
 export function troublesIn(status: ClusterStatus): readonly string[] {
-  return sentences(status, troublesOf(status));
+  return sentences(
+    status,
+    problemsOf(status).filter(({ failsCheck }) => failsCheck),
+  );
 }
 
-export function memberTroubles(status: ClusterStatus): readonly string[] {
-  return sentences(status, troubledMembers(status));
-}
-
-function sentences(status: ClusterStatus, troubles: readonly Trouble[]): readonly string[] {
+/** The texts of `problems`, with names or short ids in place of node ids. */
+export function sentences(status: ClusterStatus, problems: readonly Problem[]): readonly string[] {
   const labels = labelsOf(status);
-  return troubles.map(({ text }) => labels.within(text).message);
+  return problems.map(({ text, nodes }) =>
+    nodes.reduce((named, node) => named.replace(node, () => labels.of(node)), labels.within(text).message),
+  );
 }
 
-/** One sentence for each shard and log entry at which replicas are quarantined. */
-export function quarantinedShards(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
-  const labels = labelsOf(status);
-  return status.shards.flatMap(({ shard, quarantined = [] }) =>
+/** The problems of members, then those of groups. */
+export function stateProblems(state: ClusterState): readonly Problem[] {
+  return [...troubledMembers(state), ...quarantinedShards(state), ...troubledGroups(state)];
+}
+
+/** One problem for each shard and log entry at which replicas are quarantined. */
+function quarantinedShards({ shards }: ClusterState): readonly Problem[] {
+  return shards.flatMap(({ shard, quarantined = [] }) =>
     [...new Set(quarantined.map(({ index }) => index))].map((index) => {
       const replicas = quarantined.filter((replica) => replica.index === index);
-      const nodes = replicas.map(({ nodeId }) => nameOf?.(nodeId) ?? labels.of(nodeId)).join(" ");
-      const text = `shard ${shard} is quarantined at log entry ${index} on ${nodes} (${replicas[0]?.reason}); see 'crema recover'`;
-      return { state: "quarantined", text };
+      const nodes = replicas.map(({ nodeId }) => nodeId);
+      const text = `shard ${shard} is quarantined at log entry ${index} on ${nodes.join(" ")} (${replicas[0]?.reason}); see 'crema recover'`;
+      return problem("shard-quarantined", text, nodes);
     }),
   );
 }
 
-/** Members that are gone, or do not do their part. */
-function troubledMembers(status: ClusterStatus, nameOf?: NameOf): readonly Trouble[] {
-  const labels = labelsOf(status);
-  return subjectsOf(status.members).flatMap(([nodeId, member]) => {
-    const { name, address, state, trouble } = member;
-    const hasName = name !== "" && name !== address;
-    const who =
-      nameOf === undefined
-        ? `${labels.of(nodeId)} at ${address}`
-        : `${nameOf(nodeId)}${hasName ? ` at ${address}` : ""}`;
+/** Members that are down, or cannot serve normally. */
+export function troubledMembers({ members }: ClusterState): readonly Problem[] {
+  return subjectsOf(members).flatMap(([nodeId, { address, state, trouble, weight }]) => {
+    const subject = `${nodeId} at ${address}`;
     // The cluster loses nothing with such a member, and removes it.
-    if (member.weight === 0 && (state === "dead" || state === "suspect")) return [];
-    if (state === "dead") return { state, text: `${who} is dead` };
-    if (state === "suspect") return { state, text: `${who} is not responding` };
+    if (weight === 0 && (state === "dead" || state === "suspect")) return [];
+    if (state === "dead") return problem("member-down", `${subject} is dead`, [nodeId]);
+    if (state === "suspect") return problem("member-down", `${subject} is not responding`, [nodeId]);
     if (trouble === undefined || state === "left" || state === "draining") return [];
-    return { state: memberState(member), text: `${who}: ${trouble.reason}` };
+    return problem(TROUBLE_PROBLEMS[trouble.kind] ?? "other", `${subject}: ${trouble.reason}`, [nodeId]);
   });
 }
 
@@ -131,18 +136,22 @@ function subjectsOf(members: readonly MemberStatus[]): readonly (readonly [strin
   );
 }
 
-function troubledGroups({ system, shards, members, shardCount }: ClusterStatus): readonly Trouble[] {
+function troubledGroups({ system, shards, members, shardCount }: ClusterState): readonly Problem[] {
   const counts = new Map<string, number>();
   for (const shard of shards) {
     const state = groupState(shard, members);
     if (isTrouble(state) && state !== "quarantined") counts.set(state, (counts.get(state) ?? 0) + 1);
   }
-  const ofShards = [...counts].map(([state, count]) => ({
-    state,
-    text: `${count} of ${shardCount} shards: ${state}`,
-  }));
+  const ofShards = [...counts].map(([state, count]) =>
+    groupProblem(state, `${count} of ${shardCount} shards`),
+  );
   const ofMap = shardCount > 0 ? groupState(system, members) : "ok";
-  return isTrouble(ofMap) ? [{ state: ofMap, text: `system group: ${ofMap}` }, ...ofShards] : ofShards;
+  return isTrouble(ofMap) ? [groupProblem(ofMap, "system group"), ...ofShards] : ofShards;
+}
+
+function groupProblem(state: string, subject: string): Problem {
+  const kind = state === "no quorum" ? "no-quorum" : state === "no leader" ? "no-leader" : "few-copies";
+  return problem(kind, `${subject}: ${state}`);
 }
 
 /** It passes by itself, or is as it should be. */

@@ -27,7 +27,7 @@ test("/readyz tells why the node is not ready", async () => {
 });
 
 test("/readyz tells what is wrong with the network of a node that serves", async () => {
-  fixture.admin.wrong = ["open UDP port 7946"];
+  fixture.admin.wrong = [{ kind: "port-blocked", text: "open UDP port 7946" }];
   expect(await fixture.json("/readyz")).toEqual({
     status: 200,
     body: { ready: true, reason: null, problems: ["open UDP port 7946"] },

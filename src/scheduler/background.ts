@@ -1,13 +1,14 @@
 /**
- * Work of a node that nobody waits for from one moment to the next: snapshots that are sent or taken in, checkpoints,
- * backups. It is done in small steps, in what the requests leave of the node's time: after the steps of a turn as much
- * time passes as several turns like that one took. A turn that came late because others needed the thread, or the
- * processor, counts with all it took, so the busier a node is the longer its background rests.
+ * Schedules the work of a node that no request waits for: snapshots that are sent or received, checkpoints and backups. The work is done in
+ * small steps, and rests after each turn of the event loop for a multiple of the time that this turn took. A turn includes the socket writes
+ * that its steps caused, the requests that ran in it, and any time for which other processes had the processor. So the busier a node or its
+ * machine is, the longer its background work rests.
  *
- * It never comes to a stand: the longer turns are, the more steps one of them may hold, and a rest is bounded.
+ * The work never stops entirely: longer turns may hold more steps, and a rest is bounded.
  *
- * Urgent steps, which restore missing copies, never rest. They are limited by the delay that they add to a turn, so they take all
- * the time of an idle node and a shrinking share of a busy one.
+ * Urgent steps, which restore missing copies, rest only after turns that were long enough to delay requests. They take all the time of a node
+ * that responds quickly, and about a tenth of a saturated one.
+ * @see docs/decisions/0022-background-throttling.md
  */
 import type { Clock } from "../ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "./turn-watch.ts";
@@ -19,34 +20,35 @@ const REST_MS_MAX = 25;
 const SHARE_OF_TURN = 0.1;
 /** A timer is not worth less: shorter rests are saved up. */
 const REST_MS_MIN = 1;
-/** Urgent steps end for a turn when they have delayed it by this much, or have reached this number. */
-const URGENT_DELAY_MS = 0.5;
-const URGENT_STEPS_MAX = 8;
+/** Steps also end for a turn at this number per millisecond of their budget, because the simulator's clock stands still while they run. */
+const STEPS_PER_MS = 16;
+
+/** How fast the steps of one queue run. */
+interface Pace {
+  /** A turn earns a rest only for the time by which it exceeds this. */
+  readonly freeTurnMs: number;
+  /** Steps may take this much of any turn. */
+  readonly budgetMsMin: number;
+  /** What steps may take in addition, as a share of the rest before them. */
+  readonly shareOfRest: number;
+}
+
+const ORDINARY: Pace = Object.freeze({ freeTurnMs: 0, budgetMsMin: 0, shareOfRest: 0 });
+const URGENT: Pace = Object.freeze({ freeTurnMs: 1, budgetMsMin: 0.25, shareOfRest: SHARE_OF_TURN });
 
 export class Background {
-  readonly #clock: Clock;
-  readonly #turns: TurnNotes;
-  /** Steps in their order, with the name of their job. */
-  readonly #queue = new Map<() => void, string>();
-  readonly #urgent = new Map<() => void, string>();
-  #isUrgentDue = false;
-  /** A turn or the end of a rest is awaited. */
-  #underWay = false;
-  /** When the steps of the last turn that had any began; null: they are accounted for. */
-  #beganAtMs: number | null = null;
-  /** How long that turn took. */
-  #turnMs = 0;
-  #restDueMs = 0;
-  #hurries = false;
+  readonly #ordinary: StepQueue;
+  readonly #urgent: StepQueue;
 
   constructor(clock: Clock, turns: TurnNotes = NO_TURN_NOTES) {
-    this.#clock = clock;
-    this.#turns = turns;
+    this.#ordinary = new StepQueue(ORDINARY, clock, turns);
+    this.#urgent = new StepQueue(URGENT, clock, turns);
   }
 
   /** From now on there are no rests: this node has little time left, and what it holds must be elsewhere by then. */
   hurry(): void {
-    this.#hurries = true;
+    this.#ordinary.mayRest = false;
+    this.#urgent.mayRest = false;
   }
 
   /**
@@ -54,27 +56,39 @@ export class Background {
    * that follows it; it must not throw.
    */
   queue(job: string, step: () => void): void {
-    this.#queue.set(step, job);
-    this.#awaitTurn();
+    this.#ordinary.add(job, step);
   }
 
-  /** As {@link queue}, but without rests. Urgent steps keep their order, and may overtake the others. */
+  /** As {@link queue}, but with fewer rests. Urgent steps keep their order, and may overtake the others. */
   queueUrgent(job: string, step: () => void): void {
-    this.#urgent.set(step, job);
-    this.#awaitUrgentTurn();
+    this.#urgent.add(job, step);
+  }
+}
+
+class StepQueue {
+  mayRest = true;
+  readonly #pace: Pace;
+  readonly #clock: Clock;
+  readonly #turns: TurnNotes;
+  /** Steps in their order, with the name of their job. */
+  readonly #steps = new Map<() => void, string>();
+  /** A turn or the end of a rest is awaited. */
+  #underWay = false;
+  /** When the steps of the last turn that had any began; null: they are accounted for. */
+  #beganAtMs: number | null = null;
+  /** How long that turn took. */
+  #turnMs = 0;
+  #restDueMs = 0;
+
+  constructor(pace: Pace, clock: Clock, turns: TurnNotes) {
+    this.#pace = pace;
+    this.#clock = clock;
+    this.#turns = turns;
   }
 
-  #awaitUrgentTurn(): void {
-    if (this.#isUrgentDue || this.#urgent.size === 0) return;
-    this.#isUrgentDue = true;
-    const sinceMs = this.#clock.nowMs();
-    this.#clock.defer(() => {
-      const nowMs = this.#clock.nowMs();
-      const budgetMs = Math.max(URGENT_DELAY_MS, (nowMs - sinceMs) * SHARE_OF_TURN);
-      this.#run(this.#urgent, nowMs + budgetMs, (URGENT_STEPS_MAX * budgetMs) / URGENT_DELAY_MS);
-      this.#isUrgentDue = false;
-      this.#awaitUrgentTurn();
-    });
+  add(job: string, step: () => void): void {
+    this.#steps.set(step, job);
+    this.#awaitTurn();
   }
 
   #awaitTurn(): void {
@@ -89,38 +103,36 @@ export class Background {
     if (this.#beganAtMs !== null) {
       this.#turnMs = this.#clock.nowMs() - this.#beganAtMs;
       this.#beganAtMs = null;
-      this.#restDueMs = Math.min(REST_MS_MAX, this.#restDueMs + this.#turnMs * REST_TURNS);
+      const excessMs = Math.max(0, this.#turnMs - this.#pace.freeTurnMs);
+      this.#restDueMs = Math.min(REST_MS_MAX, this.#restDueMs + excessMs * REST_TURNS);
     }
-    if (this.#restDueMs >= REST_MS_MIN && !this.#hurries) this.#rest();
-    else this.#work();
+    if (this.#restDueMs >= REST_MS_MIN && this.mayRest) this.#rest();
+    else this.#work(0);
   }
 
   #rest(): void {
     this.#underWay = true;
+    const beganAtMs = this.#clock.nowMs();
     this.#clock.setTimer(this.#restDueMs, () => {
       this.#underWay = false;
       this.#restDueMs = 0;
-      this.#work();
+      this.#work(this.#clock.nowMs() - beganAtMs);
     });
   }
 
-  #work(): void {
-    if (this.#queue.size === 0) return;
+  #work(restedMs: number): void {
+    if (this.#steps.size === 0) return;
+    const { budgetMsMin, shareOfRest } = this.#pace;
+    const budgetMs = Math.max(budgetMsMin, this.#turnMs * SHARE_OF_TURN + restedMs * shareOfRest);
     const beganAtMs = this.#clock.nowMs();
-    const untilMs = beganAtMs + this.#turnMs * SHARE_OF_TURN;
     this.#beganAtMs = beganAtMs;
-    this.#run(this.#queue, untilMs);
-    this.#awaitTurn();
-  }
-
-  /** Runs at least one step. */
-  #run(queue: Map<() => void, string>, untilMs: number, stepsMax = Number.POSITIVE_INFINITY): void {
     let steps = 0;
-    for (const [step, job] of queue) {
-      queue.delete(step);
+    for (const [step, job] of this.#steps) {
+      this.#steps.delete(step);
       this.#turns.begins("background", job);
       step();
-      if (++steps >= stepsMax || this.#clock.nowMs() >= untilMs) return;
+      if (++steps >= budgetMs * STEPS_PER_MS || this.#clock.nowMs() >= beganAtMs + budgetMs) break;
     }
+    this.#awaitTurn();
   }
 }

@@ -79,15 +79,46 @@ test("who hurries does not rest", () => {
   expect(doneAt).toEqual([0, 4, 8]);
 });
 
-test("urgent steps do not rest, and delay a turn by half a millisecond", () => {
+/** Runs urgent steps of 0.25 ms for ten seconds, while others take `othersMs` of each turn. Returns their share, and the longest run in a turn. */
+function urgentBeside(othersMs: number) {
   const clock = new HandClock();
   const background = new Background(clock);
-  for (let number = 0; number < 6; number++)
-    background.queueUrgent("a repair", () => {
-      clock.now += 0.25;
-    });
-  for (const nowMs of [0.5, 1, 1.5]) {
-    clock.turn();
-    expect(clock.now).toBe(nowMs);
+  let [stepsMs, longestMs] = [0, 0];
+  const step = (): void => {
+    clock.now += 0.25;
+    stepsMs += 0.25;
+    background.queueUrgent("a repair", step);
+  };
+  background.queueUrgent("a repair", step);
+  while (clock.now < 10_000) {
+    const beforeMs = stepsMs;
+    clock.turn(othersMs);
+    longestMs = Math.max(longestMs, stepsMs - beforeMs);
   }
+  return { share: stepsMs / clock.now, longestMs };
+}
+
+test("urgent steps do not rest while turns are short, and delay a turn by one step", () => {
+  expect(urgentBeside(0)).toEqual({ share: 1, longestMs: 0.25 });
+  expect(urgentBeside(0.75)).toEqual({ share: 0.25, longestMs: 0.25 });
+});
+
+test.for([2, 5, 20])("urgent steps keep about a tenth of the time beside turns of %d ms", (othersMs) => {
+  const { share } = urgentBeside(othersMs);
+  expect(share).toBeGreaterThan(0.08);
+  expect(share).toBeLessThan(0.14);
+});
+
+test("urgent steps rest for three times what a turn took beyond a millisecond", () => {
+  const clock = new HandClock();
+  const background = new Background(clock);
+  const doneAt: number[] = [];
+  for (let number = 0; number < 2; number++)
+    background.queueUrgent("a repair", () => {
+      doneAt.push(clock.now);
+      clock.now += 0.5;
+    });
+  clock.turn(2.5);
+  for (let turn = 0; turn < 20; turn++) clock.turn(0.5);
+  expect(doneAt).toEqual([0, 3 + 6]);
 });

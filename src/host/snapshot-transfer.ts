@@ -9,6 +9,7 @@
 import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { CheckpointWriter, KeptCheckpoint } from "../ports/log-store.ts";
 import { type Configuration, isMember } from "../raft/configuration.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
@@ -23,8 +24,13 @@ import type { SnapshotSink } from "./state-machine.ts";
 
 /** In place of the term of the leader: the stream is a copy for a halted replica. */
 const COPY_TERM = 0;
+/** A receiver that had no room for a large snapshot is not asked again for this long, unless a transfer to it ends. Each attempt takes a connection. */
+const BUSY_WAIT_MS = 500;
+/** Smaller snapshots free their place at the receiver before such a wait would end. */
+const LARGE_BYTES = 1024 * 1024;
 
 export interface SnapshotTransferParts {
+  readonly clock: Clock;
   readonly groups: MultiRaft;
   readonly bulk: Bulk;
   readonly background: Background;
@@ -44,6 +50,8 @@ export class SnapshotTransfer {
   readonly #parts: SnapshotTransferParts;
   /** `group/node` of the transfers under way from here. */
   readonly #sending = new Set<string>();
+  /** Receivers that have refused a large snapshot for lack of room, and the time from which they may be asked again. */
+  readonly #busyUntilMs = new Map<NodeId, number>();
   readonly counters = { started: 0, sent: 0, received: 0, postponed: 0, failed: 0 };
 
   constructor(parts: SnapshotTransferParts) {
@@ -54,11 +62,12 @@ export class SnapshotTransfer {
   /** Sends `node` the present state of `group`, unless that is under way. */
   send(group: GroupId, node: NodeId): void {
     const key = `${group}/${node}`;
-    const { groups, bulk } = this.#parts;
+    const { groups, bulk, clock } = this.#parts;
     const replica = groups.get(group);
     const address = this.#parts.addressOf(node);
     if (replica === undefined || address === null || this.#sending.has(key)) return;
-    if (!replica.guard.canSnapshot || groups.splits.awaitsChild(group)) {
+    const isLarge = replica.machine.sizeBytes >= LARGE_BYTES;
+    if (!replica.guard.canSnapshot || groups.splits.awaitsChild(group) || (isLarge && this.#isBusy(node))) {
       // Reported as failed, so that Raft asks again.
       groups.snapshotStarted(group, node, replica.raft.snapshotMetadata(replica.raft.applied));
       groups.snapshotFinished(group, node, false, replica.raft.applied);
@@ -86,10 +95,12 @@ export class SnapshotTransfer {
       .then(
         () => {
           this.counters.sent++;
+          this.#busyUntilMs.delete(node);
           groups.snapshotFinished(group, node, true, metadata.index);
         },
         (error: unknown) => {
           groups.snapshotFinished(group, node, false, metadata.index);
+          if (isLarge && isBusyError(error)) this.#busyUntilMs.set(node, clock.nowMs() + BUSY_WAIT_MS);
           if (!isObsolete) this.#notSent(group, node, error);
         },
       )
@@ -123,9 +134,15 @@ export class SnapshotTransfer {
       });
   }
 
+  #isBusy(node: NodeId): boolean {
+    const nowMs = this.#parts.clock.nowMs();
+    for (const [each, untilMs] of this.#busyUntilMs) if (untilMs <= nowMs) this.#busyUntilMs.delete(each);
+    return this.#busyUntilMs.has(node);
+  }
+
   /** A node that joins is owed more replicas than travel at once, so most of them are postponed first. That is no failure. */
   #notSent(group: GroupId, node: NodeId, error: unknown): void {
-    if (error instanceof CremaError && error.code === "CREMA_BUSY") {
+    if (isBusyError(error)) {
       this.counters.postponed++;
       this.#parts.onPostponed(group, node, error);
     } else {
@@ -210,6 +227,10 @@ export class SnapshotTransfer {
       });
     });
   }
+}
+
+function isBusyError(error: unknown): error is CremaError {
+  return error instanceof CremaError && error.code === "CREMA_BUSY";
 }
 
 /** What the store keeps of a snapshot, once that is durable. */

@@ -8,6 +8,7 @@ import { Background } from "../../src/scheduler/background.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import type { BulkAdmission } from "../../src/transport/bulk.ts";
 import type { BulkSink } from "../../src/transport/bulk-stream.ts";
+import { HandClock } from "./hand-clock.ts";
 
 const HEADER = [
   1,
@@ -141,6 +142,7 @@ test.each([
   const machine = { beginSnapshot: () => ({ next: () => null, close: () => told.push("closed") }) };
   const raft = { applied: 7, term: 1, snapshotMetadata: () => ({ index: 7, term: 1, configuration: {} }) };
   const transfer = new SnapshotTransfer({
+    clock: new HandClock(),
     groups: {
       get: () => ({ machine, raft, guard: { canSnapshot: true } }),
       splits: { awaitsChild: () => false },
@@ -164,3 +166,38 @@ test.each([
     [outcome]: 1,
   });
 });
+
+test.each([
+  [2 ** 20, 1],
+  [2 ** 20 - 1, 3],
+])(
+  "after a receiver had no room for a snapshot of %d bytes, three requests make %d attempts",
+  async (sizeBytes, attempts) => {
+    const clock = new HandClock();
+    const machine = { sizeBytes, beginSnapshot: () => ({ next: () => null, close: () => {} }) };
+    const raft = { applied: 7, term: 1, snapshotMetadata: () => ({ index: 7, term: 1, configuration: {} }) };
+    const send = vi.fn(() => Promise.reject(new CremaError("CREMA_BUSY", "no room")));
+    const snapshotFinished = vi.fn();
+    const transfer = new SnapshotTransfer({
+      clock,
+      groups: {
+        get: () => ({ machine, raft, guard: { canSnapshot: true } }),
+        splits: { awaitsChild: () => false },
+        snapshotStarted: () => {},
+        snapshotFinished,
+      },
+      bulk: { send },
+      addressOf: () => ({ host: "127.0.0.1", port: 1 }),
+      onPostponed: () => {},
+    } as unknown as SnapshotTransferParts);
+    for (const group of [1, 2, 3]) {
+      transfer.send(groupId(group), nodeId("00000000000000a1"));
+      await vi.waitFor(() => expect(snapshotFinished).toHaveBeenCalledTimes(group));
+    }
+    expect(send).toHaveBeenCalledTimes(attempts);
+    transfer.send(groupId(4), nodeId("00000000000000a2"));
+    clock.now += 500;
+    transfer.send(groupId(5), nodeId("00000000000000a1"));
+    expect(send).toHaveBeenCalledTimes(attempts + 2);
+  },
+);

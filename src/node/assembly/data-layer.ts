@@ -73,6 +73,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
   shards.reportsLocalReads = () => capacity.meter.isNeeded;
   shards.onLocalRead = (shard, query) => capacity.readHere(shard, query);
   const transfers = new SnapshotTransfer({
+    clock,
     groups,
     bulk: node.bulk,
     background,

@@ -48,7 +48,9 @@ export function cutOfLog(
     to = Math.min(to, log.heldByAll, applied - ENTRIES_MIN);
     if (to - firstIndex + 1 < kept / WORTHWHILE_SHARE) return null;
   }
-  if (kept < logEntriesMax * SNAPSHOT_FACTOR && logBytes <= logBytesMax * SNAPSHOT_FACTOR) {
+  // A large snapshot takes long, and a steady stream of small writes must not outrun it. The limit on bytes still bounds the memory.
+  const entriesFactor = Math.max(SNAPSHOT_FACTOR, machineBytes / logBytesMax);
+  if (kept < logEntriesMax * entriesFactor && logBytes <= logBytesMax * SNAPSHOT_FACTOR) {
     for (const index of snapshots.values()) to = Math.min(to, index);
   }
   return to >= firstIndex ? to : null;

@@ -64,6 +64,13 @@ describe("what the receiver of a snapshot will need", () => {
     expect(cutOfLog(logOf(3_000, ALL, 30), 0, receivers, LIMITS)).toBe(3_100 - 500);
     expect(cutOfLog(logOf(2_000), 0, new Map([["a", 100]]), LIMITS)).toBeNull();
   });
+
+  test("may have more entries if the snapshot is large, but no more bytes", () => {
+    const [receivers, machineBytes] = [new Map([["a", 150]]), 10 * LIMITS.logBytesMax];
+    expect(cutOfLog(logOf(9_000, ALL, 1), machineBytes, receivers, LIMITS)).toBe(150);
+    expect(cutOfLog(logOf(10_000, ALL, 1), machineBytes, receivers, LIMITS)).toBe(10_100 - 500);
+    expect(cutOfLog(logOf(3_000, ALL, 30), machineBytes, receivers, LIMITS)).toBe(3_100 - 500);
+  });
 });
 
 test("whatever is asked: only what is applied is cut, and what is left is within the limits or needed", () => {

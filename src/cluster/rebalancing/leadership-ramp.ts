@@ -1,11 +1,12 @@
 /**
  * Spreads the leaderships that move to a new process over its first seconds. Its code is not compiled yet, and it would delay every
- * request to the busy groups that it leads. Idle groups move at once.
+ * request to the busy groups that it leads. The ramp begins when the process has received its replicas, because loading them
+ * pauses it for tens of milliseconds at a time. Idle groups move at once.
  */
 import type { BootNonce, GroupId, NodeId } from "../../base/ids.ts";
 
 export const RAMP_MS = 10_000;
-const BUSY_ENTRIES_PER_MS = 30 / 1_000;
+const BUSY_ENTRIES_PER_MS = 10 / 1_000;
 /** Multiples of it are spread evenly over the unit interval, so leaders need not agree on an order. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
@@ -34,12 +35,12 @@ export class LeadershipRamp {
     this.#growth.set(group, { lastIndex, atMs: nowMs, isBusy });
   }
 
-  /** Whether a transfer that only improves the balance should wait. */
-  delays(group: GroupId, to: NodeId, nowMs: number): boolean {
+  /** Whether a transfer that only improves the balance should wait. `isLoading` says whether `to` is still receiving replicas. */
+  delays(group: GroupId, to: NodeId, nowMs: number, isLoading = false): boolean {
     const boot = this.#bootOf(to);
     if (boot === undefined) return false;
     let ramp = this.#ramps.get(to);
-    if (ramp?.boot !== boot) {
+    if (ramp?.boot !== boot || isLoading) {
       for (const node of this.#ramps.keys()) if (this.#bootOf(node) === undefined) this.#ramps.delete(node);
       ramp = { boot, beganMs: nowMs };
       this.#ramps.set(to, ramp);

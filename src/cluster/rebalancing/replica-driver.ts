@@ -3,7 +3,7 @@
  * learner -> caught up -> one joint change -> leave. What the next step is, `shard-steps.ts` decides; here it is asked
  * whenever something changed, and again every beat until there is nothing to do.
  */
-import type { BootNonce, GroupId, NodeId } from "../../base/ids.ts";
+import { type BootNonce, type GroupId, type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
 import type { MultiRaft } from "../../host/multi-raft.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
@@ -128,7 +128,8 @@ export class ReplicaDriver {
       case "transfer": {
         const isFit = wish.memberStates.get(self) === "alive" && !wish.leaderRank?.(self);
         const isForBalance = wish.wanted.includes(self) && isFit;
-        if (isForBalance && this.#ramp.delays(group.id, step.to, clock.nowMs())) return false;
+        if (isForBalance && this.#ramp.delays(group.id, step.to, clock.nowMs(), this.#isLoading(step.to)))
+          return false;
         const offer = this.#nextOffer(group.id, step.to, status.term);
         if (offer === null) return false;
         this.#offers.set(group.id, offer);
@@ -139,6 +140,15 @@ export class ReplicaDriver {
         return false;
       }
     }
+  }
+
+  /** Whether `node` is a learner in a shard of this node. The standby of a pair stays a learner, and does not count. */
+  #isLoading(node: NodeId): boolean {
+    for (const { id, raft } of this.#parts.groups.groups()) {
+      const { voters, learners } = raft.configuration;
+      if (id !== SYSTEM_GROUP && voters.length > 1 && learners.includes(node)) return true;
+    }
+    return false;
   }
 
   /** null while the last one is too recent. */

@@ -1,6 +1,6 @@
 /** How leaderships move to a node that has just joined, on whole nodes. */
 import { expect, test } from "vitest";
-import { RAMP_MS } from "../../../src/cluster/rebalancing/leadership-ramp.ts";
+import { LeadershipRamp, RAMP_MS } from "../../../src/cluster/rebalancing/leadership-ramp.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 12, replicationFactor: 3 };
@@ -30,4 +30,14 @@ async function spreadMs(isBusy: boolean): Promise<number> {
 test("idle shards move to a new node at once, and busy ones over its first seconds", async () => {
   expect(await spreadMs(false)).toBeLessThan(1_000);
   expect(await spreadMs(true)).toSatisfy((ms) => ms > RAMP_MS / 4 && ms < RAMP_MS);
+});
+
+test("the ramp begins when the new node has received its replicas", () => {
+  const ramp = new LeadershipRamp(() => "boot");
+  ramp.observe(1, 0, 0);
+  ramp.observe(1, 1_000, 1_000);
+  expect(ramp.delays(1, "new", 1_000, true)).toBe(true);
+  expect(ramp.delays(1, "new", 3 * RAMP_MS, true)).toBe(true);
+  expect(ramp.delays(1, "new", 3 * RAMP_MS + 1, false)).toBe(true);
+  expect(ramp.delays(1, "new", 4 * RAMP_MS, false)).toBe(false);
 });

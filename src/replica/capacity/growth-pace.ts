@@ -39,10 +39,16 @@ export interface Relief {
 export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
   if (map === null || !mayReshard(map) || isRestoring(map)) return null;
   const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
-  const assignedTo = (nodes: readonly NodeId[]): number =>
-    map.shards.filter(({ wanted }) => nodes.some((node) => wanted.includes(node))).length;
+  const assignedTo = (nodes: readonly NodeId[], count = map.shardCount): number =>
+    map.shards.slice(0, count).filter(({ wanted }) => nodes.some((node) => wanted.includes(node))).length;
   const movingAway = Math.max(0, replicas - assignedTo([self]));
-  const share = (assignedTo(workersWith(map, self)) + movingAway) / map.shardCount;
+  const workers = workersWith(map, self);
+  // In a merge, the parents take over all data several seconds before their children leave the map.
+  const parents = map.split?.mergePhase === undefined ? map.shardCount : map.shardCount / 2;
+  const share = Math.max(
+    (assignedTo(workers) + movingAway) / map.shardCount,
+    assignedTo(workers, parents) / parents,
+  );
   return {
     hasSpareMachines: share * machines >= GAIN_MIN * map.replicationFactor,
     layout: `${map.shardCount} ${machines}`,

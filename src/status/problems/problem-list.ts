@@ -13,7 +13,10 @@ import { machinesIn } from "../machine-status.ts";
 
 const NODES_NAMED_MAX = 5;
 
-/** The texts of these kinds are written from the view of the node that has the problem, so its own list needs no subject for them. */
+/**
+ * The texts of these kinds are written from the view of the node that has the problem. Programs of earlier releases recognise them by
+ * their first words, so another node is named after the text.
+ */
 const FIRST_PERSON_KINDS: readonly ProblemKind[] = [
   "misconfigured",
   "port-blocked",
@@ -95,8 +98,8 @@ function memberFindings({ survey, members, nodeId: self }: ProblemFacts): readon
   const ownMachine = machines.find(({ workers }) => workers.some((worker) => worker.self))?.id;
   return [...entries.values()].map(({ kind, text, nodes }) => {
     const isOwn = nodes.every((node) => node === self || node === ownMachine);
-    const needsSubject = !isOwn || !FIRST_PERSON_KINDS.includes(kind);
-    return problem(kind, needsSubject ? `${subjectOf(nodes)}: ${text}` : text, nodes);
+    if (!FIRST_PERSON_KINDS.includes(kind)) return problem(kind, `${subjectOf(nodes)}: ${text}`, nodes);
+    return problem(kind, isOwn ? text : `${text} (reported by ${subjectOf(nodes)})`, nodes);
   });
 }
 

@@ -24,7 +24,7 @@ export class LocalCluster {
   }
 
   /** Starts `count` nodes and resolves once each is a member. Rejects with the words of the first that fails. */
-  async start(count: number): Promise<void> {
+  async start(count: number, clusterEnabled?: string): Promise<void> {
     const ports = await chooseLocalPorts(count);
     let seeds: readonly string[] = [];
     const starting: Promise<unknown>[] = [];
@@ -32,8 +32,13 @@ export class LocalCluster {
       if (this.#stopping) return;
       const node = new ChildNode(nodeName(index), nodePorts, seeds);
       this.#nodes.push(node);
-      if (index === 0) seeds = [(await node.ready).cluster];
-      else starting.push(node.ready);
+      starting.push(node.ready);
+      if (index > 0) continue;
+      const { cluster, http } = await node.ready;
+      seeds = [cluster];
+      // A cluster setting, unlike a flag, also holds for nodes that the user adds later.
+      if (clusterEnabled !== undefined)
+        await new ClusterHttp(http).post("/config", { "cluster-enabled": clusterEnabled });
     }
     await Promise.all(starting);
   }

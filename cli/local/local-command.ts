@@ -25,6 +25,11 @@ export const localCommand: OperatorCommand = {
       meaning: `number of nodes, 1 .. ${NODES_MAX} [default: ${NODES_DEFAULT}]`,
       placeholder: "n",
     },
+    {
+      name: "cluster-enabled",
+      meaning: "appear as a Redis Cluster: yes, no or auto [default: auto]",
+      placeholder: "choice",
+    },
   ],
   examples: [["$0 local --nodes 5", "run a cluster of five processes"]],
   async run(given, context) {
@@ -33,10 +38,13 @@ export const localCommand: OperatorCommand = {
     if (!/^\d+$/.test(text) || count < 1 || count > NODES_MAX) {
       throw new UsageError(`--nodes: '${text}' is not an integer 1 .. ${NODES_MAX}`);
     }
+    const clusterEnabled = given.flags["cluster-enabled"];
+    if (clusterEnabled !== undefined && !["yes", "no", "auto"].includes(clusterEnabled))
+      throw new UsageError(`--cluster-enabled: '${clusterEnabled}' is not yes, no or auto`);
     const cluster = new LocalCluster();
     process.once("exit", () => cluster.kill());
     const stopped = stopOnSignal();
-    const failed = cluster.start(count).then(() => new Promise<never>(() => {}));
+    const failed = cluster.start(count, clusterEnabled).then(() => new Promise<never>(() => {}));
     const watching = new AbortController();
     try {
       return await Promise.race([stopped, failed, watch(cluster, count, context, watching.signal)]);

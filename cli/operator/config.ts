@@ -31,9 +31,14 @@ export const configGetCommand: OperatorCommand = {
     const nameWidth = Math.max(...values.map(({ name }) => name.length));
     const valueWidth = Math.max(...values.map(({ value }) => shown(value).length));
     const lines = values.map(
-      (each) => `${each.name.padEnd(nameWidth)}  ${shown(each.value).padEnd(valueWidth)}  ${sourceOf(each)}`,
+      (each) =>
+        `${each.name.padEnd(nameWidth)}  ${shown(each.value).padEnd(valueWidth)}  ${sourceOf(each)}${each.overriddenFlag === undefined ? "" : `; overrides ${each.overriddenFlag}`}`,
     );
-    writeOutcome(given, context, values, lines.join("\n"));
+    const warnings = await overrideWarnings(
+      values.map(({ name }) => name),
+      context.cluster,
+    );
+    writeOutcome(given, context, values, [...lines, ...warnings].join("\n"));
     return 0;
   },
 };
@@ -86,8 +91,26 @@ async function change(
   values: Readonly<Record<string, string | null>>,
 ): Promise<number> {
   const result = await context.cluster.post<SettingsChange>("/config", values);
-  writeOutcome(given, context, result, await changeText(result, context.cluster));
+  const warnings = await overrideWarnings(Object.keys(values), context.cluster);
+  writeOutcome(given, context, result, [await changeText(result, context.cluster), ...warnings].join("\n"));
   return 0;
+}
+
+/** The flags of all members that the parameters `names` override. None if the user may not read the status. */
+async function overrideWarnings(names: readonly string[], cluster: ClusterHttp): Promise<readonly string[]> {
+  try {
+    const status = await cluster.status();
+    const labels = labelsOf(status);
+    return (status.problemList ?? [])
+      .filter(
+        ({ kind, text }) =>
+          kind === "flag-overridden" && names.some((name) => text.includes(` ${name.toLowerCase()} is `)),
+      )
+      .map(({ text }) => `warning: ${labels.within(text).message}`);
+  } catch (error) {
+    if (error instanceof AnswerRefused) return [];
+    throw error;
+  }
 }
 
 function shown(value: string): string {

@@ -35,6 +35,7 @@ write_files:
       CREMA_BOOTSTRAP_EXPECT=3
       # One shard at first, and more when the data or the load need them.
       CREMA_SHARDS=auto
+      CREMA_CLUSTER_ENABLED=no
       CREMA_HOST=0.0.0.0
       # Leaves time for a gigabyte of replicas to move away when a machine is taken out. TimeoutStopSec of the unit is longer.
       CREMA_DRAIN_TIMEOUT=60s

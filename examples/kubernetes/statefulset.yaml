@@ -121,6 +121,9 @@ spec:
             # One shard at first, and more when the data or the load need them.
             - name: CREMA_SHARDS
               value: auto
+            # Redis clients see one server. Use yes for clients in cluster mode.
+            - name: CREMA_CLUSTER_ENABLED
+              value: "no"
             - name: CREMA_HOST
               value: "0.0.0.0"
             - name: CREMA_SECRET_FILE

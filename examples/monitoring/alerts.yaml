@@ -282,6 +282,24 @@ groups:
           summary: "A read replica does not follow its source{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Check the source cluster, the network, and the replica's memory."
 
+      - alert: CremaClockSkew
+        expr: max by (node) (crema_problems{job="crema",kind="clock-skew"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The wall clock of a node differs from those of the other members{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Synchronise the clocks of all machines, for example with NTP."
+
+      - alert: CremaFlagOverridden
+        expr: max by (node) (crema_problems{job="crema",kind="flag-overridden"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A runtime setting overrides a flag of a node{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Remove a cluster setting with crema config unset, or change the flag to match it."
+
       - alert: CremaMisconfigured
         expr: max by (node) (crema_problems{job="crema",kind="misconfigured"}) > 0
         for: 10m

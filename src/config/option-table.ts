@@ -443,6 +443,15 @@ export const NODE_OPTIONS = Object.freeze({
     group: "process",
     meaning: "order of Redis pipelines: per shard, or strictly serial",
   }),
+  /**
+   * How the Redis port presents itself. `no`: as one server, which refuses `CLUSTER`. `yes`: as a node of a Redis Cluster. `auto`: as one
+   * server that also answers `CLUSTER`. The cluster setting `cluster-enabled` overrides it.
+   */
+  clusterEnabled: choice(["auto", "yes", "no"], {
+    flag: "cluster-enabled",
+    group: "process",
+    meaning: "appear as a Redis Cluster; no = as one Redis server",
+  }),
   /** Event loop turns longer than this are counted and logged with the work they ran, in milliseconds; 0 = never. */
   longTurnMs: duration(50, [1, HOUR_MS], {
     flag: "long-turn",

@@ -255,6 +255,21 @@ const DEFINITIONS = {
     meaning: "A read replica does not follow its source",
     remedy: "Check the source cluster, the network, and the replica's memory.",
   },
+  "clock-skew": {
+    severity: "warning",
+    alert: "CremaClockSkew",
+    alertAfter: "2m",
+    meaning: "The wall clock of a node differs from those of the other members",
+    remedy: "Synchronise the clocks of all machines, for example with NTP.",
+  },
+  "flag-overridden": {
+    severity: "warning",
+    isNote: true,
+    alert: "CremaFlagOverridden",
+    alertAfter: "10m",
+    meaning: "A runtime setting overrides a flag of a node",
+    remedy: "Remove a cluster setting with crema config unset, or change the flag to match it.",
+  },
   misconfigured: {
     severity: "warning",
     alert: "CremaMisconfigured",

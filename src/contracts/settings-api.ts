@@ -32,6 +32,8 @@ export interface ConfigValue {
   readonly value: string;
   /** The cluster's value, or null if each node uses its own. */
   readonly clusterValue: string | null;
+  /** Present if the responding node was started with a flag that is not in force, such as `--eviction none`. */
+  readonly overriddenFlag?: string;
 }
 
 /**
@@ -41,7 +43,7 @@ export interface ConfigValue {
 export interface SettingsApi {
   /** Whether `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster instead of one node. */
   readonly sharesCommands: boolean;
-  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. Behind Sentinel most do, whatever {@link sharesCommands} says. */
+  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. Some always do, and behind Sentinel most do, whatever {@link sharesCommands} says. */
   sharesParameter(name: string): boolean;
   users(): readonly ClusterUser[];
   setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange>;

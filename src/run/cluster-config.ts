@@ -1,14 +1,26 @@
 /** Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. */
 
+import { SINCE } from "../base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../base/limits.ts";
 import { parseScriptSteps, SCRIPT_STEPS, SCRIPT_STEPS_RANGE } from "../cluster/settings/script-steps.ts";
 import type { ConfigValue } from "../contracts/settings-api.ts";
 import { currentName } from "../server/encoding-settings.ts";
 import type { ServerSettings } from "../server/server-settings.ts";
+import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 
 /** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
+
+/**
+ * The parameters that one node cannot honour, with the cluster version from which `CONFIG SET` changes them in the cluster. The leader of
+ * each shard evicts by its own policy, and a client in cluster mode connects to all nodes. Every other parameter concerns only the
+ * replicas or the connections of one node.
+ */
+export const ALWAYS_SHARED: ReadonlyMap<string, number> = new Map([
+  ["maxmemory-policy", SINCE.sharedSettings],
+  ["cluster-enabled", SINCE.clusterEnabled],
+]);
 
 interface ClusterParameter {
   readonly defaultValue: string;
@@ -43,8 +55,16 @@ export class ClusterConfig {
   #values: ReadonlyMap<string, string> = new Map();
   /** The node's own value of each parameter that the cluster has overridden. */
   readonly #own = new Map<string, string>();
+  /** The values of {@link ALWAYS_SHARED} at the start. A transaction changes these on its node before the cluster has them. */
+  readonly #initial: ReadonlyMap<string, string | undefined>;
+  readonly #flags: ReadonlyMap<string, GivenFlag>;
+  #loggedOverrides: readonly string[] = [];
 
-  constructor(settings: ServerSettings, log: NodeLog) {
+  constructor(settings: ServerSettings, log: NodeLog, flags: ReadonlyMap<string, GivenFlag> = new Map()) {
+    this.#flags = flags;
+    this.#initial = new Map([...ALWAYS_SHARED.keys()].map((name) => [name, settings.get(name)]));
+    // The delay lets all parameters of one change take effect first.
+    if (flags.size > 0) settings.onChange = () => queueMicrotask(() => this.#logOverrides());
     this.#settings = settings;
     this.#log = log;
   }
@@ -56,9 +76,21 @@ export class ClusterConfig {
   list(): readonly ConfigValue[] {
     const currentValue = (name: string): string =>
       this.#settings.get(name) ?? this.#values.get(name) ?? CLUSTER_PARAMETERS.get(name)?.defaultValue ?? "";
-    return [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
+    const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
       .sort()
       .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));
+    return markOverrides(values, this.#flags);
+  }
+
+  /** One sentence for each flag of this node that is not in force. */
+  overrides(): readonly string[] {
+    return overrideTexts(this.list(), this.#flags);
+  }
+
+  #logOverrides(): void {
+    const overrides = this.overrides();
+    for (const text of overrides) if (!this.#loggedOverrides.includes(text)) this.#log("warn", text);
+    this.#loggedOverrides = overrides;
   }
 
   /** Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter. */
@@ -67,7 +99,7 @@ export class ClusterConfig {
     this.#values = values;
     for (const name of new Set([...before.keys(), ...values.keys()])) {
       if (CLUSTER_PARAMETERS.has(name) || before.get(name) === values.get(name)) continue;
-      const own = this.#own.get(name) ?? this.#settings.get(name) ?? "";
+      const own = this.#initial.get(name) ?? this.#own.get(name) ?? this.#settings.get(name) ?? "";
       if (values.has(name)) this.#own.set(name, own);
       else this.#own.delete(name);
       const refusal = this.#settings.apply(new Map([[name, values.get(name) ?? own]]));

@@ -4,6 +4,7 @@
  */
 
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
+import type { GivenFlag } from "./flag-overrides.ts";
 import { hashPassword } from "../access/passwords.ts";
 import { needsUtf8Rules } from "../access/stored-rules.ts";
 import { DEFAULT_USER } from "../access/user.ts";
@@ -33,7 +34,7 @@ import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
 import type { OwnSettings } from "../status/setting-differences.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
-import { ClusterConfig } from "./cluster-config.ts";
+import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { OrderLog } from "./order-log.ts";
 
@@ -43,10 +44,18 @@ const NODE_PARAMETERS: readonly string[] = [
   "maxmemory",
   "maxmemory-policy",
   "notify-keyspace-events",
+  "slowlog-log-slower-than",
+  "slowlog-max-len",
 ];
 
 /** These depend on the size of a machine, so a Sentinel port does not make them the cluster's. */
 const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
+
+/** The cluster version from which all members obey a parameter. */
+const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
+  [SCRIPT_STEPS, SINCE.largerScripts],
+  ["cluster-enabled", SINCE.clusterEnabled],
+]);
 
 /** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
 const HOLD_MS = 2_000;
@@ -55,6 +64,9 @@ export interface ClusterSettingsDeps {
   readonly current: () => ClusterNode;
   readonly tuning: RuntimeConfig;
   readonly keyspaceEvents: SettingOwners["keyspaceEvents"];
+  readonly slowLog: SettingOwners["slowLog"];
+  /** By parameter, the flags that the node was started with. Default: none. */
+  readonly flags?: ReadonlyMap<string, GivenFlag>;
   readonly orders: OrderLog;
   readonly log: NodeLog;
 }
@@ -76,8 +88,8 @@ export class ClusterSettings implements SettingsApi {
   #proposedDefault: string | null = null;
 
   constructor(deps: ClusterSettingsDeps) {
-    const { tuning, keyspaceEvents, log } = deps;
-    const owners = { ...unusedOwners(), tuning, keyspaceEvents };
+    const { tuning, keyspaceEvents, slowLog, flags, log } = deps;
+    const owners = { ...unusedOwners(), tuning, keyspaceEvents, slowLog };
     this.#deps = deps;
     this.known = new Promise((resolve) => {
       this.#becomeKnown = resolve;
@@ -85,6 +97,7 @@ export class ClusterSettings implements SettingsApi {
     this.#config = new ClusterConfig(
       new ServerSettings({ durable: false }, DEFAULT_RESP_LIMITS.clientsMax, undefined, owners),
       log,
+      flags,
     );
   }
 
@@ -92,7 +105,7 @@ export class ClusterSettings implements SettingsApi {
   attach(users: Users | null, redisSettings: ServerSettings | null): void {
     this.#users = users;
     this.#hasRedisServer = redisSettings !== null;
-    if (redisSettings !== null) this.#config = new ClusterConfig(redisSettings, this.#deps.log);
+    if (redisSettings !== null) this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags);
   }
 
   /** Call when the node starts. Returns a function that ends the wait for {@link known}, for a node that closes. */
@@ -156,7 +169,10 @@ export class ClusterSettings implements SettingsApi {
   }
 
   sharesParameter(name: string): boolean {
-    const { options, version } = this.#deps.current();
+    const { options, version, control } = this.#deps.current();
+    const since = ALWAYS_SHARED.get(name);
+    // A node without a cluster must refuse the change, because it could not keep its promise after joining.
+    if (since !== undefined) return control.map === null || version.allows(since);
     const isOneServer = options.sentinelPort !== null && version.allows(SINCE.sharedSettings);
     return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
   }
@@ -168,6 +184,11 @@ export class ClusterSettings implements SettingsApi {
 
   config(): readonly ConfigValue[] {
     return this.#config.list();
+  }
+
+  /** One sentence for each flag of this node that is not in force. */
+  overrides(): readonly string[] {
+    return this.#config.overrides();
   }
 
   async setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange> {
@@ -198,14 +219,12 @@ export class ClusterSettings implements SettingsApi {
   async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
     const changes = [...values].map((given): SettingChange => {
       const [name, value] = this.#config.normalize(...given);
-      if (
-        name === SCRIPT_STEPS &&
-        value !== null &&
-        !this.#deps.current().version.allows(SINCE.largerScripts)
-      )
+      const since = PARAMETER_VERSIONS.get(name);
+      const { version, control } = this.#deps.current();
+      if (since !== undefined && value !== null && control.map !== null && !version.allows(since))
         throw new CremaError(
           "CREMA_PROTOCOL",
-          `${name} needs cluster version ${SINCE.largerScripts}: upgrade all nodes and run 'crema upgrade'`,
+          `${name} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade'`,
         );
       return { kind: "config", name, value };
     });

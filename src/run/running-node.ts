@@ -3,6 +3,7 @@
  */
 
 import { Lock } from "../api/locks/lock.ts";
+import { givenFlags } from "./flag-overrides.ts";
 import type { Address } from "../base/address.ts";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
@@ -99,7 +100,7 @@ export class RunningNode {
   #history: EventHistory;
 
   /** `resources` close in the reverse order: Redis connections before the instance, the HTTP server after it. */
-  private constructor(world: World, first: ClusterNode, resources: CloseStack) {
+  private constructor(world: World, first: ClusterNode, resources: CloseStack, given: GivenNodeOptions) {
     const lifecycle = new Lifecycle(resources);
     const servers = resources.add(new Servers());
     // The supervisor calls these only when an instance ends, and the first one has not started yet.
@@ -157,6 +158,8 @@ export class RunningNode {
       current,
       tuning: this.#tuning,
       keyspaceEvents: this.#keyspaceEvents,
+      slowLog: world.meter.slowLog,
+      flags: givenFlags(given),
       orders: this.#orders,
       log: world.log,
     });
@@ -171,7 +174,7 @@ export class RunningNode {
     return openOrClose(async (onFailure) => {
       const resources = onFailure.add(new CloseStack());
       const world = await openWorld(options, given, hooks, resources);
-      const running = new RunningNode(world, await openClusterNode(world, options, promotion), resources);
+      const running = new RunningNode(world, await openClusterNode(world, options, promotion), resources, given);
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
       if (promotion === undefined) await running.#openServers();
@@ -314,7 +317,7 @@ export class RunningNode {
       node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
     node.exportProblems.ofCollector = () => this.servers.pusher?.problem ?? null;
     node.ownProblems.ofProcess = {
-      findings: () => findings("workers-missing", this.#world.worker?.machineState.problems ?? []),
+      findings: () => [...findings("workers-missing", this.#world.worker?.machineState.problems ?? []), ...findings("flag-overridden", this.settings.overrides())],
       clientsRefused: () => this.servers.clientsRefused,
     };
     node.settings.ofProcess = () => this.settings.own();

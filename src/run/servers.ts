@@ -151,7 +151,7 @@ export class Servers {
         keyspaceEvents,
         tuning,
         cremaVersion: VERSION,
-        facts: { durable, fsync: fsyncPolicy(fsync).type },
+        facts: { durable, fsync: fsyncPolicy(fsync).type, clusterEnabled: options.clusterEnabled },
         pipelineOrder,
         users: access.users,
         userStore: access.store,

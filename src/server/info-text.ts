@@ -11,7 +11,7 @@ import { forEachKey } from "../commands/command-facts.ts";
 import type { ClientServices } from "./client.ts";
 import { peakMemoryBytes, processMemory } from "./process-memory.ts";
 import { attachedReplicas, replicationOffset, sourceOf } from "./replicas/replication-state.ts";
-import { redisVersionOf } from "./resp-services.ts";
+import { redisModeOf, redisVersionOf } from "./resp-services.ts";
 
 export const INFO_SECTIONS = [
   "server",
@@ -141,7 +141,7 @@ function fieldsOf(
       ];
     case "cluster":
       return [
-        ["cluster_enabled", 0],
+        ["cluster_enabled", redisModeOf(services) === "cluster" ? 1 : 0],
         ["crema_shards", shardCountOf(services) ?? 0],
         ["crema_ready", services.admin.notReadyReason() === null ? 1 : 0],
       ];
@@ -211,7 +211,7 @@ function serverFields(services: ClientServices): readonly Field[] {
   const uptimeSeconds = Math.floor(process.uptime());
   return [
     ["redis_version", redisVersionOf(services.shardApi)],
-    ["redis_mode", "standalone"],
+    ["redis_mode", redisModeOf(services)],
     ["crema_version", services.cremaVersion],
     ["crema_node_id", services.admin.nodeId],
     ...workerFields(services),

@@ -36,6 +36,11 @@ export function redisVersionOf(gate: VersionGate): string {
   return gate.allows(SINCE.fieldExpiry) ? REDIS_VERSION.text : FORMER_REDIS_VERSION.text;
 }
 
+/** The kind of server that INFO and HELLO report. */
+export function redisModeOf({ mode, settings }: RespServices): RespServices["mode"] | "cluster" {
+  return mode === "standalone" && settings.clusterEnabled === "yes" ? "cluster" : mode;
+}
+
 /** `shard`: requests of a connection keep their order within each shard. `strict`: also across shards. */
 export type PipelineOrder = "shard" | "strict";
 

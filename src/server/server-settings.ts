@@ -21,14 +21,19 @@ export interface NodeFacts {
   readonly durable: boolean;
   /** When a write counts as durable, if any does. Default `always`. */
   readonly fsync?: FsyncPolicy["type"];
+  /** The initial value of `cluster-enabled`. Default `auto`. */
+  readonly clusterEnabled?: ClusterEnabled;
 }
 
 /** As Redis calls it: it knows no other interval. */
 const APPEND_FSYNC = { always: "always", interval: "everysec", never: "no" } as const;
 
+const CLUSTER_ENABLED = ["auto", "yes", "no"] as const;
+type ClusterEnabled = (typeof CLUSTER_ENABLED)[number];
+
 /** As Redis calls them. */
 const SCAN_SCOPES = ["auto", "node", "cluster"] as const;
-const POLICY_NAMES = {
+export const POLICY_NAMES = {
   "volatile-lru": "volatile-lru",
   "volatile-lfu": "volatile-lfu",
   "volatile-random": "volatile-random",
@@ -94,6 +99,10 @@ export class ServerSettings {
   maxClients: number;
   /** Whose SCAN returns only the keys of this node's slots: that of cluster clients (`auto`), of all (`node`), or of none (`cluster`). */
   scanScope: (typeof SCAN_SCOPES)[number] = "auto";
+  /** Whether the port presents itself as a node of a Redis Cluster. With `auto` it calls itself standalone, but answers CLUSTER. */
+  clusterEnabled: ClusterEnabled;
+  /** Called after {@link apply} has changed settings. */
+  onChange = (): void => {};
   readonly encodings = new EncodingSettings();
   readonly replicas = new ReplicaSettings();
   readonly #clientsPossible: number;
@@ -109,6 +118,7 @@ export class ServerSettings {
     { slowLog, latency, keyspaceEvents, trackingTable, tuning, defaultUser }: SettingOwners = unusedOwners(),
   ) {
     this.maxClients = maxClients;
+    this.clusterEnabled = facts.clusterEnabled ?? "auto";
     this.#clientsPossible = clientsPossible;
     this.#changeable = new Map<string, Changeable>([
       ...this.encodings.changeable(),
@@ -151,6 +161,17 @@ export class ServerSettings {
             this.replicas.unlinks = word === "yes";
           },
           refusal: "argument must be 'yes' or 'no'",
+        },
+      ],
+      [
+        "cluster-enabled",
+        {
+          get: () => this.clusterEnabled,
+          read: (word) => CLUSTER_ENABLED.find((choice) => choice === word.toLowerCase()) ?? null,
+          set: (word) => {
+            this.clusterEnabled = CLUSTER_ENABLED.find((choice) => choice === word) ?? this.clusterEnabled;
+          },
+          refusal: "argument must be 'yes', 'no' or 'auto'",
         },
       ],
       [
@@ -201,7 +222,6 @@ export class ServerSettings {
       ["appendfsync", facts.durable ? APPEND_FSYNC[facts.fsync ?? "always"] : "no"],
       ["appendonly", facts.durable ? "yes" : "no"],
       ["aof-use-rdb-preamble", "no"],
-      ["cluster-enabled", "no"],
       ["daemonize", "no"],
       ["databases", String(DATABASES)],
       ["masterauth", ""],
@@ -235,10 +255,15 @@ export class ServerSettings {
     for (const pattern of patterns) {
       const matches = namePattern(pattern);
       for (const name of [...this.#fixed.keys(), ...this.#changeable.keys(), ...this.#texts.keys()]) {
-        if (matches(name)) found.set(isNamePattern(pattern) ? name : pattern, this.get(name) ?? "");
+        if (matches(name)) found.set(isNamePattern(pattern) ? name : pattern, this.#shownToRedis(name));
       }
     }
     return [...found];
+  }
+
+  /** Redis programs know only `yes` and `no` for `cluster-enabled`, and the value must agree with INFO. */
+  #shownToRedis(name: string): string {
+    return name === "cluster-enabled" && this.clusterEnabled === "auto" ? "no" : (this.get(name) ?? "");
   }
 
   /** Why {@link apply} would refuse `wanted`, in Redis' words; null if it would not. */
@@ -265,6 +290,7 @@ export class ServerSettings {
       const text = this.#texts.get(name);
       text?.set(text.read(value) ?? "");
     }
+    this.onChange();
     return null;
   }
 

@@ -68,6 +68,8 @@ export class ClusterView {
   readonly #troubles: MemberTroubles;
   #gathering: Promise<HealthSurvey> | null = null;
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
+  /** The version of the shared settings at that time. A status right after a change of them must show its effect. */
+  #gatheredSettings = 0;
   #problems: readonly Problem[] = [];
   #problemsAtMs = Number.NEGATIVE_INFINITY;
 
@@ -219,7 +221,13 @@ export class ClusterView {
 
   #survey(): Promise<HealthSurvey> {
     const nowMs = this.#node.clock.nowMs();
-    if (this.#gathering === null || nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS) {
+    const settings = this.#node.control.map?.shared?.version ?? 0;
+    if (
+      this.#gathering === null ||
+      nowMs - this.#gatheredAtMs > REPORTS_FRESH_MS ||
+      settings !== this.#gatheredSettings
+    ) {
+      this.#gatheredSettings = settings;
       this.#gatheredAtMs = nowMs;
       this.#gathering = surveyHealth(this.#node, this.#troubles).then((survey) =>
         withoutTransients(this.#node, survey),

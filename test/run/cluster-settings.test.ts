@@ -353,6 +353,104 @@ describe("cluster configuration", () => {
   });
 });
 
+describe("a confirmed setting", () => {
+  it.each([false, true])(
+    "noeviction holds on every leader, until it is unset (in MULTI: %s)",
+    async (inMulti) => {
+      const first = await open({ maxEntries: 20 });
+      const second = await joinTo(first, { maxEntries: 20 });
+      const client = await connect(second);
+      if (inMulti) await client.send("MULTI");
+      await client.send("CONFIG", "SET", "maxmemory-policy", "noeviction", "maxclients", "77");
+      if (inMulti) expect(await client.send("EXEC")).toEqual(["OK"]);
+      const stored = [];
+      for (let at = 0; at < 60; at++)
+        if ((await client.send("SET", `key:${at}`, "x")) === "OK") stored.push(`key:${at}`);
+      expect(stored.length).toBeLessThan(60);
+      expect(await client.send("EXISTS", ...stored)).toBe(stored.length);
+      expect(await configOf(first, "maxclients")).not.toBe("77");
+      await first.config.set({ "maxmemory-policy": null });
+      expect(await configOf(second, "maxmemory-policy")).toBe("allkeys-lru");
+    },
+  );
+
+  it("is reported wherever it overrides a flag, also by a later node without ports", async () => {
+    const first = await open({ evictionPolicy: "lfu", slowRequestMs: 0, keyspaceEvents: "AKE" });
+    const overrides = async () =>
+      (await first.status()).problemList
+        .filter(({ kind }) => kind === "flag-overridden")
+        .map(({ text }) => text);
+    expect(await overrides()).toEqual([]);
+    await first.config.set({ maxmemory: "64mb", "maxmemory-policy": "allkeys-lfu" });
+    const warnings = [];
+    const small = await joinTo(
+      first,
+      {
+        respPort: null,
+        httpPort: null,
+        maxMemoryBytes: 8_000_000,
+        evictionPolicy: "none",
+        slowRequestMs: 7,
+        slowRequestsKept: 3,
+      },
+      { onLog: (level, line) => level === "warn" && line.includes("in force") && warnings.push(line) },
+    );
+    expect(warnings).toEqual([
+      expect.stringMatching(
+        /^--max-memory 8000000 .* cluster setting maxmemory is 67108864, which raises the limit/,
+      ),
+      expect.stringMatching(/^--eviction none .* allkeys-lfu, so keys are evicted/),
+    ]);
+    expect(await overrides()).toEqual(warnings.map((line) => `node ${small.nodeId}: ${line}`));
+    expect(small.config.list().flatMap((each) => each.overriddenFlag ?? [])).toEqual([
+      "--max-memory 8000000",
+      "--eviction none",
+    ]);
+
+    await first.config.set({ maxmemory: null, "maxmemory-policy": null });
+    await (await connect(first)).send("CONFIG", "SET", "notify-keyspace-events", "");
+    expect(await overrides()).toEqual([expect.stringMatching(/--keyspace-events AKE .* node's parameter/)]);
+  });
+
+  it("cluster-enabled gives every port one identity", async () => {
+    const lines = [];
+    const first = await open({}, { onLog: (_, line) => lines.push(line) });
+    const operator = await connect(await joinTo(first, { clusterEnabled: "no" }));
+    const disabled = "ERR This instance has cluster support disabled";
+    expect(await errorOf(operator.send("CLUSTER", "INFO"))).toBe(disabled);
+    const client = await connect(first);
+    await client.send("MSET", ...Array.from({ length: 40 }, (_, at) => [`key:${at}`, "x"]).flat());
+    await waitUntil("both nodes have slots", 10_000, async () =>
+      expect(await client.send("CLUSTER", "SLOTS")).toHaveLength(2),
+    );
+    const identity = async () => {
+      const hello = await client.send("HELLO");
+      let [cursor, found] = ["0", 0];
+      do {
+        const [next, keys] = await client.send("SCAN", cursor);
+        [cursor, found] = [next, found + keys.length];
+      } while (cursor !== "0");
+      return [
+        (await client.send("INFO")).match(/(?<=redis_mode:|cluster_enabled:)\w+/g).join(),
+        hello[hello.indexOf("mode") + 1],
+        await configOf(first, "cluster-enabled"),
+        await errorOf(client.send("CLUSTER", "SLOTS")),
+        found === 40,
+        lines.filter((line) => line.startsWith("SCAN returns only")).length,
+      ];
+    };
+    await operator.send("CONFIG", "SET", "cluster-enabled", "YES");
+    expect(await identity()).toEqual(["cluster,1", "cluster", "yes", undefined, false, 0]);
+    await first.config.set({ "cluster-enabled": "no", "scan-scope": "node" });
+    expect(await identity()).toEqual(["standalone,0", "standalone", "no", disabled, true, 0]);
+    await first.config.set({ "cluster-enabled": null, "scan-scope": null });
+    expect(await identity()).toEqual(["standalone,0", "standalone", "no", undefined, false, 1]);
+    expect(await errorOf(operator.send("CONFIG", "SET", "cluster-enabled", "maybe"))).toMatch(
+      /must be 'yes'/,
+    );
+  });
+});
+
 describe("the HTTP routes for settings", () => {
   it("need the rights of ACL and CONFIG, not merely crema|manage", async () => {
     const node = await open();

@@ -5,6 +5,7 @@ import { slotOf } from "../../base/slots.ts";
 import type { AdminApi } from "../../contracts/admin-api.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import type { MemberStatus } from "../../contracts/status.ts";
+import type { Logger } from "../logger.ts";
 import type { ServerSettings } from "../server-settings.ts";
 import { rangesOfShards, type SlotRange, spreadSlots } from "./slots.ts";
 
@@ -12,7 +13,15 @@ interface Services {
   readonly admin: AdminApi;
   readonly shardApi: RequestApi;
   readonly settings: ServerSettings;
+  readonly logger: Logger;
 }
+
+const NARROWED_SCAN =
+  "SCAN returns only the keys of this node's slots to a client in cluster mode. If your programs expect one Redis server, they miss keys: " +
+  "run 'crema config set cluster-enabled no'. If they expect a Redis Cluster, set it to yes";
+
+/** The servers that have logged {@link NARROWED_SCAN}. */
+const warnedServers = new WeakSet<Services>();
 
 interface ScanningClient {
   readonly services: Services;
@@ -77,13 +86,20 @@ export function rangesOf({ admin, shardApi }: Services): readonly SlotRange<Memb
  * Those that it had when the scan began are included, so that a change of the slots repeats keys rather than hiding them.
  */
 export function scanFilter(client: ScanningClient, isFirstPage: boolean): ((key: string) => boolean) | null {
-  const { scanScope } = client.services.settings;
+  const { services } = client;
+  const { scanScope, clusterEnabled } = services.settings;
+  if (clusterEnabled === "no") return null;
   if (scanScope === "cluster" || (scanScope === "auto" && !client.knowsSlots)) return null;
-  const own = rangesOf(client.services).filter(({ owner }) => owner.self);
+  const all = rangesOf(services);
+  const own = all.filter(({ owner }) => owner.self);
   if (isFirstPage) client.scannedSlots = own;
   const ranges = [...own, ...client.scannedSlots];
   // No client is sent here for any slot, as to a read replica.
   if (ranges.length === 0) return null;
+  if (clusterEnabled === "auto" && own.length < all.length && !warnedServers.has(services)) {
+    warnedServers.add(services);
+    services.logger.warn({}, NARROWED_SCAN);
+  }
   return (key) => {
     const slot = slotOf(keyOf(key));
     return ranges.some(({ first, last }) => first <= slot && slot <= last);

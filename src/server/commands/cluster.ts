@@ -27,7 +27,12 @@ export const CLUSTER = defineCommand<Request>({
   summary: "A container for Redis Cluster commands.",
   differences: "See [cluster clients](#cluster-clients).",
   subcommands: () => SUBCOMMANDS,
-  run: (request) => runSubcommand(request, SUBCOMMANDS),
+  run(request) {
+    // Client libraries compare this text to decide that they talk to a single server.
+    if (request.client.services.settings.clusterEnabled === "no")
+      request.refuse("ERR This instance has cluster support disabled");
+    else runSubcommand(request, SUBCOMMANDS);
+  },
 });
 
 const SUBCOMMANDS: Subcommands<Request> = {

@@ -5,7 +5,7 @@ import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { mapForm } from "../../commands/replies/reply-forms.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import type { Request } from "../request.ts";
-import { redisVersionOf } from "../resp-services.ts";
+import { redisModeOf, redisVersionOf } from "../resp-services.ts";
 import { signIn } from "../sign-in.ts";
 import { BAD_CLIENT_NAME, isClientName } from "./client.ts";
 
@@ -51,7 +51,8 @@ export const HELLO = defineCommand<Request>({
 });
 
 function answerWhoIsThere(request: Request, version: number): void {
-  const { mode, admin } = request.client.services;
+  const { admin } = request.client.services;
+  const mode = redisModeOf(request.client.services);
   request.answer(mapForm, [
     "server",
     "redis",

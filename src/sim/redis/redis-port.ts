@@ -41,7 +41,13 @@ export class RedisPort {
       keyspaceEvents: new KeyspaceEvents(new Listeners(), changes, SHARD_COMMANDS),
     };
     this.life = life;
-    this.settings = new ClusterSettings({ ...shared, current: () => node, orders: new OrderLog(log), log });
+    this.settings = new ClusterSettings({
+      ...shared,
+      slowLog: node.meter.slowLog,
+      current: () => node,
+      orders: new OrderLog(log),
+      log,
+    });
     // Only administrative commands use the rest, and simulated clients send none.
     const admin: Partial<AdminApi> = {
       nodeId,

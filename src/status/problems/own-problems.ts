@@ -24,6 +24,7 @@ const START_MS_MAX = 60_000;
 export interface ExaminedMember extends ServingMember {
   readonly membership: ServingMember["membership"] & { readonly seedProblem: string | null };
   readonly ownAddress: { readonly problem: string | null };
+  readonly clockSkew: { readonly problem: string | null };
   readonly router: Router;
   readonly meter: RequestMeter;
   readonly capacity: Capacity;
@@ -63,7 +64,7 @@ export class OwnProblems {
 
   /** The member's problems at this moment, at most one about its memory limit. */
   list(): readonly Finding[] {
-    const { ownAddress, membership, portWatch, relays } = this.#node;
+    const { ownAddress, membership, portWatch, relays, clockSkew } = this.#node;
     this.#readCounters();
     const counted = this.#counters.findings();
     const memory = this.#memoryFinding(counted.some(({ kind }) => kind === "writes-refused"));
@@ -71,6 +72,7 @@ export class OwnProblems {
       ...findings("misconfigured", [ownAddress.problem, membership.seedProblem, weightProblem(this.#node)]),
       ...findings("port-blocked", portWatch.problems()),
       ...findings("link-relayed", relays.problems()),
+      ...findings("clock-skew", [clockSkew.problem]),
       ...findings("not-ready", [this.#startProblem()]),
       ...(memory === null ? [] : [memory]),
       ...counted.filter(({ kind }) => kind !== "writes-refused" || memory === null),

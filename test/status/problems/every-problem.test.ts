@@ -127,6 +127,11 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     troubled.ownProblems.ofProcess.clientsRefused = () => 1;
   },
   "workers-missing": reportedByProcess("workers-missing"),
+  "clock-skew": ({ troubled: { clock } }) => {
+    const wallMs = clock.wallMs.bind(clock);
+    clock.wallMs = () => wallMs() + 120_000;
+  },
+  "flag-overridden": reportedByProcess("flag-overridden"),
   misconfigured: ({ troubled }) =>
     Object.defineProperty(troubled.membership, "seedProblem", { value: "no seed leads to this cluster" }),
   other: reportedByProcess("a-kind-of-a-later-release"),

@@ -2,6 +2,7 @@
  * Asks the node that the page came from. The browser adds the password that it was given for the page.
  */
 
+import type { ClientList, HotKeyList, LockList } from "../src/contracts/activity.ts";
 import type { RecentEvents } from "../src/contracts/recorded-event.ts";
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
@@ -30,6 +31,9 @@ export const node = Object.freeze({
   /** `of`: a node id, or `all`. */
   history: (of: string): Promise<HistoryAnswer> => ask(`/history?of=${of}`),
   recentEvents: (): Promise<RecentEvents> => ask("/events/recent"),
+  clients: (): Promise<ClientList> => ask("/clients?limit=100"),
+  hotKeys: (): Promise<HotKeyList> => ask("/hotkeys"),
+  locks: (): Promise<LockList> => ask("/locks?limit=100"),
   databases: (): Promise<DatabaseList> => ask("/databases"),
   memory: (database: number, prefix: string): Promise<MemoryUse> =>
     ask(`/memory?db=${database}&${new URLSearchParams({ prefix })}`),

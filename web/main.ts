@@ -6,9 +6,16 @@ import { change, drawWith, type View } from "./picture.ts";
 import { loadDatabases } from "./views/databases.ts";
 import { measureMemory } from "./views/memory.ts";
 import { pageOf } from "./views/page.ts";
-import { watchEvents, watchHistory, watchRecentEvents, watchStatus } from "./watching.ts";
+import {
+  askActivity,
+  watchActivity,
+  watchEvents,
+  watchHistory,
+  watchRecentEvents,
+  watchStatus,
+} from "./watching.ts";
 
-const VIEWS: readonly string[] = ["cluster", "load", "keys", "memory"] satisfies readonly View[];
+const VIEWS: readonly string[] = ["cluster", "load", "activity", "keys", "memory"] satisfies readonly View[];
 
 function isView(name: string): name is View {
   return VIEWS.includes(name);
@@ -21,6 +28,7 @@ function readAddress(): void {
   change({ view: isView(name) ? name : "cluster", ...(before === null ? {} : { before }) });
   if (name === "keys" || name === "memory") void loadDatabases();
   if (name === "memory") void measureMemory("");
+  if (name === "activity") void askActivity();
   if (before !== null) history.replaceState(null, "", `#${name}`);
 }
 
@@ -40,4 +48,5 @@ readAddress();
 void watchStatus();
 void watchEvents();
 void watchHistory();
+void watchActivity();
 void watchRecentEvents();

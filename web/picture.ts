@@ -2,6 +2,7 @@
  * What the page knows, and who is told when that changes.
  */
 
+import type { ClientList, HotKeyList, LockList } from "../src/contracts/activity.ts";
 import type { RecentEvents } from "../src/contracts/recorded-event.ts";
 import type { HistoryAnswer } from "../src/http/history-answer.ts";
 import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
@@ -13,7 +14,7 @@ import type {
   ReshardTarget,
 } from "../src/index.ts";
 
-export type View = "cluster" | "load" | "keys" | "memory";
+export type View = "cluster" | "load" | "activity" | "keys" | "memory";
 
 /** An edit of the shown key that is not saved yet. */
 export interface Edit {
@@ -83,6 +84,12 @@ export interface Picture {
   /** Why keys cannot be shown. */
   readonly keysRefused: string | null;
   readonly isSearching: boolean;
+  /** null until it is loaded. A string says why that report is missing. */
+  readonly activity: {
+    readonly clients: ClientList | string;
+    readonly hotKeys: HotKeyList | string;
+    readonly locks: LockList | string;
+  } | null;
   readonly memoryPrefix: string;
   /** null while it is measured; a string: why it cannot be. */
   readonly memory: MemoryUse | string | null;
@@ -115,6 +122,7 @@ const BEGINNING: Picture = {
   edit: null,
   keysRefused: null,
   isSearching: false,
+  activity: null,
   memoryPrefix: "",
   memory: null,
 };

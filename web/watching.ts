@@ -2,7 +2,7 @@
  * Keeps the picture true: asks again when something has happened and every few seconds, and finds another node when this one is lost.
  */
 import type { ClusterStatus } from "../src/index.ts";
-import { followEvents, node, Refused, untilAnswered } from "./ask.ts";
+import { followEvents, messageOf, node, Refused, untilAnswered } from "./ask.ts";
 import { change, picture } from "./picture.ts";
 
 const CALM_MS = 5_000;
@@ -85,6 +85,24 @@ export async function watchRecentEvents(): Promise<never> {
     dueMs = performance.now() + HISTORY_MS;
     await delay((performance.now() - begunMs) * PAUSE_PER_ANSWER);
   }
+}
+
+/** These requests ask every member, so they are sent only while their view is open. */
+export async function watchActivity(): Promise<never> {
+  for (;;) {
+    await delay(CALM_MS);
+    await untilSeen();
+    if (picture().view === "activity") await askActivity();
+  }
+}
+
+export async function askActivity(): Promise<void> {
+  const [clients, hotKeys, locks] = await Promise.all([
+    node.clients().catch(messageOf),
+    node.hotKeys().catch(messageOf),
+    node.locks().catch(messageOf),
+  ]);
+  change({ activity: { clients, hotKeys, locks } });
 }
 
 /** null: of the whole fleet. */

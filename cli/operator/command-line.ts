@@ -14,6 +14,7 @@ import { demoCommand } from "../sim/demo-command.ts";
 import { runCommand } from "../sim/run-command.ts";
 import { scenarioCommand } from "../sim/scenario-command.ts";
 import { UsageError } from "../usage-error.ts";
+import { ACTIVITY_COMMANDS } from "./activity.ts";
 import { changesCommand } from "./changes.ts";
 import type { CommandArguments, CommandFlag, OperatorCommand } from "./command.ts";
 import { configGetCommand, configSetCommand, configUnsetCommand } from "./config.ts";
@@ -55,6 +56,7 @@ export const COMMANDS: readonly OperatorCommand[] = Object.freeze([
   upgradeCommand,
   secretCommand,
   passwordCommand,
+  ...ACTIVITY_COMMANDS,
   eventsCommand,
   changesCommand,
   debugCommand,

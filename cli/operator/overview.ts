@@ -6,6 +6,7 @@
 /** The first word of every command, by topic. The command reference uses the same order. */
 export const COMMAND_TOPICS: Readonly<Record<string, readonly string[]>> = Object.freeze({
   Inspection: ["status", "members", "shards", "health", "events", "debug"],
+  Activity: ["clients", "hotkeys", "locks"],
   Data: ["get", "set", "del", "changes", "keyspace", "import"],
   Membership: ["join", "leave", "rebalance", "upgrade"],
   Configuration: ["config", "reshard", "placement"],

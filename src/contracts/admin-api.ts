@@ -10,6 +10,7 @@ import type { ClusterId, NodeId, ShardId } from "../base/ids.ts";
 import type { RecoveryPlan } from "../cluster/recovery/recovery-plan.ts";
 import type { DiscardedWrites } from "../cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "../cluster/upgrade.ts";
+import type { ActivityApi } from "./activity.ts";
 import type { BackupApi, BackupSink } from "./backup-api.ts";
 import type { ChangeFeed, ChangeOptions, ReadRights } from "./change-feed.ts";
 import type { Feed, FeedOptions } from "./feed.ts";
@@ -84,6 +85,7 @@ export interface AdminApi {
   metricsOf(member: NodeId, question: unknown): Promise<unknown>;
   /** The Redis connections of the other members. */
   readonly clients: MemberClientsApi;
+  readonly activity: ActivityApi;
   /** Calls `listener` for every event from now on; returns how to stop. */
   onEvent(listener: (event: NodeEvent) => void): () => void;
   /** The event history of the whole cluster. */

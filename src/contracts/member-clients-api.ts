@@ -1,5 +1,6 @@
 /** How the Redis server of one member reaches the connections of another. `user` is the caller, who needs the right on both members. */
 import type { NodeId } from "../base/ids.ts";
+import type { ActiveClient } from "./activity.ts";
 
 export interface ClientFilter {
   /** As in `CLIENT LIST TYPE`; null: any. */
@@ -36,6 +37,7 @@ export interface ServedClientsApi {
   /** Users can differ between members. */
   permits(user: string, subcommand: string): boolean;
   lines(filter: ClientFilter): readonly string[];
+  activity(): readonly ActiveClient[];
   kill(args: readonly string[]): number;
   unblock(id: number, error: string | null): Promise<boolean>;
   /** Tells the client `id` to forget `keys` for a tracking client of the member `from`. Returns whether it exists. */

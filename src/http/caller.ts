@@ -50,6 +50,11 @@ export class Caller {
     return this.#doubt === null && this.#user.mayUse(key, "read");
   }
 
+  /** Whether one of their key patterns allows reading every key that begins with `prefix`, a binary string. */
+  mayReadPrefix(prefix: string): boolean {
+    return this.#doubt === null && this.#user.mayUsePrefix(prefix, "read");
+  }
+
   /** What they may get of the change stream. */
   get readRights(): ReadRights {
     return readRightsOf(this.#user);

@@ -134,6 +134,8 @@ async function run({ meter }: ListenerDeps, route: Route, request: HttpRequest):
   const name = `${request.method} ${route.path}`;
   const describe = () => `${name} with ${REQUEST_ID_HEADER} ${request.id}`;
   const key = route.keyOf?.(request);
+  if (key !== undefined)
+    meter.httpCallers.record(request.caller.userName, request.response.req.socket.remoteAddress ?? "");
   const readMs = performance.now();
   try {
     return await route.run(request);

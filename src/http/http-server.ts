@@ -32,6 +32,7 @@ import type { HttpServices } from "./http-services.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { type HttpNames, PageGuard } from "./page-guard.ts";
 import { RequestIds } from "./request-ids.ts";
+import { activityRoutes } from "./routes/activity-routes.ts";
 import { adminRoutes, debugRoutes, eventRoutes, rebalanceRoutes } from "./routes/admin-routes.ts";
 import { backupRoutes } from "./routes/backup-routes.ts";
 import { changeRoutes } from "./routes/change-routes.ts";
@@ -209,5 +210,6 @@ export function allRoutes(services: HttpServices): readonly Route[] {
     ...keyBrowserRoutes(services),
     ...keyEditorRoutes(services),
     ...memoryRoutes(services),
+    ...activityRoutes(services),
   ];
 }

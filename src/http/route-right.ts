@@ -13,7 +13,7 @@ import { binaryFromText } from "../wire/binary-text.ts";
  */
 export type RouteRight = "nothing" | OneRight | readonly OneRight[];
 
-type OneRight = "position" | CremaRight | SettingsRight | CommandRight;
+type OneRight = "position" | "client|list" | CremaRight | SettingsRight | CommandRight;
 type SettingsRight = "acl|list" | "acl|setuser" | "acl|deluser" | "config|get" | "config|set";
 type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|restore";
 type CommandRight =

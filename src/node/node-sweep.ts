@@ -33,6 +33,7 @@ export interface SweepingNode extends ServingMember {
   readonly capacity: Capacity;
   readonly health: HealthReports;
   readonly ownProblems: { poll(): void };
+  readonly ownActivity: { poll(): void };
   readonly startGate: StartGate;
   readonly otherClusters: OtherClusters;
   readonly memberEvents: MemberEvents;
@@ -122,6 +123,7 @@ export class NodeSweep {
     this.#node.memberEvents.releaseDue();
     this.#node.health.poll();
     this.#node.ownProblems.poll();
+    this.#node.ownActivity.poll();
     this.checkReadiness();
     this.#node.outages.look();
     this.#node.orphanWatch.look();

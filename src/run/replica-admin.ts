@@ -115,6 +115,7 @@ export function replicaInterfaces(
     saves: null,
     backups: refusing({}),
     restores: refusing({}),
+    activity: refusing({}),
     settings: refusing<AdminApi["settings"]>({ sharesCommands: false, sharesParameter: () => false }),
     clients: {
       list: async () => [],

@@ -452,6 +452,9 @@ export class RunningNode {
       leaders: () => shardsOf(this.node.control.map).groups.map((group) => this.node.leaderOf(group)),
       metrics: () => this.node.metrics(),
       metricsOf: (member, question) => this.node.figures.ask(member, question),
+      get activity() {
+        return current().activity;
+      },
       get clients() {
         return current().clients;
       },

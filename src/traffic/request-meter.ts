@@ -10,6 +10,7 @@ import type { ShardId } from "../base/ids.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../logging/request-log.ts";
 import type { Clock } from "../ports/clock.ts";
 import { HotKeys, KeySampler } from "./hot-keys.ts";
+import { HttpCallers } from "./http-callers.ts";
 import { LatencyBuckets } from "./latency-buckets.ts";
 import { SlowLog } from "./slow-log.ts";
 
@@ -79,6 +80,7 @@ export class RequestMeter {
   };
   readonly slowLog: SlowLog;
   readonly hotKeys: HotKeys;
+  readonly httpCallers: HttpCallers;
   readonly sampler: KeySampler;
   /** Writes the log lines about slow and failed requests. */
   readonly notes: RequestNotes;
@@ -92,6 +94,7 @@ export class RequestMeter {
     this.#clock = clock;
     this.notes = notes;
     this.slowLog = new SlowLog(options.slowRequestMs, options.slowRequestsKept);
+    this.httpCallers = new HttpCallers(clock);
     this.hotKeys = new HotKeys(clock);
     this.sampler = new KeySampler(clock, this.hotKeys);
   }

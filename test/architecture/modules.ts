@@ -36,13 +36,13 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/operator/move-text.ts status/node-labels.ts status/health/status-problems.ts status/machine-status.ts index
-     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/problems.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
+    `cli/operator/move-text.ts status/node-labels.ts status/activity/activity-tables.ts status/health/status-problems.ts status/machine-status.ts index
+     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/activity.ts contracts/problems.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `contracts/status.ts status/health/status-problems.ts status/events/event-subject.ts status/machine-status.ts status/node-labels.ts
+    `contracts/status.ts status/health/status-problems.ts status/events/event-subject.ts status/machine-status.ts status/node-labels.ts status/activity/activity-tables.ts
      contracts/restore-api.ts index sim import rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
      wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
@@ -91,7 +91,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   // Servers know the requests and replies of a shard, never its state.
   server: system(
     `traffic logging changes routing/current-request-api.ts contracts config net/accepting.ts
-     net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
+     net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/shebang.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
      shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
      ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
@@ -112,7 +112,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "status/cluster-view.ts changes routing replica contracts config cluster transport scheduler wire shard store raft placement base",
   ),
   status: deterministic(
-    `placement-rules/rule-suggestions.ts backup changes routing replica traffic contracts config cluster eventual pubsub host transport scheduler ports
+    `placement-rules/rule-suggestions.ts client-access/connected-clients.ts backup changes routing replica traffic contracts config cluster eventual pubsub host transport scheduler ports
      wire shard raft swim placement base`,
   ),
   "placement-rules": deterministic("routing replica contracts cluster transport wire shard placement base"),

@@ -4,6 +4,7 @@
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { change, type Picture, type View } from "../picture.ts";
 import { fleetIn, namesIn } from "../remembered.ts";
+import { activityView } from "./activity.ts";
 import { eventList } from "./events.ts";
 import { keyView } from "./keys.ts";
 import { clusterLoad, loadView } from "./load.ts";
@@ -18,6 +19,7 @@ import { troubles } from "./troubles.ts";
 const NAMES: readonly (readonly [View, string])[] = [
   ["cluster", "Cluster"],
   ["load", "Load"],
+  ["activity", "Activity"],
   ["keys", "Keys"],
   ["memory", "Memory"],
 ];
@@ -100,6 +102,8 @@ function content(picture: Picture): Content {
       ];
     case "load":
       return loadView(picture);
+    case "activity":
+      return activityView(picture);
     case "keys":
       return keyView(picture);
     case "memory":

@@ -18,6 +18,8 @@ import { Resharding } from "../../reshard/resharding.ts";
 import { SplitDriver } from "../../reshard/split-driver.ts";
 import { SplitWatch } from "../../reshard/split-watch.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
+import { ClusterActivity } from "../../status/activity/cluster-activity.ts";
+import { MemberActivity } from "../../status/activity/member-activity.ts";
 import { CacheCounters } from "../../status/cache-counters.ts";
 import { ClusterView } from "../../status/cluster-view.ts";
 import { ExportProblems } from "../../status/export-problems.ts";
@@ -67,6 +69,7 @@ export interface MembershipLayer {
   readonly releases: MemberReleases;
   readonly figures: MemberMetrics;
   readonly clients: MemberClients;
+  readonly activity: ClusterActivity;
   readonly cacheCounters: CacheCounters;
   readonly settings: SettingDifferences;
   readonly placement: RuleChanges;
@@ -97,7 +100,10 @@ export interface MembershipLayerDeps {
       DataLayer,
       "holdsKeyspaces" | "eventual" | "capacity" | "shardClocks" | "quarantines" | "transfers"
     > &
-    Pick<RequestLayer, "router" | "meter" | "changes" | "changeServer" | "watches" | "messageApi">;
+    Pick<
+      RequestLayer,
+      "router" | "meter" | "connectedClients" | "changes" | "changeServer" | "watches" | "messageApi"
+    >;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;
   readonly resources: CloseStack;
@@ -203,6 +209,8 @@ export function createMembershipLayer({
     busyMs: ports.busyMs ?? (() => 0),
   });
   const autoSplit = new AutoSplit(node, { calls, resharding, meter, splits });
+  const clients = new MemberClients(node, calls);
+  const ownActivity = new MemberActivity({ ...node, clients });
   return {
     membership,
     memberAddresses,
@@ -218,7 +226,8 @@ export function createMembershipLayer({
     relays,
     releases,
     figures,
-    clients: new MemberClients(node, calls),
+    clients,
+    activity: new ClusterActivity(node, calls, ownActivity),
     cacheCounters,
     settings,
     moves,
@@ -238,6 +247,7 @@ export function createMembershipLayer({
         ...serving,
         health,
         ownProblems,
+        ownActivity,
         startGate,
         memberEvents,
         moves,

@@ -26,6 +26,17 @@ export function servedClients(services: ClientServices): ServedClientsApi {
         return bytes <= BYTES_MAX;
       });
     },
+    activity() {
+      const nowMs = services.clock.nowMs();
+      return [...clients.values()].map(({ id, name, user, connection, rate }) => ({
+        kind: "redis",
+        id: String(id),
+        name,
+        user: user === users.nobody ? null : user.name,
+        address: connection.remoteAddress,
+        perSecond: rate.perSecond(nowMs),
+      }));
+    },
     kill: (args) => killMatching(services, args),
     unblock: (id, error) => new Promise((resolve) => unblockClient(clients.get(id), error, resolve)),
     invalidate(id, keys, from) {

@@ -19,6 +19,13 @@ export function semaphoreName(name: string): string {
   return `${SEMAPHORE_PREFIX}${name}}:`;
 }
 
+/** The inverse of {@link lockName} and {@link semaphoreName}. */
+export function parseTableName(tableName: string): { kind: "lock" | "semaphore"; name: string } {
+  return tableName.startsWith(SEMAPHORE_PREFIX)
+    ? { kind: "semaphore", name: tableName.slice(SEMAPHORE_PREFIX.length, -"}:".length) }
+    : { kind: "lock", name: tableName.slice(LOCK_PREFIX.length) };
+}
+
 /** The key of the sorted set in which key-based clients queue for the lock with table name `name`. */
 export function lineKeyOf(name: string): string {
   return name.startsWith(LOCK_PREFIX) ? `line:{${name}}` : `line:${name.slice(0, -1)}`;

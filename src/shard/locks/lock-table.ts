@@ -101,6 +101,11 @@ export class LockTable {
     return this.#owners.get(owner)?.tickets.get(id);
   }
 
+  /** The locks of users, for inspection. */
+  *queues(): Generator<Readonly<LockQueue>> {
+    for (const lock of this.#locks.values()) if (lock.name !== GRANT_PAUSE) yield lock;
+  }
+
   waitersOf(name: string): number {
     return this.#locks.get(name)?.waiters.length ?? 0;
   }

@@ -11,7 +11,7 @@ import { CremaNode } from "crema-node";
 /** At least twice the number of instances. */
 const PORT_COUNT = 8;
 
-/** `options` and `hooks` are those of `CremaNode.open`. `options.port` is the first port of the range. */
+/** `options` and `hooks` are those of `CremaNode.open`. `options.port` and `options.httpPort` are the first ports of their ranges. */
 export async function openLocalMember(options, hooks) {
   const range = Array.from({ length: PORT_COUNT }, (_, at) => ({
     host: options.host,
@@ -25,10 +25,14 @@ export async function openLocalMember(options, hooks) {
     },
   };
   for (const { port } of range) {
+    const httpPort = options.httpPort && options.httpPort + port - options.port;
     try {
       // PM2 starts the second instance only when the first is ready, so the first must be able to found the cluster alone.
       // A node listens before it lists the others. Of two that start together, at least one therefore sees the other.
-      return await CremaNode.open({ ...options, port, seeds: [instances], bootstrapExpect: 1 }, hooks);
+      return await CremaNode.open(
+        { ...options, port, httpPort, seeds: [instances], bootstrapExpect: 1 },
+        hooks,
+      );
     } catch (error) {
       if (error.code !== "CREMA_ADDRESS_IN_USE") throw error;
     }

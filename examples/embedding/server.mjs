@@ -13,7 +13,7 @@ import session from "express-session";
 import { openLocalMember } from "./local-member.mjs";
 
 const { SESSION_SECRET, DEMO_PASSWORD, NODE_APP_INSTANCE = "0" } = process.env;
-const { HOST = "127.0.0.1", PORT = "8080", CLUSTER_PORT = "7946" } = process.env;
+const { HOST = "127.0.0.1", PORT = "8080", CLUSTER_PORT = "7946", ADMIN_PORT = "7980" } = process.env;
 
 const stopping = new AbortController();
 // PM2 sends SIGINT; systemd, Docker and Kubernetes send SIGTERM. A repeated signal must not end the hand-over.
@@ -68,6 +68,8 @@ async function run() {
       name: `web-${NODE_APP_INSTANCE}`,
       host: HOST,
       port: Number(CLUSTER_PORT),
+      // For the dashboard and the `crema` command, such as `crema recover` after two instances have crashed.
+      httpPort: Number(ADMIN_PORT),
       shards: "auto",
       // Longer than an election, so that requests wait through the crash of another instance.
       requestTimeoutMs: 15_000,

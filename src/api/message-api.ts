@@ -103,7 +103,7 @@ export class MessageApi {
     if (this.#gate.allows(this.#messages.since)) return;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `messages need a cluster whose members all run ${firstRelease(this.#messages.since)}, see crema upgrade`,
+      `messages need a cluster whose members all run ${firstRelease(this.#messages.since)}, see crema upgrade or node.upgrade()`,
       { retryable: true },
     );
   }

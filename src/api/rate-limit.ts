@@ -101,6 +101,6 @@ function needsUpgrade(): CremaError {
   const release = firstRelease(SINCE.rateLimits);
   return new CremaError(
     "CREMA_NOT_READY",
-    `rate limits need a cluster whose members all run ${release}, see crema upgrade`,
+    `rate limits need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`,
   );
 }

@@ -57,7 +57,7 @@ export interface SkipPlan extends SkipOrder {
 export function quarantinedError(shard: ShardId, ambiguous: boolean): CremaError {
   return new CremaError(
     "CREMA_QUARANTINED",
-    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover'`,
+    `shard ${shard} is quarantined, because a log entry cannot be applied; see 'crema status' and 'crema recover', or node.skipPlan()`,
     ambiguous ? { ambiguous } : { retryable: true, retryAfterMs: 5_000 },
   );
 }

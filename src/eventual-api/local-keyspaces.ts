@@ -284,7 +284,7 @@ export class LocalKeyspaces implements KeyspaceApi {
     if (source.version.allows(SINCE.eventual) || !replica.isUnused) return source;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `eventual keyspaces need a cluster whose members all run ${firstRelease(SINCE.eventual)}, see crema upgrade`,
+      `eventual keyspaces need a cluster whose members all run ${firstRelease(SINCE.eventual)}, see crema upgrade or node.upgrade()`,
       { retryable: true },
     );
   }

@@ -62,7 +62,7 @@ export class RuleChanges {
     if (!router.allows(SINCE.placementRules))
       throw new CremaError(
         "CREMA_PROTOCOL",
-        `placement rules need release ${firstRelease(SINCE.placementRules)} on all nodes, and then 'crema upgrade'`,
+        `placement rules need release ${firstRelease(SINCE.placementRules)} on all nodes, and then 'crema upgrade' or node.upgrade()`,
       );
     // An empty change brings this node's copy of the settings up to date.
     await control.settings.change(() => [], STEP_TIMEOUT_MS);

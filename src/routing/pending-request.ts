@@ -254,7 +254,7 @@ export function needsUpgrade(): CremaError {
   const release = firstRelease(SINCE.transactions);
   return new CremaError(
     "CREMA_NOT_READY",
-    `transactions need a cluster whose members all run ${release}, see crema upgrade`,
+    `transactions need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`,
   );
 }
 

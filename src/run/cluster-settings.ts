@@ -224,7 +224,7 @@ export class ClusterSettings implements SettingsApi {
       if (since !== undefined && value !== null && control.map !== null && !version.allows(since))
         throw new CremaError(
           "CREMA_PROTOCOL",
-          `${name} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade'`,
+          `${name} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
         );
       return { kind: "config", name, value };
     });
@@ -307,7 +307,7 @@ function refuseUtf8Rules(ofUsers: Iterable<string | null>): void {
   const rule = [...ofUsers].flatMap((rules) => rules?.split(" ") ?? []).find(needsUtf8Rules);
   if (rule !== undefined)
     throw new RangeError(
-      `the rule '${rule}' needs cluster version ${SINCE.utf8Rules}: upgrade all nodes and run 'crema upgrade'`,
+      `the rule '${rule}' needs cluster version ${SINCE.utf8Rules}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
     );
 }
 

@@ -396,9 +396,9 @@ export class RunningNode {
     );
   }
 
-  /** Waits for a cluster and its restore, through every life that this takes. */
+  /** Waits for a cluster, its restore and the check after a restart, through every life that this takes. */
   async #membership({ signal, onLog, onLogEntry }: RunningNodeHooks): Promise<void> {
-    const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map);
+    const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map) && !this.node.otherClusters.isChecking;
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     let warned: string | null = null;
     for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {
@@ -422,6 +422,13 @@ export class RunningNode {
     if (isRestoring(this.node.control.map))
       throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
     return this.node;
+  }
+
+  /** The current instance. A node that waits for a cluster without a majority throws its reason, which names the member to ask instead. */
+  #joined(): ClusterNode {
+    if (this.node.control.map !== null) return this.node;
+    const message = `this node has no cluster map yet: ${this.node.notReadyReason()}`;
+    throw new CremaError("CREMA_NOT_READY", message, { retryable: true });
   }
 
   #adminApi(): AdminApi {
@@ -462,7 +469,7 @@ export class RunningNode {
       recentEvents: () => this.#history.recent(),
       join: (seeds, force, by) => this.join(seeds, JOIN_TIMEOUT_MS, { force }, by),
       leave: (target, force, by) => this.#leaveByCommand(target ?? this.node.nodeId, { force }, by),
-      recoveryPlan: () => this.node.control.recovery.plan(),
+      recoveryPlan: async () => this.#joined().control.recovery.plan(),
       recover: (lost, by) => this.recover(lost, by),
       acknowledgeDiscarded: (by) => this.acknowledgeDiscarded(by),
       skipPlan: () => this.node.quarantines.plan(),

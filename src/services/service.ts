@@ -142,7 +142,7 @@ export class Service<Handlers extends ServiceHandlers> {
     if (source.version.allows(SINCE.services)) return source;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `services need a cluster whose members all run ${firstRelease(SINCE.services)}, see crema upgrade`,
+      `services need a cluster whose members all run ${firstRelease(SINCE.services)}, see crema upgrade or node.upgrade()`,
       { retryable: true },
     );
   }

@@ -2,13 +2,15 @@
  * What somebody should do when members that are needed do not answer: said in the log, in errors, and where a node says that it is not ready.
  */
 
+import { formatAddress } from "../base/address.ts";
 import { SYSTEM_GROUP } from "../base/ids.ts";
 import type { Member } from "../contracts/member.ts";
 import { quorumLoss } from "../routing/group-quorum.ts";
 
-/** How a majority comes back, in a few words. `durable`: the members have disks. */
-export function wayBack({ durable, options }: Pick<Member, "durable" | "options">): string {
-  const advice = manualRemedy(durable);
+/** How a majority comes back, in a few words. */
+export function wayBack(node: Member): string {
+  const { options } = node;
+  const advice = manualRemedy(node);
   if (options.autoRecoverMs === 0) return advice;
   if (options.trustSeedProvider)
     return `--auto-recover acts after ${options.autoRecoverMs / 1_000} s if the system group has a majority or the seed provider no longer lists their machines; otherwise ${advice}`;
@@ -30,7 +32,7 @@ export function lostSystemMajority(node: Member): string | null {
     : "";
   return (
     `the system group has lost its majority, so no node can join${automatic}. ` +
-    `${voters.length - answering.length} of its ${voters.length} voters are unreachable: ${waiting}${manualRemedy(node.durable)}`
+    `${voters.length - answering.length} of its ${voters.length} voters are unreachable: ${waiting}${manualRemedy(node)}`
   );
 }
 
@@ -46,8 +48,19 @@ export function omissionText(addresses: readonly string[]): string {
   );
 }
 
-function manualRemedy(durable: boolean): string {
-  return durable
+function manualRemedy(node: Member): string {
+  const remedy = node.durable
     ? "start or reconnect their machines, or run 'crema recover' if they are permanently lost"
     : "reconnect them if they are still running, or run 'crema recover' if they have exited: their in-memory data is lost";
+  return `${remedy} (${recoveryAccess(node)})`;
+}
+
+/** Says where a recovery can be started. The reader may be looking at a node that waits to join, or at a program without an HTTP port. */
+function recoveryAccess({ nodeId, control, gossip }: Member): string {
+  for (const candidate of [nodeId, ...(control.map?.members ?? []).map((member) => member.nodeId)]) {
+    const member = gossip.member(candidate);
+    if (member?.state === "alive" && member.meta.httpPort !== 0)
+      return `use --http ${formatAddress({ host: member.address.host, port: member.meta.httpPort })}`;
+  }
+  return "no running member has an HTTP port, so its program must call node.recoveryPlan() and node.recover()";
 }

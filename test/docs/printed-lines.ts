@@ -21,7 +21,12 @@ export const PRINTED_LINES: readonly string[] = [
       { nodeId: nodeId("82ef140397ca04a7"), address: { host: "10.0.0.6", port: 7946 } },
       { nodeId: nodeId("1b24d01adf93bb5b"), address: { host: "10.0.0.7", port: 7946 } },
     ],
-    advice: wayBack({ durable: true, options: { autoRecoverMs: 0 } }),
+    advice: wayBack({
+      durable: true,
+      options: { autoRecoverMs: 0 },
+      control: { map: null },
+      gossip: { member: () => ({ state: "alive", address: { host: "10.0.0.5" }, meta: { httpPort: 7980 } }) },
+    }),
   }),
   describeEvent({ type: "outage-over", ...outage, lastedMs: 42_000, requestsFailed: 1_100 }),
   ...longTurns(),

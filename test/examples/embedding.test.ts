@@ -8,7 +8,7 @@ import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { promisify } from "node:util";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { waitUntil } from "../integration/wait-until.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
@@ -48,6 +48,7 @@ function openPm2() {
     HOST,
     PORT: String(PORT),
     CLUSTER_PORT: "27946",
+    ADMIN_PORT: "27980",
     SESSION_SECRET: "secret of the test",
     DEMO_PASSWORD: PASSWORD,
   };
@@ -68,7 +69,7 @@ function openPm2() {
 }
 
 it.skipIf(lacksPrograms("pm2"))(
-  "no user is logged out by a pm2 reload or by a crash",
+  "no user is logged out by a pm2 reload or by a crash, and the logged remedy repairs two crashes",
   { timeout: 240_000 },
   async () => {
     const pm2 = openPm2();
@@ -126,6 +127,21 @@ it.skipIf(lacksPrograms("pm2"))(
     expect(wrongAnswers).toEqual([]);
     // Only the requests that the killed process had accepted.
     expect(brokenConnections.length).toBeLessThanOrEqual(BROWSERS);
+
+    const crema = (...argv: string[]) =>
+      promisify(execFile)(process.execPath, ["dist/cli/crema.js", ...argv]);
+    const retried = { timeout: 60_000, interval: 1_000 };
+    const anyInstance = Array.from({ length: 8 }, (_, at) => `${HOST}:${27_980 + at}`).join();
+    await vi.waitFor(() => crema("status", "--check", "--http", anyInstance), retried);
+    const crashed = pm2.pids().slice(0, 2);
+    for (const pid of crashed) process.kill(pid, "SIGKILL");
+    const [, address] = await waitUntil("the log names a remedy", 60_000, () =>
+      /'crema recover'.*--http ([\d.:]+)/.exec(pm2.logs()),
+    );
+    await vi.waitFor(() => crema("recover", "--force", "--http", address), retried);
+    await vi.waitFor(() => crema("status", "--check", "--http", address), retried);
+    await check(users[0]);
+    expect(wrongAnswers).toEqual([]);
 
     expect((await ask("/logout", users[0].cookie, {})).status).toBe(204);
     expect((await ask("/me", users[0].cookie)).status).toBe(401);

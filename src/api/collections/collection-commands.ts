@@ -128,7 +128,7 @@ export class CollectionCommands {
     const subject = since === SINCE.collections ? "hashes, lists, sets and streams need" : `${name} needs`;
     throw new CremaError(
       "CREMA_NOT_READY",
-      `${subject} a cluster whose members all run ${firstRelease(since)}, see crema upgrade`,
+      `${subject} a cluster whose members all run ${firstRelease(since)}, see crema upgrade or node.upgrade()`,
     );
   }
 }

@@ -28,7 +28,7 @@ export async function takeKeyLock(
 ): Promise<Lease | null | "upgraded"> {
   if (terms.permits === SHARED) {
     const release = firstRelease(SINCE.lockTable);
-    const message = `read locks need a cluster whose members all run ${release}, see crema upgrade`;
+    const message = `read locks need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`;
     throw new CremaError("CREMA_NOT_READY", message);
   }
   const { router } = source;

@@ -46,7 +46,10 @@ export class Changes {
     if (this.#closedBy !== null) throw this.#closedBy;
     if (this.#source.cluster() !== null && !this.isAvailable) {
       const needed = `cluster version ${SINCE.changeStream} (release ${firstRelease(SINCE.changeStream)})`;
-      throw new CremaError("CREMA_PROTOCOL", `the change stream needs ${needed}; run 'crema upgrade'`);
+      throw new CremaError(
+        "CREMA_PROTOCOL",
+        `the change stream needs ${needed}; run 'crema upgrade' or node.upgrade()`,
+      );
     }
     const name = `${this.#boot}:${++this.#opened}`;
     const settings = { ...DEFAULT_STREAM_OPTIONS, ...options };

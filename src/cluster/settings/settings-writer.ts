@@ -50,7 +50,7 @@ export class SettingsWriter {
       if (!version.allows(SINCE.sharedSettings))
         throw new CremaError(
           "CREMA_PROTOCOL",
-          `cluster-wide users and settings need cluster version ${SINCE.sharedSettings}: upgrade all nodes and run 'crema upgrade'`,
+          `cluster-wide users and settings need cluster version ${SINCE.sharedSettings}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
         );
       const changes = compute(shared);
       const tooLarge = sizeRefusal(changes);

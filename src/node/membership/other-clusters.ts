@@ -88,6 +88,11 @@ export class OtherClusters {
     return this.#refusal;
   }
 
+  /** Whether the node refuses requests for the moment after its restart, in which another cluster could claim its address. */
+  get isChecking(): boolean {
+    return this.#returns && !this.#hasCompany && !this.#listening.isOver;
+  }
+
   /** The addresses behind the seeds of this node. */
   get seeds(): readonly Address[] {
     return this.#seeds;
@@ -229,7 +234,7 @@ export class OtherClusters {
         `but its seed ${formatAddress(dialled ?? from)} belongs to cluster ${theirs}`;
       return `${found}. The node refuses requests and keeps its data: start it with the --seed of its own cluster, or ${wayOut(theirs, durable)}`;
     }
-    if (this.#returns && !this.#listening.isOver)
+    if (this.isChecking)
       return "this node is checking whether its address or its seeds now belong to another cluster";
     return null;
   }

@@ -5,7 +5,9 @@
 import { type CredentialLine, credentialLines } from "../wire/credential-lines.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS } from "./rule-error.ts";
+import { isQuotable } from "./rule-text.ts";
 import { User } from "./user.ts";
+import { applyRules } from "./users.ts";
 
 export interface AclFile {
   readonly users: readonly User[];
@@ -52,14 +54,10 @@ function readUser(
   if (users.has(name)) return `duplicate user '${name}'`;
   const user = new User(name, rights);
   users.set(name, user);
-  for (const [index, rule] of rules.entries()) {
-    const error = user.apply(rule);
-    if (error === null) continue;
-    // Any other word may be a password, or one that lacks its sign.
-    const shown = /^[-+~%&(]/.test(rule) ? ` '${rule}'` : "";
-    const hint =
-      error === RULE_ERRORS.syntax && shown === "" ? ": not a rule; a password begins with >" : `: ${error}`;
-    return `word ${index + 3}${shown}${hint}`;
-  }
-  return null;
+  const refusal = applyRules(user, rules);
+  if (refusal === null) return null;
+  const { rule, index, error } = refusal;
+  const shown = isQuotable(rule) ? ` '${rule}'` : "";
+  const isBareWord = error === RULE_ERRORS.syntax && shown === "" && !rule.startsWith("(");
+  return `word ${index + 3}${shown}: ${isBareWord ? "not a rule; a password begins with >" : error}`;
 }

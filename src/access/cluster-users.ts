@@ -1,6 +1,8 @@
 /** Converts the cluster's users from and to the text in which the system group keeps them, and checks changes to them. */
+
+import { someRules } from "../base/selectors.ts";
 import type { Rights } from "./rights.ts";
-import { isUserName } from "./rule-text.ts";
+import { isQuotable, isUserName } from "./rule-text.ts";
 import { DEFAULT_USER, User } from "./user.ts";
 import { applyRules, type RuleRefusal, type Users } from "./users.ts";
 
@@ -36,10 +38,7 @@ export function changedRules(
   const user = known === undefined ? fromLocal(users, name) : readUser(name, known, users.rights).user;
   const refusal = applyRules(user, rules);
   if (refusal !== null) {
-    // Any other word may be a password, or one that lacks its sign.
-    const shown = /^[-+~%&(]/.test(refusal.rule)
-      ? `'${refusal.rule}'`
-      : `number ${rules.indexOf(refusal.rule) + 1}`;
+    const shown = isQuotable(refusal.rule) ? `'${refusal.rule}'` : `number ${refusal.index + 1}`;
     throw new RangeError(`Error in ACL SETUSER modifier ${shown}: ${refusal.error}`);
   }
   return String(user).slice(`user ${name} `.length);
@@ -48,7 +47,9 @@ export function changedRules(
 /** Whether a user could sign in and change users once the cluster has the `changed` rules. null deletes a cluster user. */
 export function hasAdministrator(users: Users, changed: ReadonlyMap<string, string | null>): boolean {
   const isAdministrator = (user: User): boolean =>
-    user.isOn && (user.isOpen || user.passwordHashes.length > 0) && user.mayRun("acl", "setuser");
+    user.isOn &&
+    (user.isOpen || user.passwordHashes.length > 0) &&
+    someRules(user, (rules) => rules.mayRun("acl", "setuser"));
   return (
     users.all.some((user) => !changed.has(user.name) && isAdministrator(user)) ||
     users.local.some((user) => changed.get(user.name) === null && isAdministrator(user)) ||

@@ -10,8 +10,7 @@ export const RULE_ERRORS = Object.freeze({
   badHash:
     "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters",
   firstArgument: "Allowing first-arg of a subcommand is not supported",
-  /** Not in Redis, which has them. */
-  selector: "Selectors are not supported",
+  unmatched: "Unmatched parenthesis in acl selector",
 });
 
 export type RuleError = (typeof RULE_ERRORS)[keyof typeof RULE_ERRORS];

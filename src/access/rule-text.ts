@@ -7,3 +7,8 @@ export function hasSpace(binary: string): boolean {
 export function isUserName(name: string): boolean {
   return !hasSpace(name) && !name.includes("\0");
 }
+
+/** Whether an error message may quote `rule`. A word without one of these signs may be a password, also within a selector. */
+export function isQuotable(rule: string): boolean {
+  return rule.split(/[ \t-\r]/).every((word) => /^\(?[-+~%&]/.test(word));
+}

@@ -2,35 +2,34 @@
  * One user as Redis knows them: whether they may come in, with which password, and what they may do then. Connections keep the user that they
  * came as: a changed rule counts for them from the next request on.
  */
-import type { KeyAccess } from "../base/categories.ts";
-import { ChannelRules } from "./channel-rules.ts";
-import { CommandRules } from "./command-rules.ts";
-import { KeyRules } from "./key-rules.ts";
 import { Passwords } from "./passwords.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
+import { RuleSet } from "./rule-set.ts";
 
 /** Whoever gives no name. */
 export const DEFAULT_USER = "default";
 
-export class User {
+/** The inherited checks answer for the root rules. `someRules` also asks the selectors. */
+export class User extends RuleSet {
   readonly name: string;
-  /** Every command on every key and channel: nothing has to be asked. */
-  isUnrestricted = false;
   readonly #rights: Rights;
   #isOn = false;
   /** Redis checks values that it restores unless told otherwise. Kept, for nothing is restored here. */
   #sanitizes = true;
   #passwords = new Passwords();
-  #commands: CommandRules;
-  #keys = new KeyRules();
-  #channels = new ChannelRules();
+  #selectors: readonly RuleSet[] = [];
 
   /** Off, without a password or any right. */
   constructor(name: string, rights: Rights) {
+    super(rights);
     this.name = name;
     this.#rights = rights;
-    this.#commands = new CommandRules(rights);
+  }
+
+  /** A selector never changes after it has been added. */
+  get selectors(): readonly RuleSet[] {
+    return this.#selectors;
   }
 
   /** Whether somebody may come in as this user. Who is in already stays. */
@@ -48,64 +47,9 @@ export class User {
     return this.#passwords.hashes;
   }
 
-  /**
-   * Whether `command` may be run, in any case. `subcommand`: what follows it in the request; needed for commands that are families, like CONFIG,
-   * and for the rights `crema|status`, `crema|manage`, `crema|backup` and `crema|restore`.
-   */
-  mayRun(command: string, subcommand?: string): boolean {
-    return this.isUnrestricted || this.#commands.allows(command, subcommand);
-  }
-
-  /** Whether `command`, in lower case, may be run with every subcommand and first argument. */
-  mayRunWhole(command: string): boolean {
-    return this.#commands.allowsWhole(command);
-  }
-
-  /** The allowed `command|subcommand` and `command|argument` pairs of `command`, in lower case. */
-  allowedPartsOf(command: string): readonly string[] {
-    return this.#commands.allowedPartsOf(command);
-  }
-
-  /** `key`: a binary string, as all keys of the doors. */
-  mayRead(key: string): boolean {
-    return this.mayUse(key, "read");
-  }
-
-  /** `key`: a binary string. */
-  mayWrite(key: string): boolean {
-    return this.mayUse(key, "write");
-  }
-
-  /** Whether there is no key that this user may not read. */
-  get mayReadAll(): boolean {
-    return this.isUnrestricted || this.#keys.allowsReadingAll;
-  }
-
-  /** One rule has to allow all of `access`. */
-  mayUse(key: string, access: KeyAccess): boolean {
-    return this.isUnrestricted || this.#keys.allows(key, access);
-  }
-
-  /** Whether one rule allows `access` to every key that begins with `prefix`. */
-  mayUsePrefix(prefix: string, access: KeyAccess): boolean {
-    return this.#keys.allowsPrefix(prefix, access);
-  }
-
-  /** Whether this user may publish to the channel `name` and hear it; `isPattern`: all that it matches. */
-  mayHear(name: string, isPattern: boolean): boolean {
-    return this.isUnrestricted || this.#channels.allows(name, isPattern);
-  }
-
   /** Whether `hash`, of a password, opens. Takes as long for a wrong one as for a right one. */
   accepts(hash: string): boolean {
     return this.#passwords.accept(hash) && this.#isOn;
-  }
-
-  /** Obeys one rule, as in ACL SETUSER. */
-  apply(rule: string): RuleError | null {
-    const error = this.#obey(rule);
-    this.isUnrestricted = this.#commands.allowsAll && this.#keys.allowsAll && this.#channels.allowsAll;
-    return error;
   }
 
   /** Another one with the same rules. */
@@ -120,10 +64,8 @@ export class User {
     this.#isOn = model.#isOn;
     this.#sanitizes = model.#sanitizes;
     this.#passwords = model.#passwords.copy();
-    this.#commands = model.#commands.copy();
-    this.#keys = model.#keys.copy();
-    this.#channels = model.#channels.copy();
-    this.isUnrestricted = model.isUnrestricted;
+    this.#selectors = model.#selectors;
+    this.copyRulesOf(model);
   }
 
   /** `isOpen`: no password is needed, and any is taken. */
@@ -144,38 +86,24 @@ export class User {
     ];
   }
 
-  get commandRules(): string {
-    return this.#commands.toString();
-  }
-
-  get keyRules(): string {
-    return this.#keys.toString();
-  }
-
-  get channelRules(): string {
-    return this.#channels.toString();
-  }
-
   /** As ACL LIST shows it, and as it is saved. */
-  toString(): string {
-    const { channelRules } = this;
+  override toString(): string {
     return [
       `user ${this.name}`,
       ...this.flags,
       ...this.passwordHashes.map((hash) => `#${hash}`),
-      this.keyRules,
-      channelRules === "&*" ? "" : "resetchannels",
-      channelRules,
-      this.commandRules,
-    ]
-      .filter((part) => part !== "")
-      .join(" ");
+      super.toString(),
+      ...this.#selectors.map((selector) => `(${selector})`),
+    ].join(" ");
   }
 
-  #obey(rule: string): RuleError | null {
+  /** Obeys one rule, as in ACL SETUSER. A selector is one rule, with its parentheses. */
+  override apply(rule: string): RuleError | null {
     switch (rule.toLowerCase()) {
       case "":
+        return null;
       case "clearselectors":
+        this.#selectors = [];
         return null;
       case "on":
       case "off":
@@ -189,26 +117,6 @@ export class User {
       case "skip-sanitize-payload":
         this.#sanitizes = rule.toLowerCase() === "sanitize-payload";
         return null;
-      case "allkeys":
-      case "~*":
-        this.#keys.allowAll();
-        return null;
-      case "resetkeys":
-        this.#keys.allowNone();
-        return null;
-      case "allchannels":
-      case "&*":
-        this.#channels.allowAll();
-        return null;
-      case "resetchannels":
-        this.#channels.allowNone();
-        return null;
-      case "allcommands":
-        this.#commands.allowAll();
-        return null;
-      case "nocommands":
-        this.#commands.allowNone();
-        return null;
       case "reset":
         this.become(new User(this.name, this.#rights));
         return null;
@@ -219,23 +127,27 @@ export class User {
 
   #obeySigned(rule: string): RuleError | null {
     switch (rule[0]) {
-      case "+":
-      case "-":
-        return this.#commands.add(rule);
-      case "~":
-      case "%":
-        return this.#keys.add(rule);
-      case "&":
-        return this.#channels.add(rule);
       case ">":
       case "<":
       case "#":
       case "!":
         return this.#passwords.add(rule);
       case "(":
-        return RULE_ERRORS.selector;
+        return this.#addSelector(rule);
       default:
-        return RULE_ERRORS.syntax;
+        return super.apply(rule);
     }
+  }
+
+  #addSelector(text: string): RuleError | null {
+    if (!text.endsWith(")")) return RULE_ERRORS.unmatched;
+    const selector = new RuleSet(this.#rights);
+    for (const rule of text.slice(1, -1).match(/[^ \t-\r]+/g) ?? []) {
+      // When the stored user is read again, such a rule would end the selector, and those behind it would become root rules.
+      const error = rule.endsWith(")") ? RULE_ERRORS.syntax : selector.apply(rule);
+      if (error !== null) return error;
+    }
+    this.#selectors = [...this.#selectors, selector];
+    return null;
   }
 }

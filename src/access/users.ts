@@ -7,12 +7,14 @@
 import { hashPassword } from "./passwords.ts";
 import type { Right } from "./rights.ts";
 import { Rights } from "./rights.ts";
-import type { RuleError } from "./rule-error.ts";
+import { RULE_ERRORS, type RuleError } from "./rule-error.ts";
 import { DEFAULT_USER, User } from "./user.ts";
 
 /** The first rule that could not be obeyed. */
 export interface RuleRefusal {
   readonly rule: string;
+  /** The position of its first word among the given rules. */
+  readonly index: number;
   readonly error: RuleError;
 }
 
@@ -199,11 +201,16 @@ export class Users {
   }
 }
 
-/** Applies `rules` to `user` up to the first invalid one. */
+/** Applies `rules` to `user` up to the first invalid one. The words of a selector may be separate elements. */
 export function applyRules(user: User, rules: readonly string[]): RuleRefusal | null {
-  for (const rule of rules) {
+  for (let index = 0; index < rules.length; ) {
+    let last = index;
+    if (rules[index]?.startsWith("(")) while (rules[last]?.endsWith(")") === false) last++;
+    if (last === rules.length) return { rule: rules[index] ?? "", index, error: RULE_ERRORS.unmatched };
+    const rule = rules.slice(index, last + 1).join(" ");
     const error = user.apply(rule);
-    if (error !== null) return { rule, error };
+    if (error !== null) return { rule, index, error };
+    index = last + 1;
   }
   return null;
 }

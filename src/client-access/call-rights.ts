@@ -97,8 +97,12 @@ function denialOfReservation(user: UserRights, [, id, keys]: readonly unknown[])
   if (typeof id !== "string" || nameOf(id.slice(1), "") === null || !Array.isArray(keys)) return MALFORMED;
   if (id.startsWith(KINDS.sets)) return keys.length === 0 ? needsCommand(user, "sadd") : MALFORMED;
   if (!id.startsWith(KINDS.values)) return MALFORMED;
-  const mayWrite = user.mayRun("del") ? mayDelete : mayPut;
-  return firstDenial(keys, (key) => needsOneOf(user, ["del", "set"]) ?? mayWrite(user, [id.slice(1), key]));
+  // The denial names what is missing for the command that the user has.
+  const [other, preferred] = user.mayRun("del") ? [mayPut, mayDelete] : [mayDelete, mayPut];
+  return firstDenial(keys, (key) => {
+    const name = [id.slice(1), key];
+    return needsOneOf(user, ["del", "set"]) ?? (other(user, name) && preferred(user, name));
+  });
 }
 
 function denialOfCommit(user: UserRights, [write]: readonly unknown[]): Denial {

@@ -2,6 +2,7 @@
 import { SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
+import { someRules } from "../base/selectors.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { RequestTarget } from "../routing/forwarding.ts";
 import { type ClientReport, isClientReport, METHOD_REPORT } from "../traffic/client-report.ts";
@@ -81,7 +82,10 @@ export class ConnectedClients {
       if (slow.tookMs >= meter.slowLog.slowMs) meter.keepSlow(slow, slow.tookMs, origin);
     const user = channel.terms.login?.user;
     for (const [key, reads, writes] of report.keys)
-      if (user === undefined || user.mayUse(key, "read") || user.mayUse(key, "write"))
+      if (
+        user === undefined ||
+        someRules(user, (rules) => rules.mayUse(key, "read") || rules.mayUse(key, "write"))
+      )
         meter.hotKeys.add(key, reads, writes);
   }
 }

@@ -6,6 +6,7 @@ import type { KeyAccess } from "../base/categories.ts";
 import { GUARD_GLOB, guardedKeyOf, parseIndexMember, TAG_INDEX_PREFIX } from "../base/computed-keys.ts";
 import { DATABASE_MARK_START, databaseOf } from "../base/databases.ts";
 import { KEY_BYTES_MAX } from "../base/limits.ts";
+import { someRules } from "../base/selectors.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
 import { missingPermission } from "../commands/permission-check.ts";
 import { scriptCommand } from "../scripts/script-commands.ts";
@@ -17,7 +18,7 @@ import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply } from "../shard/reply.ts";
 import type { Part } from "../shard/transactions/transaction.ts";
-import type { UserRights } from "../transport/logins.ts";
+import type { AccessRules, UserRights } from "../transport/logins.ts";
 
 /** Why a request is refused, as a binary string; null: it is allowed. */
 export type Denial = string | null;
@@ -107,33 +108,43 @@ export function denialOfLock(user: UserRights, name: string): Denial {
 /** `command` may be a right such as `crema|manage`. */
 export function needsCommand(user: UserRights, command: string): Denial {
   const at = command.indexOf("|");
-  const isAllowed = at < 0 ? user.mayRun(command) : user.mayRun(command.slice(0, at), command.slice(at + 1));
+  const isAllowed = someRules(user, (rules) =>
+    at < 0 ? rules.mayRun(command) : rules.mayRun(command.slice(0, at), command.slice(at + 1)),
+  );
   return isAllowed ? null : ruleRequired(`+${command}`);
 }
 
 /** For a request that several calls share. */
 export function needsOneOf(user: UserRights, commands: readonly string[]): Denial {
-  return commands.some((command) => user.mayRun(command)) ? null : ruleRequired(`+${commands.join(" or +")}`);
+  return commands.some((command) => needsCommand(user, command) === null)
+    ? null
+    : ruleRequired(`+${commands.join(" or +")}`);
 }
 
 /** The load guard of a computed value counts as the key of that value. */
 export function needsKey(user: UserRights, command: string, name: string, access: KeyAccess): Denial {
-  const key = guardedKeyOf(name) ?? name;
-  if (name === "" || databaseOf(key) !== 0) return notAvailable("this key");
-  return needsCommand(user, command) ?? (user.mayUse(key, access) ? null : ruleRequired(`~${key}`));
+  return needsKeys(user, command, [name], access);
+}
+
+/** Returns null if the root rules or one selector allow the request, and otherwise what the root rules lack. */
+function denialOfAll(user: UserRights, denialOf: (rules: AccessRules) => Denial): Denial {
+  return someRules(user, (rules) => denialOf(rules) === null) ? null : denialOf(user);
 }
 
 export function needsChannel(user: UserRights, command: string, name: string, isPattern: boolean): Denial {
-  if (!user.mayRun(command, name)) return ruleRequired(`+${command}`);
-  return user.mayHear(name, isPattern) ? null : ruleRequired(`&${name}`);
+  return denialOfAll(user, (rules) => {
+    if (!rules.mayRun(command, name)) return ruleRequired(`+${command}`);
+    return rules.mayHear(name, isPattern) ? null : ruleRequired(`&${name}`);
+  });
 }
 
 export function needsPrefix(user: UserRights, command: string, prefix: string, access: KeyAccess): Denial {
   // No UTF-8 text begins with this byte, but the keys of other databases do.
   if (prefix.charCodeAt(0) === DATABASE_MARK_START) return notAvailable("this prefix");
-  return (
-    needsCommand(user, command) ?? (user.mayUsePrefix(prefix, access) ? null : ruleRequired(`~${prefix}*`))
-  );
+  return denialOfAll(user, (rules) => {
+    if (!rules.mayRun(command)) return ruleRequired(`+${command}`);
+    return rules.mayUsePrefix(prefix, access) ? null : ruleRequired(`~${prefix}*`);
+  });
 }
 
 export function notAvailable(what: string): string {
@@ -203,11 +214,15 @@ function denialOfIndexChange(user: UserRights, [name = "", , ...args]: readonly 
 
 function needsKeys(user: UserRights, command: string, keys: readonly string[], access: KeyAccess): Denial {
   if (keys.length === 0) return notAvailable(`${command} without a key`);
-  for (const key of keys) {
-    const denial = needsKey(user, command, key, access);
-    if (denial !== null) return denial;
-  }
-  return null;
+  return denialOfAll(user, (rules) => {
+    for (const name of keys) {
+      const key = guardedKeyOf(name) ?? name;
+      if (name === "" || databaseOf(key) !== 0) return notAvailable("this key");
+      if (!rules.mayRun(command)) return ruleRequired(`+${command}`);
+      if (!rules.mayUse(key, access)) return ruleRequired(`~${key}`);
+    }
+    return null;
+  });
 }
 
 /** The text that all matches of a glob begin with. For a pattern of load guards, the text that their keys begin with. */

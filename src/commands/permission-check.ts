@@ -4,10 +4,11 @@
  * of its result must be carried by the log entry (see `scripts/script-rights.ts`).
  */
 import type { KeyAccess } from "../base/categories.ts";
+import type { WithSelectors } from "../base/selectors.ts";
 import { type CommandFacts, forEachKey, keyAccessOf } from "./command-facts.ts";
 
 /** The rules of a user, or the copy of them that travels with a script. Names are binary strings. */
-export interface Permissions {
+export interface Permissions extends WithSelectors<Permissions> {
   /** `firstArgument`: the subcommand, or what a rule such as `+select|0` restricts. */
   mayRun(command: string, firstArgument?: string): boolean;
   mayUse(key: string, access: KeyAccess): boolean;
@@ -28,6 +29,24 @@ export type CheckedCommand = CommandFacts & { readonly subcommands?: unknown };
 
 /** Returns what forbids running `spec` with `args`, or null when the request is allowed. Keys in `args` carry no database prefix. */
 export function missingPermission(
+  permissions: Permissions,
+  spec: CheckedCommand,
+  args: readonly string[],
+): MissingPermission | null {
+  let missing = missingInRules(permissions, spec, args);
+  if (missing === null) return null;
+  // As in Redis, the refusal is that of the rules which allowed the most arguments.
+  const reach = ({ reason, object }: MissingPermission): number =>
+    reason === "command" ? 0 : args.indexOf(object, 1);
+  for (const selector of permissions.selectors ?? []) {
+    const other = missingInRules(selector, spec, args);
+    if (other === null) return null;
+    if (reach(other) > reach(missing)) missing = other;
+  }
+  return missing;
+}
+
+function missingInRules(
   permissions: Permissions,
   spec: CheckedCommand,
   args: readonly string[],

@@ -3,6 +3,7 @@
  */
 import type { User } from "../access/user.ts";
 import type { GuardedTransport, Users } from "../access/users.ts";
+import { someRules } from "../base/selectors.ts";
 import { readRightsOf } from "../changes/stream/read-rights.ts";
 import type { ReadRights } from "../contracts/change-feed.ts";
 import { changeRefusal } from "../server/change-rights.ts";
@@ -47,12 +48,12 @@ export class Caller {
 
   /** Whether their key patterns allow reading `key`, a binary string. */
   mayRead(key: string): boolean {
-    return this.#doubt === null && this.#user.mayUse(key, "read");
+    return this.#doubt === null && someRules(this.#user, (rules) => rules.mayUse(key, "read"));
   }
 
   /** Whether one of their key patterns allows reading every key that begins with `prefix`, a binary string. */
   mayReadPrefix(prefix: string): boolean {
-    return this.#doubt === null && this.#user.mayUsePrefix(prefix, "read");
+    return this.#doubt === null && someRules(this.#user, (rules) => rules.mayUsePrefix(prefix, "read"));
   }
 
   /** What they may get of the change stream. */

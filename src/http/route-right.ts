@@ -2,6 +2,7 @@
  * What a user must be allowed for a route to serve them: the same rights as those of Redis' access rules, so that one rule counts at both doors.
  */
 import type { User } from "../access/user.ts";
+import { someRules } from "../base/selectors.ts";
 import { hasKeys } from "../commands/command-facts.ts";
 import { missingPermission } from "../commands/permission-check.ts";
 import { scriptCommand } from "../scripts/script-commands.ts";
@@ -46,7 +47,7 @@ function lackingFor(user: User, right: OneRight, parameter: string): string | nu
   const spec = scriptCommand(right)?.spec;
   if (spec === undefined) {
     const [command = "", subcommand] = right.split("|");
-    return user.mayRun(command, subcommand) ? null : `+${right}`;
+    return someRules(user, (rules) => rules.mayRun(command, subcommand)) ? null : `+${right}`;
   }
   const missing = missingPermission(user, spec, hasKeys(spec) ? [right, binaryFromText(parameter)] : [right]);
   if (missing === null) return null;

@@ -4,12 +4,11 @@
  */
 
 import { changedRules, hasAdministrator, readUser } from "../access/cluster-users.ts";
-import type { GivenFlag } from "./flag-overrides.ts";
 import { hashPassword } from "../access/passwords.ts";
 import { needsUtf8Rules } from "../access/stored-rules.ts";
 import { DEFAULT_USER } from "../access/user.ts";
 import type { Users } from "../access/users.ts";
-import { SINCE } from "../base/cluster-version.ts";
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId, NodeId } from "../base/ids.ts";
 import { awaitsRestoredSettings, RESTORING } from "../cluster/settings/restore-state.ts";
@@ -35,6 +34,7 @@ import { ServerSettings, type SettingOwners, unusedOwners } from "../server/serv
 import type { OwnSettings } from "../status/setting-differences.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
 import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
+import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { OrderLog } from "./order-log.ts";
 
@@ -105,7 +105,8 @@ export class ClusterSettings implements SettingsApi {
   attach(users: Users | null, redisSettings: ServerSettings | null): void {
     this.#users = users;
     this.#hasRedisServer = redisSettings !== null;
-    if (redisSettings !== null) this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags);
+    if (redisSettings !== null)
+      this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags);
   }
 
   /** Call when the node starts. Returns a function that ends the wait for {@link known}, for a node that closes. */
@@ -275,7 +276,7 @@ export class ClusterSettings implements SettingsApi {
       const changed = new Map(
         changes.filter(({ kind }) => kind === "user").map(({ name, value }) => [name, value]),
       );
-      if (!this.#deps.current().router.allows(SINCE.utf8Rules)) refuseUtf8Rules(changed.values());
+      refuseNewerRules(changed.values(), this.#deps.current().router);
       if (by !== BY_PROGRAM && !hasAdministrator(users, changed))
         throw new RangeError(
           "no user could manage users after this change: first create one with a password and +acl|setuser",
@@ -303,12 +304,17 @@ export class ClusterSettings implements SettingsApi {
 }
 
 /** An older member would disable a user with such a rule. */
-function refuseUtf8Rules(ofUsers: Iterable<string | null>): void {
-  const rule = [...ofUsers].flatMap((rules) => rules?.split(" ") ?? []).find(needsUtf8Rules);
-  if (rule !== undefined)
+function refuseNewerRules(ofUsers: Iterable<string | null>, gate: VersionGate): void {
+  const check = (what: string, since: number): void => {
+    if (gate.allows(since)) return;
     throw new RangeError(
-      `the rule '${rule}' needs cluster version ${SINCE.utf8Rules}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
+      `${what} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
     );
+  };
+  for (const rule of [...ofUsers].flatMap((rules) => rules?.split(" ") ?? [])) {
+    if (rule.startsWith("(")) check("a selector", SINCE.aclSelectors);
+    if (needsUtf8Rules(rule)) check(`the rule '${rule}'`, SINCE.utf8Rules);
+  }
 }
 
 function sameEntries(left: ReadonlyMap<string, string>, right: ReadonlyMap<string, string>): boolean {

@@ -2,7 +2,8 @@
  * What the caller of a script may do, as text that travels in the log entry: every replica has to decide alike, whatever it knows of users.
  *
  * The lines are: key rules, forbidden commands, channel rules and, from cluster version 3 on, a JSON list of allowed `command|argument` pairs
- * of the forbidden commands. The fourth line also turns on the check of key patterns.
+ * of the forbidden commands. The fourth line also turns on the check of key patterns. From cluster version 6 on, a fifth line may hold a
+ * JSON list with the same text for each selector.
  */
 import { ChannelRules } from "../access/channel-rules.ts";
 import { KeyRules } from "../access/key-rules.ts";
@@ -18,6 +19,7 @@ export class ScriptRights implements Permissions {
   /** Nothing is forbidden. */
   readonly mayAll: boolean;
   readonly mayReadAll: boolean;
+  readonly selectors: readonly ScriptRights[];
   readonly #forbidden: ReadonlySet<string>;
   readonly #exceptions: ReadonlySet<string>;
   readonly #keys = new KeyRules();
@@ -29,7 +31,8 @@ export class ScriptRights implements Permissions {
     this.mayDebug = text.startsWith(DEBUGGING);
     const limits = this.mayDebug ? text.slice(DEBUGGING.length) : text;
     this.mayAll = limits === "";
-    const [rules = "", forbidden = "", channels = "", exceptions] = limits.split("\n");
+    const [rules = "", forbidden = "", channels = "", exceptions, selectors = "[]"] = limits.split("\n");
+    this.selectors = JSON.parse(selectors).map((selector: string) => new ScriptRights(selector));
     this.#forbidden = new Set(forbidden.split(" "));
     this.#exceptions = new Set<string>(exceptions === undefined ? [] : JSON.parse(exceptions));
     if (this.mayAll || rules === "~*") this.#keys.allowAll();
@@ -67,6 +70,11 @@ export interface RightsDescription {
 export function describeRights({ keyRules, forbidden, channelRules, exceptions }: RightsDescription): string {
   const lines = `${keyRules}\n${forbidden.join(" ")}\n${channelRules}`;
   return exceptions === null ? lines : `${lines}\n${JSON.stringify(exceptions)}`;
+}
+
+/** Adds `selectors` to `root`. All are results of {@link describeRights} with exceptions. */
+export function withSelectors(root: string, selectors: readonly string[]): string {
+  return `${root}\n${JSON.stringify(selectors)}`;
 }
 
 /** `rights` of somebody whose scripts may use DEBUG as well. */

@@ -1,12 +1,13 @@
 /** Who may follow the change stream over HTTP and the TCP export. */
 import type { User } from "../access/user.ts";
+import { someRules } from "../base/selectors.ts";
 import { textFromBinary } from "../wire/binary-text.ts";
 
 /** Why `user` may not follow the change stream, or no longer; null if they may. Slowing the writers affects all users. */
 export function changeRefusal(user: User, slowsWriters: boolean): string | null {
-  const lacking = !user.mayRun("sync")
+  const lacking = !someRules(user, (rules) => rules.mayRun("sync"))
     ? "sync"
-    : slowsWriters && !user.mayRun("crema", "manage")
+    : slowsWriters && !someRules(user, (rules) => rules.mayRun("crema", "manage"))
       ? "crema|manage"
       : null;
   return (

@@ -1,5 +1,8 @@
 /** Ends what a change of users no longer allows on Redis connections, wherever the change came from. */
+
+import type { RuleSet } from "../access/rule-set.ts";
 import type { User } from "../access/user.ts";
+import { someRules } from "../base/selectors.ts";
 import { refusalOfAccess } from "./access-check.ts";
 import type { Client } from "./client.ts";
 
@@ -26,14 +29,14 @@ export function enforceUsers(clients: Iterable<Client>, signedOut: readonly User
 /** These send data without further requests, so no later access check would stop them. */
 function mayKeepStreams(client: Client): boolean {
   const { user, replica, tracking, subscriber, services } = client;
-  const mayRun = (command: string, argument?: string): boolean => user.isOn && user.mayRun(command, argument);
+  const may = (allows: (rules: RuleSet) => boolean): boolean => user.isOn && someRules(user, allows);
   if (user.isOn && (user.isUnrestricted || services.mode === "sentinel")) return true;
-  if (replica !== null && !(mayRun(replica.command) && user.mayReadAll)) return false;
-  if (services.monitors.has(client) && !mayRun("monitor")) return false;
-  if (tracking !== null && !mayRun("client", "tracking")) return false;
+  if (replica !== null && !may((rules) => rules.mayRun(replica.command) && rules.mayReadAll)) return false;
+  if (services.monitors.has(client) && !may((rules) => rules.mayRun("monitor"))) return false;
+  if (tracking !== null && !may((rules) => rules.mayRun("client", "tracking"))) return false;
   return (
-    subscriber?.hearsOnly(
-      (name, kind) => mayRun(SUBSCRIBE_COMMANDS[kind], name) && user.mayHear(name, kind === "pattern"),
+    subscriber?.hearsOnly((name, kind) =>
+      may((rules) => rules.mayRun(SUBSCRIBE_COMMANDS[kind], name) && rules.mayHear(name, kind === "pattern")),
     ) ?? true
   );
 }

@@ -1,11 +1,16 @@
 /** What the transport knows of clients that log in as users. Such a connection is never a member, whatever its hello says. */
 import type { Address } from "../base/address.ts";
 import type { KeyAccess } from "../base/categories.ts";
+import type { WithSelectors } from "../base/selectors.ts";
 import type { Hello } from "../wire/handshake-codec.ts";
 
 /** The current ACL rules of a user. Keys are binary strings. */
-export interface UserRights {
+export interface UserRights extends AccessRules, WithSelectors<AccessRules> {
   readonly name: string;
+}
+
+/** The root rules of a user, or one of its selectors. */
+export interface AccessRules {
   readonly mayReadAll: boolean;
   mayRun(command: string, firstArgument?: string): boolean;
   mayUse(key: string, access: KeyAccess): boolean;

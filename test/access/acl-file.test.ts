@@ -42,7 +42,8 @@ describe("parseAclFile", () => {
     ["user", "line 1: should begin with the word user and a name"],
     ["\nuser ann\nuser ann on", "line 3: duplicate user 'ann'"],
     ["user ann on +nosuch", "line 1: word 4 '+nosuch': Unknown command or category name in ACL"],
-    ["user ann on (+get ~x)", "line 1: word 4 '(+get': Selectors are not supported"],
+    ["user ann on (+get ~x", "line 1: word 4 '(+get': Unmatched parenthesis in acl selector"],
+    ["user ann (+get ~x) (+get >secret)", "line 1: word 5: Syntax error"],
   ])("says what is wrong with %j", (text, error) => {
     expect(parseAclFile(text, RIGHTS).errors).toEqual([error]);
   });

@@ -1,5 +1,6 @@
 /** What ACL rules let a user read of the change stream. They are consulted for each key, so a change of them applies at once. */
 import { databaseOf, keyOf } from "../../base/databases.ts";
+import { someRules } from "../../base/selectors.ts";
 import type { ReadRights } from "../../contracts/change-feed.ts";
 import type { UserRights } from "../../transport/logins.ts";
 
@@ -7,11 +8,12 @@ export function readRightsOf(user: UserRights): ReadRights {
   return {
     mayReadKey(name) {
       const database = databaseOf(name);
-      if (database === 0) return user.mayUse(name, "read");
-      return user.mayUse(keyOf(name), "read") && user.mayRun("select", String(database));
+      const key = keyOf(name);
+      if (!someRules(user, (rules) => rules.mayRun("sync") && rules.mayUse(key, "read"))) return false;
+      return database === 0 || someRules(user, (rules) => rules.mayRun("select", String(database)));
     },
     get mayReadLibraries() {
-      return user.mayRun("function", "list");
+      return someRules(user, (rules) => rules.mayRun("function", "list"));
     },
   };
 }

@@ -1,5 +1,6 @@
 /** The connections of this process, for `CLIENT` commands that have arrived at another member. */
 import type { NodeId } from "../../base/ids.ts";
+import { someRules } from "../../base/selectors.ts";
 import type { ServedClientsApi } from "../../contracts/member-clients-api.ts";
 import type { Client, ClientServices } from "../client.ts";
 import { clientLines, unblockClient } from "../commands/client.ts";
@@ -17,7 +18,7 @@ export function servedClients(services: ClientServices): ServedClientsApi {
     has: (id) => clients.has(id),
     permits(name, subcommand) {
       const user = users.find(name);
-      return user?.isOn === true && user.mayRun("client", subcommand);
+      return user?.isOn === true && someRules(user, (rules) => rules.mayRun("client", subcommand));
     },
     lines(filter) {
       let bytes = 0;

@@ -1,8 +1,10 @@
 /** What ACL tells and changes about single users, and about all in the file. */
 
+import { RULE_ERRORS } from "../../access/rule-error.ts";
+import type { RuleSet } from "../../access/rule-set.ts";
 import { isUserName } from "../../access/rule-text.ts";
 import { DEFAULT_USER } from "../../access/user.ts";
-import { bulkForm, integerForm, plainForm } from "../../commands/replies/reply-forms.ts";
+import { bulkForm, integerForm, mapForm, plainForm } from "../../commands/replies/reply-forms.ts";
 import type { Request } from "../request.ts";
 import { shareChange } from "../workers/share-change.ts";
 import { changeCluster } from "./cluster-wide.ts";
@@ -24,6 +26,8 @@ export function setUser(request: Request): void {
   else {
     const refusal = changingUsersNow(request, () => users.set(name, rules));
     if (refusal === null) shareChange(request, { type: "set-user", name, rules }, () => request.ok());
+    else if (refusal.error === RULE_ERRORS.unmatched)
+      request.refuse(`ERR ${refusal.error} starting at '${refusal.rule}'.`);
     else request.refuse(`ERR Error in ACL SETUSER modifier '${refusal.rule}': ${refusal.error}`);
   }
 }
@@ -56,7 +60,8 @@ export function answerUser(request: Request): void {
     request.answer(bulkForm, null);
     return;
   }
-  const { flags, passwordHashes, commandRules, keyRules, channelRules } = user;
+  const { flags, passwordHashes, selectors } = user;
+  const rootFields = fieldsOf(user);
   request.answer((writer) => {
     writer.map(6);
     writer.bulk("flags");
@@ -64,17 +69,15 @@ export function answerUser(request: Request): void {
     for (const flag of flags) writer.bulk(flag);
     writer.bulk("passwords");
     plainForm(writer, passwordHashes);
-    for (const [name, rules] of [
-      ["commands", commandRules],
-      ["keys", keyRules],
-      ["channels", channelRules],
-    ] as const) {
-      writer.bulk(name);
-      bulkForm(writer, rules);
-    }
+    for (const text of rootFields) writer.bulk(text);
     writer.bulk("selectors");
-    writer.array(0);
+    writer.array(selectors.length);
+    for (const selector of selectors) mapForm(writer, fieldsOf(selector));
   }, null);
+}
+
+function fieldsOf({ commandRules, keyRules, channelRules }: RuleSet): string[] {
+  return ["commands", commandRules, "keys", keyRules, "channels", channelRules];
 }
 
 export function loadUsers(request: Request): void {

@@ -2,6 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
+import { someRules } from "../../base/selectors.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { failureText, NOT_AN_INTEGER, SYNTAX_ERROR } from "../../commands/replies/error-text.ts";
@@ -102,9 +103,9 @@ function syncSpec(name: string, arity: number, syntax: string): CommandSpec<Requ
   });
 }
 
-function refusalOf({ client }: Request): string | null {
+function refusalOf({ client, spec, args }: Request): string | null {
   const { user, connection, replica } = client;
-  if (!user.mayReadAll) {
+  if (!someRules(user, (rules) => rules.mayRun(spec.name, args[1]) && rules.mayReadAll)) {
     client.noteDenial({ reason: "key", object: "*", username: user.name });
     return "NOPERM No permissions to access a key: a replica needs read access to all keys";
   }

@@ -2,6 +2,7 @@
 
 import { SINCE } from "../../base/cluster-version.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../base/ids.ts";
+import { someRules } from "../../base/selectors.ts";
 import type { CommandSpec } from "../../commands/command-spec.ts";
 import { defineCommand } from "../../commands/define-command.ts";
 import { newsOf, type ScriptNews, scriptForm } from "../../commands/replies/script-reply.ts";
@@ -69,7 +70,10 @@ export function orderOf(
     atMs: Math.floor(shardApi.wallMs()),
     shard,
     ...shardApi.shardMap.layout,
-    rights: client.services.scripts.mayDebug && client.user.mayRun("debug") ? withDebug(rights) : rights,
+    rights:
+      client.services.scripts.mayDebug && someRules(client.user, (rules) => rules.mayRun("debug"))
+        ? withDebug(rights)
+        : rights,
     inspect: inspectorFor(client),
     isShortOfMemory: client.services.tuning.isFull ? true : undefined,
     tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",

@@ -1,13 +1,14 @@
 /** Encodes what a user may do in a script, for the log entry that runs it. */
 
+import type { RuleSet } from "../../access/rule-set.ts";
 import { needsUtf8Rules } from "../../access/stored-rules.ts";
 import type { User } from "../../access/user.ts";
 import { SINCE, type VersionGate } from "../../base/cluster-version.ts";
 import { scriptCommand, scriptCommandNames } from "../../scripts/script-commands.ts";
-import { describeRights } from "../../scripts/script-rights.ts";
+import { describeRights, withSelectors } from "../../scripts/script-rights.ts";
 
-/** The last encoding for each user, and the rules and cluster version that it was made from. */
-const encoded = new WeakMap<User, { readonly source: string; readonly text: string }>();
+/** The last encoding for each set of rules, and the rules and cluster version that it was made from. */
+const encoded = new WeakMap<RuleSet, { readonly source: string; readonly text: string }>();
 
 /**
  * Empty for a user who may do everything. Cluster version 2 can only allow or forbid whole commands, so there a command is forbidden when any
@@ -15,20 +16,30 @@ const encoded = new WeakMap<User, { readonly source: string; readonly text: stri
  */
 export function rightsInScripts(user: User, gate: VersionGate): string {
   if (user.isUnrestricted) return "";
+  const root = encodeRules(user, gate);
+  // An older replica would ignore selectors, so until the upgrade the root rules alone decide on all replicas.
+  if (user.selectors.length === 0 || !gate.allows(SINCE.aclSelectors)) return root;
+  return withSelectors(
+    root,
+    user.selectors.map((selector) => encodeRules(selector, gate)),
+  );
+}
+
+function encodeRules(rules: RuleSet, gate: VersionGate): string {
   const isExact = gate.allows(SINCE.exactScriptRights);
-  const keyRules = readableRules(user.keyRules, gate);
-  const channelRules = readableRules(user.channelRules, gate);
-  const source = `${isExact} ${keyRules} ${channelRules} ${user.commandRules}`;
-  const known = encoded.get(user);
+  const keyRules = readableRules(rules.keyRules, gate);
+  const channelRules = readableRules(rules.channelRules, gate);
+  const source = `${isExact} ${keyRules} ${channelRules} ${rules.commandRules}`;
+  const known = encoded.get(rules);
   if (known?.source === source) return known.text;
-  const forbidsPatterns = !isExact && !user.mayReadAll;
+  const forbidsPatterns = !isExact && !rules.mayReadAll;
   const forbidden = scriptCommandNames().filter(
     (name) =>
-      !user.mayRunWhole(name) || (forbidsPatterns && scriptCommand(name)?.spec.findPatterns !== undefined),
+      !rules.mayRunWhole(name) || (forbidsPatterns && scriptCommand(name)?.spec.findPatterns !== undefined),
   );
-  const exceptions = isExact ? forbidden.flatMap((name) => user.allowedPartsOf(name)) : null;
+  const exceptions = isExact ? forbidden.flatMap((name) => rules.allowedPartsOf(name)) : null;
   const text = describeRights({ keyRules, channelRules, forbidden, exceptions });
-  encoded.set(user, { source, text });
+  encoded.set(rules, { source, text });
   return text;
 }
 

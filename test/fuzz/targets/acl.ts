@@ -13,12 +13,12 @@ const RIGHTS = new Rights([
 ]);
 const RULES =
   `on off nopass resetpass reset >secret #${"a".repeat(64)} ~* ~a* ~*a*a*b ~[a-c]?\\* %R~b* %W~c %RW~d allkeys resetkeys
-  &c* allchannels resetchannels +@all -@all +@read -@write +get -set +get|a allcommands nocommands`.split(
-    /\s+/,
-  );
+  &c* allchannels resetchannels +@all -@all +@read -@write +get -set +get|a allcommands nocommands
+  (+get) (~e*) () clearselectors`.split(/\s+/);
+RULES.push("(+set ~f* &g)", "(%R~h +get|i allchannels)");
 const WORDS = [
   ...RULES,
-  ..." \t\r\n#*[\\|(%~<!\0",
+  ..." \t\r\n#*[\\|()%~<!\0",
   " # ",
   "\xef\xbb\xbf",
   "\xff\xfe",

@@ -191,6 +191,8 @@ export const SINCE = Object.freeze({
   removalsAtLimit: 6,
   /** Per connection: the call by which a client reports its requests. A node does not count the requests of such a client itself. */
   clientReports: 6,
+  /** The shared setting of `CLIENT PAUSE`, and the call that waits for the running writes of a member. */
+  clientPause: 6,
   /** ACL selectors in cluster users, and in the rights of scripts. */
   aclSelectors: 6,
   /** The call for the clients, hot keys and locks of a member. Used per connection. */

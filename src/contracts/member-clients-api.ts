@@ -9,6 +9,9 @@ export interface ClientFilter {
   readonly ids: readonly number[] | null;
 }
 
+/** The commands that `CLIENT PAUSE` holds back. */
+export type PauseMode = "all" | "write";
+
 /** Tells a client to forget `keys`; null: all. Returns false if the client is known to be gone. */
 export type Invalidate = (keys: readonly string[] | null) => boolean;
 
@@ -27,6 +30,9 @@ export interface MemberClientsApi {
   kill(user: string, id: number, args: readonly string[]): Promise<number>;
   /** Resolves with whether the client was blocked. `error`: what it receives; null: a timeout. */
   unblock(user: string, id: number, error: string | null): Promise<boolean>;
+  /** Pauses the connections of all members, including this one. Resolves when their running writes have ended. */
+  pause(mode: PauseMode, forMs: number): Promise<void>;
+  unpause(): Promise<void>;
   /** Resolves with null if there is no such client. */
   redirect(user: string, id: number, redirection: Redirection): Promise<Invalidate | null>;
 }
@@ -42,6 +48,10 @@ export interface ServedClientsApi {
   unblock(id: number, error: string | null): Promise<boolean>;
   /** Tells the client `id` to forget `keys` for a tracking client of the member `from`. Returns whether it exists. */
   invalidate(id: number, keys: readonly string[] | null, from: NodeId): boolean;
+  /** Replaces the pause of this process. It ends at once unless `forMs` is above 0. */
+  setPause(mode: PauseMode, forMs: number): void;
+  /** Whether a pause is in force, and a write that began before it has not ended. */
+  isPausePending(): boolean;
   /** Invalidations from the member `from` may have been lost. */
   linkLost(from: NodeId): void;
 }

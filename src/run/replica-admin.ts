@@ -121,6 +121,8 @@ export function replicaInterfaces(
       list: async () => [],
       kill: async () => 0,
       unblock: async () => false,
+      pause: membersOnly,
+      unpause: membersOnly,
       redirect: async () => null,
     },
     notReadyReason: () => replica.refusal?.message ?? null,

@@ -3,7 +3,6 @@
  */
 
 import { Lock } from "../api/locks/lock.ts";
-import { givenFlags } from "./flag-overrides.ts";
 import type { Address } from "../base/address.ts";
 import { CloseStack, openOrClose } from "../base/close-stack.ts";
 import { CremaError } from "../base/errors.ts";
@@ -54,6 +53,7 @@ import { BackgroundSaves } from "./background-saves.ts";
 import { backupApi, openFeed } from "./backup-api.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
+import { givenFlags } from "./flag-overrides.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { ORDERS, OrderLog } from "./order-log.ts";
 import { NodeRuntimeConfig } from "./runtime-config.ts";
@@ -174,7 +174,12 @@ export class RunningNode {
     return openOrClose(async (onFailure) => {
       const resources = onFailure.add(new CloseStack());
       const world = await openWorld(options, given, hooks, resources);
-      const running = new RunningNode(world, await openClusterNode(world, options, promotion), resources, given);
+      const running = new RunningNode(
+        world,
+        await openClusterNode(world, options, promotion),
+        resources,
+        given,
+      );
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
       if (promotion === undefined) await running.#openServers();
@@ -317,11 +322,17 @@ export class RunningNode {
       node.control.isListed && !isRestoring(node.control.map) ? this.servers.logins : null;
     node.exportProblems.ofCollector = () => this.servers.pusher?.problem ?? null;
     node.ownProblems.ofProcess = {
-      findings: () => [...findings("workers-missing", this.#world.worker?.machineState.problems ?? []), ...findings("flag-overridden", this.settings.overrides())],
+      findings: () => [
+        ...findings("workers-missing", this.#world.worker?.machineState.problems ?? []),
+        ...findings("flag-overridden", this.settings.overrides()),
+      ],
       clientsRefused: () => this.servers.clientsRefused,
     };
     node.settings.ofProcess = () => this.settings.own();
-    node.hooks.onMap = () => this.settings.mapChanged();
+    node.hooks.onMap = () => {
+      node.clients.mapChanged();
+      this.settings.mapChanged();
+    };
     node.hooks.onDisplaced = (reason) => void this.#fail(new CremaError("CREMA_ID_CONFLICT", reason));
   }
 
@@ -398,7 +409,10 @@ export class RunningNode {
 
   /** Waits for a cluster, its restore and the check after a restart, through every life that this takes. */
   async #membership({ signal, onLog, onLogEntry }: RunningNodeHooks): Promise<void> {
-    const listed = (): boolean => this.node.control.isListed && !isRestoring(this.node.control.map) && !this.node.otherClusters.isChecking;
+    const listed = (): boolean =>
+      this.node.control.isListed &&
+      !isRestoring(this.node.control.map) &&
+      !this.node.otherClusters.isChecking;
     const givenUp = (): boolean => signal?.aborted === true || this.#lifecycle.isClosed;
     let warned: string | null = null;
     for (let waitMs = OPEN_WARNING_MS; !(await this.node.waitFor(() => listed() || givenUp(), waitMs)); ) {

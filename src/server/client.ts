@@ -58,6 +58,8 @@ export interface ClientConnection extends PushedConnection, ReplicaConnection {
    * that the client repeats it. Call it until the client has left, because a queued command may block later.
    */
   release(): void;
+  /** Whether a write has started and has no result yet. A command that waits for an element does not count. */
+  hasRunningWrite(): boolean;
   /** Closes at once. */
   destroy(): void;
 }
@@ -118,6 +120,8 @@ export class Client {
   user: User;
   /** One of its requests is changing users, and must be answered even if that ends its connection. */
   isChangingUsers = false;
+  /** Its CLIENT PAUSE commands that wait for running writes. They must not wait for the EXEC that contains them. */
+  runningPauses = 0;
   /** In a row. */
   wrongPasswords = 0;
 

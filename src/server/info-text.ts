@@ -338,7 +338,7 @@ function subscribersOf({ clients }: ClientServices): number {
   return count;
 }
 
-function waitingFields({ clients }: ClientServices): readonly Field[] {
+function waitingFields({ clients, pause }: ClientServices): readonly Field[] {
   const keys = new Set<string>();
   /** Keys of those that are also answered when there is no such key any more. */
   const needed = new Set<string>();
@@ -353,7 +353,7 @@ function waitingFields({ clients }: ClientServices): readonly Field[] {
     });
   }
   return [
-    ["blocked_clients", count],
+    ["blocked_clients", count + pause.waiting.size],
     ["total_blocking_keys", keys.size],
     ["total_blocking_keys_on_nokey", needed.size],
   ];

@@ -4,7 +4,8 @@ import type { ServerCommand } from "./command-table.ts";
 const READ_ONLY = "READONLY You can't write against a read only replica.";
 /** They need events, messages or the members, which a replica does not have. */
 const MEMBERS_ONLY: ReadonlySet<string> = new Set(["cluster", "psync", "sync", "wait", "waitaof"]);
-const MEMBER_PARAMETERS = /^(?:(?:max-entries|maxmemory-policy|notify-keyspace-events) |cluster-enabled yes$)/i;
+const MEMBER_PARAMETERS =
+  /^(?:(?:max-entries|maxmemory-policy|notify-keyspace-events) |cluster-enabled yes$)/i;
 
 /** The error for `args` on a read replica; null if it may run. */
 export function refusalOnReplica(
@@ -15,7 +16,7 @@ export function refusalOnReplica(
   const needsMember =
     group === "pubsub" ||
     MEMBERS_ONLY.has(name) ||
-    (name === "client" && /^tracking on$/i.test(`${args[1]} ${args[2]}`)) ||
+    (name === "client" && /^(?:tracking on$|(?:un)?pause )/i.test(`${args[1]} ${args[2]}`)) ||
     (name === "config" &&
       args[1]?.toLowerCase() === "set" &&
       args.some((arg, at) => at % 2 === 0 && MEMBER_PARAMETERS.test(`${arg} ${args[at + 1]}`)));

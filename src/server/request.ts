@@ -37,8 +37,8 @@ export class Request extends CommandCall implements CommandContext {
   /** The same, but once it runs its keys have the names that they have in its database. */
   args: readonly string[];
   database = 0;
-  /** Monotonic time of arrival. */
-  readonly startedMs: number;
+  /** Monotonic time of arrival, or of the end of the pause that has held it back. */
+  startedMs: number;
   readonly owner: RequestOwner;
   /** Of an answer that is an array; -1: not counted yet. */
   #arrayBytes = -1;

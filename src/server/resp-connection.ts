@@ -16,6 +16,7 @@ import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
 import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
 import type { ClientSocket, SocketOpener } from "./client-socket.ts";
+import { isHeldByPause } from "./commands/client-pause.ts";
 import type { Logger } from "./logger.ts";
 import { LongAnswer } from "./long-answer.ts";
 import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
@@ -164,6 +165,26 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   /** Closes at once. */
   destroy(): void {
     this.#socket.destroy();
+  }
+
+  holdsBack(request: Request): boolean {
+    const { pause } = this.#owner.services;
+    if (!pause.isActive || !isHeldByPause(request)) return false;
+    // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.
+    if (this.#finishing) this.#queue.dropWaiting();
+    else pause.waiting.add(this);
+    return true;
+  }
+
+  /** The pause has ended or changed. */
+  resume(): void {
+    this.#queue.restartTiming(this.#owner.services.clock.nowMs());
+    this.#owner.flushSoon(this);
+  }
+
+  hasRunningWrite(): boolean {
+    this.#bytePath.handOver();
+    return this.#queue.runningWrites().some((request) => request !== this.client.waitingRequest);
   }
 
   start(request: Request): void {

@@ -35,6 +35,7 @@ import { listen, type SharedListen } from "./listen.ts";
 import type { Logger } from "./logger.ts";
 import { MessageTexts } from "./messages/message-texts.ts";
 import { Monitors } from "./monitors.ts";
+import { PauseGate } from "./pause-gate.ts";
 import { processMemory } from "./process-memory.ts";
 import { ReplicationStreams } from "./replicas/replication-stream.ts";
 import { RequestRate, SAMPLE_INTERVAL_MS } from "./request-rate.ts";
@@ -233,6 +234,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       latency,
       times: new CommandTimes(),
       monitors: new Monitors(),
+      pause: new PauseGate(clock),
       replicationStreams: new ReplicationStreams(),
       logger: options.logger,
       clients: this.#clients,
@@ -322,6 +324,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
   closed(connection: RespConnection): void {
     connection.client.leave();
     this.#connections.delete(connection);
+    this.services.pause.waiting.delete(connection);
     this.#clients.delete(connection.client.id);
     this.stats.connectionsOpen--;
     if (this.#connections.size === 0) this.#onEmpty();
@@ -383,6 +386,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
 
   async #close(graceful: boolean, timeoutMs: number): Promise<void> {
     clearInterval(this.#sampler);
+    this.services.pause.close();
     this.#accepting?.end();
     this.#releaseHeld();
     const stopped = new Promise<void>((resolve) => this.#server.close(() => resolve()));

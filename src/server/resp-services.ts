@@ -24,6 +24,7 @@ import type { Logger } from "./logger.ts";
 import type { MessageTexts } from "./messages/message-texts.ts";
 import type { PushLimits } from "./messages/push-line.ts";
 import type { Monitors } from "./monitors.ts";
+import type { PauseGate } from "./pause-gate.ts";
 import type { ReplicationStreams } from "./replicas/replication-stream.ts";
 import type { RequestRate } from "./request-rate.ts";
 import type { RespStats } from "./resp-stats.ts";
@@ -76,6 +77,7 @@ export interface RespServices {
   readonly latency: LatencyEvents;
   readonly times: CommandTimes;
   readonly monitors: Monitors;
+  readonly pause: PauseGate;
   readonly replicationStreams: ReplicationStreams;
   readonly logger: Logger;
   /** One deadline for everything a request sets in motion. */

@@ -12,10 +12,12 @@ import type {
   ClientFilter,
   Invalidate,
   MemberClientsApi,
+  PauseMode,
   Redirection,
   ServedClientsApi,
 } from "../../contracts/member-clients-api.ts";
 import type { Rpc } from "../../transport/rpc.ts";
+import { ClusterPause, type PausingMember } from "./cluster-pause.ts";
 import { InvalidationRelay } from "./invalidation-relay.ts";
 
 const LIST = { method: "node.named-clients", needs: SINCE.namedClients };
@@ -34,12 +36,14 @@ type ClientCommand =
 export class MemberClients implements MemberClientsApi {
   readonly #node: Member;
   readonly #calls: Rpc;
+  readonly #pause: ClusterPause;
   /** Set by the process that runs the Redis server. */
   served: () => ServedClientsApi | null = () => null;
 
-  constructor(node: Member, calls: Rpc) {
+  constructor(node: PausingMember, calls: Rpc) {
     this.#node = node;
     this.#calls = calls;
+    this.#pause = new ClusterPause(node, calls, () => this.served());
     calls.handle(FIND.method, (id) => typeof id === "number" && this.served()?.has(id) === true);
     calls.handle(LIST.method, (params) => {
       const [user, type, ids] = Array.isArray(params) ? params : [];
@@ -70,6 +74,18 @@ export class MemberClients implements MemberClientsApi {
   async unblock(user: string, id: number, error: string | null): Promise<boolean> {
     const owner = await this.#ownerOf(id);
     return owner !== null && (await this.#call(owner, user, id, ["unblock", error])) === true;
+  }
+
+  pause(mode: PauseMode, forMs: number): Promise<void> {
+    return this.#pause.begin(mode, forMs);
+  }
+
+  unpause(): Promise<void> {
+    return this.#pause.end();
+  }
+
+  mapChanged(): void {
+    this.#pause.apply();
   }
 
   async redirect(user: string, id: number, redirection: Redirection): Promise<Invalidate | null> {

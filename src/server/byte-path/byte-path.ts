@@ -232,6 +232,7 @@ function isPlain(client: Client): boolean {
     client.replyMode === "on" &&
     !client.wantsDatabase &&
     client.order === "shard" &&
+    !client.services.pause.isActive &&
     client.services.monitors.size === 0
   );
 }

@@ -38,6 +38,12 @@ export function servedClients(services: ClientServices): ServedClientsApi {
         perSecond: rate.perSecond(nowMs),
       }));
     },
+    setPause: (mode, forMs) => services.pause.set(mode, forMs),
+    isPausePending: () =>
+      services.pause.isActive &&
+      [...clients.values()].some(
+        (client) => client.runningPauses === 0 && client.connection.hasRunningWrite(),
+      ),
     kill: (args) => killMatching(services, args),
     unblock: (id, error) => new Promise((resolve) => unblockClient(clients.get(id), error, resolve)),
     invalidate(id, keys, from) {

@@ -11,6 +11,7 @@ import type { Client, ClientServices } from "../client.ts";
 import { workersOfSelf } from "../cluster/served-slots.ts";
 import type { Request } from "../request.ts";
 import { KILL } from "./client-kill.ts";
+import { PAUSE, UNPAUSE } from "./client-pause.ts";
 import { CACHING, GETREDIR, TRACKING, TRACKINGINFO } from "./client-tracking.ts";
 import { answerWhenDone } from "./cluster-wide.ts";
 
@@ -34,7 +35,7 @@ export const CLIENT = defineCommand<Request>({
   syntax: "",
   summary: "A container for client connection commands.",
   differences:
-    "LIST has fewer fields, and includes the [named clients of other nodes](#tools). NO-EVICT and NO-TOUCH have no effect. ORDER is an addition for [pipelines](#pipelines). For TRACKING see [client-side caching](#client-side-caching).",
+    "LIST has fewer fields, and includes the [named clients of other nodes](#tools). NO-EVICT and NO-TOUCH have no effect. ORDER is an addition for [pipelines](#pipelines). PAUSE [covers all nodes](#pausing-clients). For TRACKING see [client-side caching](#client-side-caching).",
   subcommands: () => SUBCOMMANDS,
   run: (request) => runSubcommand(request, SUBCOMMANDS),
 });
@@ -87,6 +88,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
     summary: "Not in Redis: run pipelined requests concurrently or strictly in order.",
     run: setOrder,
   },
+  pause: PAUSE,
   reply: {
     arity: 3,
     usage: "REPLY (ON|OFF|SKIP)",
@@ -114,6 +116,7 @@ const SUBCOMMANDS: Subcommands<Request> = {
     isAdmin: true,
     run: unblock,
   },
+  unpause: UNPAUSE,
 };
 
 function listClients(request: Request): void {

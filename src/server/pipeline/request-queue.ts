@@ -15,6 +15,8 @@ import { RunningFootprints } from "./running-footprints.ts";
 export interface RequestHandler {
   /** Begins `request`; it may settle before this returns. Never throws. */
   start(request: Request): void;
+  /** Whether CLIENT PAUSE keeps `request` from starting. If so, the handler advances the queue when the pause has ended. */
+  holdsBack?(request: Request): boolean;
   /** Writes the answer of `request`. */
   deliver(request: Request): void;
   /** Whether answers must wait: for the socket to drain, or for the rest of a long one. */
@@ -96,6 +98,16 @@ export class RequestQueue implements RequestOwner {
   /** The oldest request whose answer is not written, if it has started. */
   get oldestRunning(): Request | null {
     return this.#running === 0 ? null : this.#head;
+  }
+
+  /** The writes that have started, and have no result yet. */
+  runningWrites(): readonly Request[] {
+    return this.#started().filter(({ writes, settled }) => writes && !settled);
+  }
+
+  /** Times the requests that have not started from `nowMs` on, so that a pause does not count as their latency. */
+  restartTiming(nowMs: number): void {
+    for (let at = this.#cursor; at !== null; at = at.next) at.startedMs = nowMs;
   }
 
   /** Takes the next request, and starts it if it may start. */
@@ -260,6 +272,7 @@ export class RequestQueue implements RequestOwner {
     const request = this.#cursor;
     if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
     if (!this.#hasRoom(this.#running) || !this.#turnHasTime() || this.#mustWait(request)) return false;
+    if (this.#handler.holdsBack?.(request) === true) return false;
     const { footprint } = request;
     this.#isExclusiveRunning = footprint.path === "exclusive";
     if (footprint.path === "script") {

@@ -66,6 +66,11 @@ export class KnownScripts {
     return script.usesOnlyDeclaredKeys;
   }
 
+  /** The text of the script with the SHA-1 `name`, if it came through this node. */
+  sourceOf(name: string): string | undefined {
+    return this.#byName.get(name.toLowerCase())?.source;
+  }
+
   /** The text that `shard` has to be told with the script called `name`; null: it should know it, or nobody does. */
   textFor(name: string, shard: ShardId): string | null {
     const script = this.#byName.get(name);

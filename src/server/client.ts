@@ -13,6 +13,7 @@ import type { Denial, DenialContext } from "./access-log.ts";
 import type { CommandEntry } from "./command-table.ts";
 import type { PushedConnection } from "./messages/push-line.ts";
 import { Subscriber } from "./messages/subscriber.ts";
+import type { PausedConnection } from "./pause-gate.ts";
 import type { RedisReplica, ReplicaConnection, ReplicaWishes } from "./replicas/redis-replica.ts";
 import type { PipelineOrder, RespServices } from "./resp-services.ts";
 import type { ClientTracking } from "./tracking/client-tracking.ts";
@@ -37,7 +38,7 @@ export interface ClientRequest extends CommandContext {
 }
 
 /** What commands may ask of the connection that a client came on. */
-export interface ClientConnection extends PushedConnection, ReplicaConnection {
+export interface ClientConnection extends PausedConnection, PushedConnection, ReplicaConnection {
   /** host:port of the other end. */
   readonly remoteAddress: string;
   /** host:port of this end. */

@@ -65,6 +65,29 @@ it("WRITE holds whatever may write and what follows it, and serves reads and err
   await others;
 });
 
+it("WRITE goes by the flags of functions and scripts that were loaded through another node", async () => {
+  const register = (name, flags) =>
+    `redis.register_function{function_name='${name}', callback=function() return 2 end, flags={${flags}}}`;
+  await operator.ask(
+    "FUNCTION",
+    "LOAD",
+    `#!lua name=lib\n${register("reads", "'no-writes'")} ${register("writes", "")}`,
+  );
+  const reads = await operator.ask("SCRIPT", "LOAD", "#!lua flags=no-writes\nreturn 2");
+  const writes = await operator.ask("SCRIPT", "LOAD", "return 2");
+  await ask(operator, `CLIENT PAUSE ${LONG} WRITE`);
+  const held = Promise.all(
+    ["FCALL writes 0", `EVALSHA ${writes} 0`].map(async (line) => ask(await connect(), line)),
+  );
+  const reader = await connect();
+  for (const line of ["FCALL reads 0", "MULTI", "FCALL reads 0", `EVALSHA ${reads} 0`])
+    await ask(reader, line);
+  expect(await ask(reader, "EXEC")).toEqual([2, 2]);
+  await untilBlocked(2);
+  await ask(operator, "CLIENT UNPAUSE");
+  expect(await held).toEqual([2, 2]);
+});
+
 it("no write takes effect after the reply, also within a transaction and beside a blocked command", async () => {
   const [writer, consumer] = await Promise.all([connect(), connect()]);
   const popped = ask(consumer, "BLPOP jobs 0");

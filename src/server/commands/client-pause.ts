@@ -4,15 +4,17 @@ import type { Subcommand } from "../../commands/command-spec.ts";
 import { needsRelease } from "../../commands/replies/error-text.ts";
 import { parseInteger } from "../../commands/shared/number-arguments.ts";
 import { findSubcommand } from "../../commands/subcommands.ts";
-import { readHeader } from "../../scripts/shebang.ts";
 import { denialOf, isWellFormed } from "../access-check.ts";
-import type { Client } from "../client.ts";
 import type { ServerCommand } from "../command-table.ts";
 import type { Request } from "../request.ts";
+import { isReadOnlyScript, lookUpReadOnly } from "../scripts/script-flags.ts";
 import { answerWhenDone } from "./cluster-wide.ts";
 
 /** Redis treats these as writes during a pause, because it may send them to its replicas. */
 const REPLICATED_COMMANDS: ReadonlySet<string> = new Set(["publish", "spublish", "pfcount"]);
+
+/** For each held request, the scripts and functions that were looked up, and whether they are known to be read-only. */
+const lookups = new WeakMap<Request, Map<string, boolean>>();
 
 export const PAUSE: Subcommand<Request> = {
   arity: -3,
@@ -57,27 +59,44 @@ export const UNPAUSE: Subcommand<Request> = {
 };
 
 /** Whether the pause that is in force holds `request` back. As in Redis, a malformed or forbidden request gets its error at once. */
-export function isHeldByPause({ client, entry, spec, sent }: Request): boolean {
+export function isHeldByPause(request: Request): boolean {
+  const { client, entry, spec, sent } = request;
   if (entry.index < 0 || client.replica !== null || !isWellFormed(spec, sent)) return false;
   if (!client.isAuthenticated || denialOf(client.user, spec, sent) !== null) return false;
   // Unlike in Redis, a restart does not end a pause, so an operator must be able to log in and end it.
   if (spec.flags.includes("no_auth") || (spec.name === "client" && sent[1]?.toLowerCase() === "unpause"))
     return false;
   if (client.services.pause.holdsReads) return true;
-  if (spec.name !== "exec") return mayWrite(client, spec, sent);
+  if (spec.name !== "exec") return mayWrite(request, spec, sent);
   return (
-    client.transaction?.commands.some((queued) => mayWrite(client, queued.entry.spec, queued.args)) === true
+    client.transaction?.commands.some((queued) => mayWrite(request, queued.entry.spec, queued.args)) === true
   );
 }
 
-function mayWrite({ services }: Client, spec: ServerCommand, [, first = ""]: readonly string[]): boolean {
+function mayWrite(request: Request, spec: ServerCommand, [, first = ""]: readonly string[]): boolean {
   const { name, flags, group, subcommands } = spec;
   if (subcommands !== undefined)
     return findSubcommand(subcommands(), first)?.writes ?? flags.includes("write");
   if (group !== "scripting") return flags.includes("write") || REPLICATED_COMMANDS.has(name);
   if (flags.includes("readonly")) return false;
-  // Only the shards know the flags of a function, and those of a script that came through another node.
-  const source = name === "eval" ? first : name === "evalsha" ? services.scripts.sourceOf(first) : undefined;
-  const header = readHeader(source ?? "");
-  return typeof header === "string" || !header.isReadOnly;
+  if (name === "fcall") return !isKnownReadOnly(request, first, true);
+  const source = name === "eval" ? first : request.client.services.scripts.sourceOf(first);
+  return !(source === undefined ? isKnownReadOnly(request, first, false) : isReadOnlyScript(source));
+}
+
+/** Only the shards know functions, and scripts that came through another node. The first call asks them, and `request` is held meanwhile. */
+function isKnownReadOnly(request: Request, name: string, isFunction: boolean): boolean {
+  const { services, connection } = request.client;
+  const known = lookups.get(request) ?? new Map<string, boolean>();
+  const key = `${isFunction} ${name}`;
+  if (known.has(key)) return known.get(key) === true;
+  lookups.set(request, known.set(key, false));
+  lookUpReadOnly(services, name, isFunction).then(
+    (isReadOnly) => {
+      known.set(key, isReadOnly);
+      if (isReadOnly && services.pause.waiting.delete(connection)) connection.resume();
+    },
+    (error: unknown) => services.logger.warn({ error }, "failed to look up the flags of a paused script"),
+  );
+  return false;
 }

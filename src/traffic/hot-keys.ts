@@ -9,8 +9,8 @@ import { detached } from "../store/flat-string.ts";
 
 /** The sampler aims at this many samples per second. Below that load it takes every request. */
 const SAMPLES_PER_SECOND = 64;
-/** The mean distance between two samples at any higher load. A longer one would notice too late that the load has fallen. */
-const GAP_MAX = 128;
+/** The sampler reads the clock at this mean distance at most. With a longer one it would notice too late that the load has fallen. */
+const STRIDE_MAX = 128;
 /** Further keys of one request are ignored. */
 const KEYS_PER_SAMPLE_MAX = 16;
 const TABLE_NAMES_MAX = 1_024;
@@ -34,8 +34,12 @@ export class KeySampler {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #sink: KeyUseSink;
   #countdown = 1;
-  /** The mean distance between samples, and therefore the number of requests that the next sample stands for. */
+  /** The mean distance between samples. It grows with the load, so the cost per second stays the same. */
   #gap = 1;
+  /** The mean of the present countdown. If the gap is longer, only some countdowns end in a sample. */
+  #stride = 1;
+  /** The number of requests that the due sample stands for. */
+  #weight = 1;
   #secondBeganMs: number;
   #samplesInSecond = 0;
   #requestsInSecond = 0;
@@ -50,33 +54,45 @@ export class KeySampler {
 
   /** Called once for each request. If it returns true, the caller passes the request's keys to {@link sample}. */
   isDue(): boolean {
-    return --this.#countdown <= 0;
+    return --this.#countdown <= 0 && this.#endCountdown();
   }
 
   sample(keys: readonly string[], isWrite: boolean): void {
-    const weight = this.#gap;
+    const weight = this.#weight;
     for (const key of keys.slice(0, KEYS_PER_SAMPLE_MAX))
       this.#sink.add(key, isWrite ? 0 : weight, isWrite ? weight : 0);
+  }
+
+  /** Begins the next countdown, and returns whether this one ends in a sample. */
+  #endCountdown(): boolean {
+    const stride = this.#stride;
     this.#adaptGap();
-    this.#state ^= this.#state << 13;
-    this.#state ^= this.#state >>> 17;
-    this.#state ^= this.#state << 5;
-    this.#countdown = 1 + ((this.#state >>> 1) % (2 * this.#gap - 1));
+    this.#weight = Math.max(stride, this.#gap);
+    const isSample = this.#weight === stride || this.#draw(this.#weight) < stride;
+    if (isSample && ++this.#samplesInSecond % SAMPLES_PER_SECOND === 0) this.#gap *= 2;
+    this.#stride = Math.min(STRIDE_MAX, this.#gap);
+    this.#countdown = 1 + this.#draw(2 * this.#stride - 1);
+    return isSample;
   }
 
   #adaptGap(): void {
     const nowMs = this.#clock.nowMs();
     const elapsedMs = nowMs - this.#secondBeganMs;
-    this.#requestsInSecond += this.#gap;
-    if (elapsedMs >= 1_000) {
-      const perSecond = (1_000 * this.#requestsInSecond) / elapsedMs;
-      this.#gap = Math.min(GAP_MAX, Math.ceil(perSecond / SAMPLES_PER_SECOND));
-      this.#secondBeganMs = nowMs;
-      this.#samplesInSecond = 0;
-      this.#requestsInSecond = 0;
-    } else if (++this.#samplesInSecond % SAMPLES_PER_SECOND === 0) {
-      this.#gap = Math.min(GAP_MAX, 2 * this.#gap);
-    }
+    this.#requestsInSecond += this.#stride;
+    if (elapsedMs < 1_000) return;
+    const perSecond = (1_000 * this.#requestsInSecond) / elapsedMs;
+    this.#gap = Math.ceil(perSecond / SAMPLES_PER_SECOND);
+    this.#secondBeganMs = nowMs;
+    this.#samplesInSecond = 0;
+    this.#requestsInSecond = 0;
+  }
+
+  /** Returns an integer from 0 to `count` - 1. */
+  #draw(count: number): number {
+    this.#state ^= this.#state << 13;
+    this.#state ^= this.#state >>> 17;
+    this.#state ^= this.#state << 5;
+    return (this.#state >>> 1) % count;
   }
 }
 

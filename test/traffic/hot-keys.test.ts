@@ -62,3 +62,17 @@ test("a rate follows the last ten seconds", () => {
   expect(rate.perSecond(12_000)).toBeCloseTo(100, 0);
   expect(rate.perSecond(22_000)).toBe(0);
 });
+
+test("takes no more samples per second at a million requests than at a thousand, and still estimates their number", () => {
+  let [nowMs, samples, estimate] = [0, 0, 0];
+  const add = (_name, reads) => {
+    if (nowMs < 2_000) return;
+    samples++;
+    estimate += reads;
+  };
+  const sampler = new KeySampler({ nowMs: () => nowMs }, { add });
+  for (; nowMs < 12_000; nowMs++)
+    for (let left = 1_000; left > 0; left--) if (sampler.isDue()) sampler.sample(["key"], false);
+  expect(samples).toBeLessThan(800);
+  expect(Math.abs(estimate / 10_000_000 - 1)).toBeLessThan(0.15);
+});

@@ -21,6 +21,11 @@ export class BoundedQueue<T> {
     return true;
   }
 
+  /** Returns the item that has `position` items before it; undefined if there is none. */
+  at(position: number): T | undefined {
+    return this.#items[this.#head + position];
+  }
+
   /** Removes and returns the oldest item; undefined when empty. */
   shift(): T | undefined {
     if (this.#head === this.#items.length) return undefined;

@@ -1,6 +1,7 @@
 import type { Responsiveness } from "../cluster/responsiveness/responsiveness.ts";
 import { RuleSweep } from "../placement-rules/rule-sweep.ts";
 import type { Timer } from "../ports/clock.ts";
+import type { PubSub } from "../pubsub/pubsub.ts";
 import { BlockedClientSweep } from "../replica/blocked-client-sweep.ts";
 import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
@@ -39,6 +40,7 @@ export interface SweepingNode extends ServingMember {
   readonly memberEvents: MemberEvents;
   readonly moves: ShardMoves;
   readonly shardClocks: ShardClocks;
+  readonly messages: PubSub;
   readonly router: Router;
   readonly shards: ShardService;
   readonly background: Background;
@@ -113,6 +115,7 @@ export class NodeSweep {
     capacity.sweep();
     this.#left.look();
     this.#waits.look();
+    this.#node.messages.logged?.sweep();
     this.#locks.look();
     this.#tags.look();
     this.#rules.look();

@@ -99,6 +99,14 @@ export class Announcer {
     this.#answerWaiting();
   }
 
+  /** Returns the link to `peer` if all topics have been announced on it, so that the peer filters the responses to later frames correctly. */
+  linkTo(peer: NodeId): Channel | null {
+    const told = this.#told.get(peer);
+    if (told === undefined) return null;
+    this.#tell(told);
+    return hasUntold(told) ? null : told.channel;
+  }
+
   channelDrained(channel: Channel): void {
     const told = this.#told.get(channel.remote.node);
     if (told?.channel === channel) this.#tell(told);
@@ -195,7 +203,7 @@ export class Announcer {
     const [oldest] = this.#waiting;
     if (this.#patienceTimer !== null || oldest === undefined) return;
     const waitedMs = this.#node.clock.nowMs() - oldest.sinceMs;
-    this.#patienceTimer = this.#node.clock.setTimer(Math.max(0, PATIENCE_MS - waitedMs), () => {
+    this.#patienceTimer = this.#node.clock.setTimer(Math.max(1, PATIENCE_MS - waitedMs), () => {
       this.#patienceTimer = null;
       this.#giveUpOnLate();
       this.#armPatience();

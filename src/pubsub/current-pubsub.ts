@@ -1,4 +1,5 @@
 /** The messages of whatever node runs behind the doors now: their clients stay while a node comes back under a new id. */
+import type { ShardId } from "../base/ids.ts";
 import type { Listener, Message } from "./listeners.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
 import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
@@ -12,6 +13,14 @@ export class CurrentPubSub implements PubSubApi {
 
   publish(message: Message): number {
     return this.current.publish(message);
+  }
+
+  whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void {
+    this.current.whenDelivered(shard, messages, done);
+  }
+
+  whenFlushed(done: () => void): void {
+    this.current.whenFlushed(done);
   }
 
   receivers(kind: ChannelKind, channel: string): number {

@@ -1,19 +1,17 @@
 /**
  * Who listens on this node, to what. Clients stay connected while a node gives up its empty cluster for another one, so this outlives the node.
  */
+import type { Message } from "../base/message.ts";
 import { type ChannelKind, TOPIC_KINDS, type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
 
-/** One message; binary strings. All who hear it are given the same object. */
-export interface Message {
-  readonly kind: ChannelKind;
-  readonly channel: string;
-  readonly text: string;
-}
+export type { Message };
 
 /** Who hears messages. Never throws. */
 export interface Listener {
   /** `pattern`: through which of its patterns; null: it listens to the channel itself. */
   hear(message: Message, pattern: string | null): void;
+  /** Messages of scripts or transactions may have been lost. A listener that stays gets the later ones. */
+  missed?(): void;
 }
 
 export class Listeners {
@@ -65,6 +63,12 @@ export class Listeners {
       count += size;
     });
     return count;
+  }
+
+  /** Notifies each listener once that messages may have been lost. */
+  missed(): void {
+    const all = new Set(this.all().flatMap((topic) => [...(this.#table.get(topic) ?? [])]));
+    for (const listener of all) listener.missed?.();
   }
 
   /** Gives `message` to all who hear it; how often that was. */

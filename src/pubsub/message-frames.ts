@@ -26,6 +26,19 @@ export const OP_DONE = 7;
 /** Response, or the end of a subscription: an error. */
 export const OP_FAILED = 8;
 
+// Between members, for the messages of scripts and transactions. Both ends must speak `SINCE.loggedMessages`.
+/** From the node with subscribers: a `LogRead`. */
+export const OP_LOG_READ = 9;
+/** From the node with subscribers: a shard whose held read is to be answered now. */
+export const OP_LOG_HURRY = 10;
+/** The id of a read, and one {@link Message} of its response. */
+export const OP_LOG_MESSAGE = 11;
+/** A `LogResponse`. */
+export const OP_LOG_RESPONSE = 12;
+/** From a publisher's node: an id, a shard and a log index. {@link OP_CONFIRMED} returns the id when the messages up to there are delivered. */
+export const OP_CONFIRM = 13;
+export const OP_CONFIRMED = 14;
+
 /** What all subscriptions of one client may take, by {@link topicBytes}. */
 export const CLIENT_TOPIC_BYTES_MAX = 16 * 1024 * 1024;
 const OBJECT_BYTES = 128;

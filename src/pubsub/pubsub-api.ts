@@ -1,4 +1,5 @@
 /** What the doors and programs ask of the messages of a cluster. */
+import type { ShardId } from "../base/ids.ts";
 import type { Listener, Message } from "./listeners.ts";
 import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
@@ -9,6 +10,13 @@ import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 export interface PubSubApi {
   /** How often `message` was given to a client, or sent to the node of one. */
   publish(message: Message): number;
+  /**
+   * Counts `messages`, which a request of this node has just written to the log of `shard`. Calls `done` once all responsive nodes have
+   * given them to their subscribers; perhaps at once.
+   */
+  whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void;
+  /** Calls `done` once all responsive nodes have received what was passed to {@link publish}; perhaps at once. */
+  whenFlushed(done: () => void): void;
   /** What {@link publish} would return for a message to `channel`. */
   receivers(kind: ChannelKind, channel: string): number;
   listen(topic: Topic, listener: Listener): void;

@@ -1,40 +1,45 @@
 /**
  * Publish and subscribe over a whole cluster. Each node knows what the clients of the others listen to, and sends a message once to each node that
- * has listeners for it. Nothing is stored or repeated.
+ * has listeners for it. These direct messages are neither stored nor repeated. Those of scripts and transactions go through `logged/`.
  */
 
 import { Glob } from "../base/glob.ts";
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId, ShardId } from "../base/ids.ts";
+import type { Clock } from "../ports/clock.ts";
 import type { Channel } from "../transport/channel.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { FRAME_MESSAGES } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { Announcer, type MessagePeers } from "./announcer.ts";
+import { Audience } from "./audience.ts";
 import { type Listener, Listeners, type Message } from "./listeners.ts";
+import { LoggedMessages, type ShardLogs } from "./logged/logged-messages.ts";
 import { OP_KNOWN, OP_LISTENERS, OP_MESSAGE, readMessage, readTopic } from "./message-frames.ts";
-import { MessageQueue } from "./message-queue.ts";
 import type { PubSubApi } from "./pubsub-api.ts";
-import { type ChannelKind, type Topic, type TopicKind, TopicTable } from "./topic-table.ts";
-
-/** Another node with listeners. */
-interface Audience {
-  /** To it, on the link over which it tells. */
-  readonly line: MessageQueue;
-  /** How many of its clients listen to each topic. */
-  readonly topics: TopicTable<number>;
-}
+import type { ChannelKind, Topic, TopicKind } from "./topic-table.ts";
 
 export class PubSub implements PubSubApi {
   readonly counters = { published: 0, sent: 0, received: 0, lost: 0 };
+  /** It is null on a server without shards. */
+  readonly logged: LoggedMessages | null;
+  readonly #clock: Clock;
   readonly #listeners: Listeners;
   readonly #announcer: Announcer;
   readonly #audiences = new Map<NodeId, Audience>();
   readonly #observer = (topic: Topic): void => this.#announcer.changed(topic);
 
   /** `listeners`: those of an earlier life of this node stay. */
-  constructor(node: MessagePeers, listeners = new Listeners()) {
+  constructor(node: MessagePeers, listeners = new Listeners(), logs: ShardLogs | null = null) {
+    this.#clock = node.clock;
     this.#listeners = listeners;
     this.#announcer = new Announcer(node, listeners);
+    const shared = {
+      listeners,
+      announcer: this.#announcer,
+      audiences: this.#audiences,
+      counters: this.counters,
+    };
+    this.logged = logs === null ? null : new LoggedMessages(logs, shared);
     listeners.observers.add(this.#observer);
   }
 
@@ -46,13 +51,11 @@ export class PubSub implements PubSubApi {
   publish(message: Message): number {
     this.counters.published++;
     let count = this.#listeners.deliver(message);
-    for (const { line, topics } of this.#audiences.values()) {
-      let listeners = 0;
-      topics.forEachHearing(message.kind, message.channel, (each) => {
-        listeners += each;
-      });
+    for (const audience of this.#audiences.values()) {
+      const listeners = audience.receivers(message);
       if (listeners === 0) continue;
-      if (line.add(message)) {
+      if (audience.line.add(message)) {
+        audience.sent++;
         this.counters.sent++;
         count += listeners;
       } else {
@@ -62,12 +65,20 @@ export class PubSub implements PubSubApi {
     return count;
   }
 
+  whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void {
+    this.counters.published += messages.length;
+    if (this.logged === null) done();
+    else this.logged.whenDelivered(shard, messages, done);
+  }
+
+  whenFlushed(done: () => void): void {
+    if (this.logged === null) done();
+    else this.logged.whenFlushed(done);
+  }
+
   receivers(kind: ChannelKind, channel: string): number {
     let count = this.#listeners.receivers(kind, channel);
-    for (const { topics } of this.#audiences.values())
-      topics.forEachHearing(kind, channel, (each) => {
-        count += each;
-      });
+    for (const audience of this.#audiences.values()) count += audience.receivers({ kind, channel });
     return count;
   }
 
@@ -80,7 +91,8 @@ export class PubSub implements PubSubApi {
   }
 
   whenKnown(done: () => void): void {
-    this.#announcer.whenKnown(done);
+    const { logged } = this;
+    this.#announcer.whenKnown(logged === null ? done : () => logged.whenFollowing(done));
   }
 
   count(topic: Topic): number {
@@ -121,7 +133,8 @@ export class PubSub implements PubSubApi {
         this.#listeners.deliver(readMessage(reader));
         break;
       default:
-        throw new WireError("unknown pub/sub operation", 0);
+        if (this.logged === null) throw new WireError("unknown pub/sub operation", 0);
+        this.logged.onFrame(channel, this.#audienceBehind(channel), operation, reader);
     }
   }
 
@@ -132,13 +145,23 @@ export class PubSub implements PubSubApi {
 
   channelClosed(channel: Channel): void {
     this.#announcer.channelClosed(channel);
-    if (this.#audienceBehind(channel) !== undefined) this.#audiences.delete(channel.remote.node);
+    if (this.#audienceBehind(channel) !== undefined) this.#dropAudience(channel.remote.node);
+    this.logged?.linkClosed(channel.remote.node);
   }
 
   close(): void {
     this.#listeners.observers.delete(this.#observer);
     this.#announcer.close();
-    this.#audiences.clear();
+    this.logged?.close();
+    for (const peer of [...this.#audiences.keys()]) this.#dropAudience(peer);
+  }
+
+  #dropAudience(peer: NodeId): void {
+    const audience = this.#audiences.get(peer);
+    if (audience === undefined) return;
+    this.#audiences.delete(peer);
+    this.logged?.backlog.forget(audience);
+    audience.receipts.giveUp();
   }
 
   #audienceBehind(channel: Channel): Audience | undefined {
@@ -150,7 +173,8 @@ export class PubSub implements PubSubApi {
     let audience = this.#audienceBehind(channel);
     if (audience === undefined) {
       // What it told on an earlier link is of the past.
-      audience = { line: new MessageQueue(channel), topics: new TopicTable() };
+      this.#dropAudience(channel.remote.node);
+      audience = new Audience(channel, this.#clock, this.counters);
       this.#audiences.set(channel.remote.node, audience);
     }
     while (reader.bool()) {

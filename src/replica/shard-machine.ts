@@ -5,6 +5,7 @@
 import { assert } from "../base/assert.ts";
 import { SINCE } from "../base/cluster-version.ts";
 import type { LogIndex } from "../base/ids.ts";
+import type { Message } from "../base/message.ts";
 import type { MachineRecovery, SnapshotSink, SnapshotSource, StateMachine } from "../host/state-machine.ts";
 import { layoutVersionOf } from "../placement/layout-version.ts";
 import type { KeptCheckpoint } from "../ports/log-store.ts";
@@ -70,6 +71,10 @@ export interface ShardHost {
   onChange(change: Change): void;
   /** As {@link onChange}, for an event of a key that does not change it. */
   onNote(key: string, note: KeyNote): void;
+  /** The entry that was just applied has published `messages`, or has split or merged the shard. */
+  onMessages(messages: readonly Message[], changesLayout: boolean): void;
+  /** The replica has a new state, which does not follow from the entries that it has applied. */
+  onRestored(): void;
   /** The state was replaced by a snapshot: revisions may have jumped. */
   onReplaced(): void;
   /** The replica may hold more or less than before: an entry was applied, or a snapshot has replaced it. */
@@ -92,6 +97,8 @@ export const NO_HOST: ShardHost = Object.freeze({
   onCommands() {},
   onChange() {},
   onNote() {},
+  onMessages() {},
+  onRestored() {},
   onReplaced() {},
   onHolding() {},
   onLeading() {},
@@ -139,6 +146,7 @@ export class ShardMachine implements StateMachine<Reply> {
   /** What the entry at an index holds, which was looked at before it is applied. */
   #next: Batch | null = null;
   #nextIndex = 0;
+  #appliedAfter: number | null = null;
   readonly #trailer = new ByteWriter(TRAILER_BYTES_MAX);
 
   constructor({
@@ -168,6 +176,11 @@ export class ShardMachine implements StateMachine<Reply> {
 
   get sequenceOffset(): number {
     return this.cache.merger.state.sequenceOffset;
+  }
+
+  /** The sequence at which the present state was created or restored. The host has been told of all later messages. */
+  get appliedAfter(): number {
+    return this.#appliedAfter ?? this.cache.sequence;
   }
 
   get sizeBytes(): number {
@@ -200,6 +213,8 @@ export class ShardMachine implements StateMachine<Reply> {
     this.commandsApplied += batch.commands.length;
     if (data.length > 0) this.limitScale = batch.rules.limitScale;
     this.#host.onCommands(batch.commands);
+    this.#appliedAfter ??= this.cache.sequence;
+    const { layoutVersion } = this.cache;
     const split = this.cache.splitter.state;
     const merge = this.cache.merger.state;
     const wasRecorded = this.cache.recordsUntilMs !== 0;
@@ -209,6 +224,9 @@ export class ShardMachine implements StateMachine<Reply> {
     else if (batch.rules.version < SINCE.wallClockExpiry && data.length > 0) this.cache.clockMarks = null;
     const replies = this.cache.apply(index, batch.stampMs, batch.commands, batch.rules);
     if (wasRecorded || this.cache.recordsUntilMs !== 0) this.tap?.afterEntry();
+    const changesLayout = this.cache.layoutVersion !== layoutVersion;
+    if (this.#held.messages.count > 0 || changesLayout)
+      this.#host.onMessages(this.#held.messages.take(), changesLayout);
     this.#held.release(this.#host);
     if (this.cache.splitter.state !== split || this.cache.merger.state !== merge) this.#announceLayout();
     this.#host.onHolding();
@@ -274,6 +292,9 @@ export class ShardMachine implements StateMachine<Reply> {
     this.setAside = null;
     this.#next = null;
     this.cache.observers.add(this.#held);
+    this.#appliedAfter = null;
+    this.#held.messages.rollBack(0);
+    this.#host.onRestored();
     this.#host.onReplaced();
     this.#announceLayout();
     this.#host.onHolding();

@@ -4,7 +4,9 @@
  */
 
 import type { User } from "../access/user.ts";
+import { SINCE } from "../base/cluster-version.ts";
 import type { CremaError } from "../base/errors.ts";
+import type { Message } from "../base/message.ts";
 import type { CommandContext } from "../commands/command-context.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { Consistency, TransactionCondition, WaitingCall } from "../shard/shard-api.ts";
@@ -116,6 +118,8 @@ export class Client {
     port: 0,
   };
   hasLeft = false;
+  /** It has published directly, and its next script or transaction has to wait until other nodes have those messages. */
+  hasMessagesInFlight = false;
   #tracking: ClientTracking | null = null;
   /** Who it came as; nobody, who may do nothing, before it has said so. */
   user: User;
@@ -228,6 +232,13 @@ export class Client {
   listening(): Subscriber {
     this.subscriber ??= new Subscriber(this);
     return this.subscriber;
+  }
+
+  /** Publishes `message` directly, and returns the number of its subscribers. */
+  publish(message: Message): number {
+    const count = this.services.messages.publish(message);
+    if (count > 0 && this.shardApi.allows(SINCE.loggedMessages)) this.hasMessagesInFlight = true;
+    return count;
   }
 
   /** Forgets what was queued and what was watched. */

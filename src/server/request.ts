@@ -56,6 +56,8 @@ export class Request extends CommandCall implements CommandContext {
   chainNumber: CommandNumber | null = null;
   /** CLIENT REPLY OFF or SKIP: the answer is not written. */
   silent = false;
+  /** Messages for its client wait until its reply is written. */
+  holdsPushes = false;
   outcome: Outcome = "ok";
   /** It was refused before it ran. */
   isRejected = false;

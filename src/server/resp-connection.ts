@@ -238,6 +238,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   deliver(request: Request): void {
     this.#write(request);
+    if (request.holdsPushes) this.client.subscriber?.line.answerWritten();
     this.client.tracking?.answered(request);
   }
 

@@ -46,6 +46,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "without-data",
   "restarting-joiner",
   "unequal-fleet",
+  "publishing",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */

@@ -108,6 +108,8 @@ export const FAULT_KINDS = [
   // After the storm: a program joins and dies again and again; machines of unequal sizes fill up, join and go.
   "restarting-joiner",
   "unequal-fleet",
+  // Scripts publish numbered messages.
+  "publishing",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -33,6 +33,7 @@ import { PipelineWorkload } from "./faults/pipeline-workload.ts";
 import { PlacementWorkload } from "./faults/placement-workload.ts";
 import { processFaults } from "./faults/process-faults.ts";
 import { programsFault } from "./faults/program-faults.ts";
+import { PublishingWorkload } from "./faults/publishing-workload.ts";
 import { QueueWorkload } from "./faults/queue-workload.ts";
 import { RefusalWorkload } from "./faults/refusal-workload.ts";
 import { ReplicaWorkload } from "./faults/replica-workload.ts";
@@ -120,6 +121,7 @@ class Run {
     new ReplicaWorkload(() => this.#fleet),
     new ChangeWorkload(() => this.#fleet.lives, keyHash.modulo),
     new CrossShardWorkload(() => this.#fleet.nowMs),
+    new PublishingWorkload(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life))),
   ];
   /** null: nodes hold whatever comes. */
   readonly #limits: LimitOptions | null;

@@ -158,7 +158,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level lmdb"),
   cluster: deterministic("host transport scheduler ports wire raft placement base"),
   eventual: deterministic("transport ports wire store/memory-cost.ts placement crdt base"),
-  pubsub: deterministic("transport ports wire base"),
+  pubsub: deterministic("transport ports wire placement/layout-version.ts placement/shard-tree.ts base"),
   host: deterministic("transport scheduler ports wire shard/entry-steps.ts raft swim base"),
   transport: deterministic("scheduler ports wire base"),
   logging: deterministic("scheduler ports base"),

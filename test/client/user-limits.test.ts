@@ -39,7 +39,7 @@ const words = (text: string): string[] => text.trim().split(/\s+/);
 /** A new operation, query or method belongs either here or in the rules of `src/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
-  forget-scripts get-delete get-expire hold increment-float load-script merge persist put-value raise-counters
+  forget-scripts get-delete get-expire hold increment-float load-script merge persist publish put-value raise-counters
   record-changes relay-session remove-expired rename restore run-script set-bit set-if set-many set-many-expiring
   set-placement set-range split stage swap-databases sweep-locks
 `);

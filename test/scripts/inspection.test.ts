@@ -19,7 +19,7 @@ it.each([
 it("a script that ignores the reply of PUBLISH stays on its shard", () => {
   expect(
     new ScriptReplica(true).eval("local call = redis.call call(ARGV[1], 'c', 'm')", "publish"),
-  ).toContainEqual(["publish", "c", "m"]);
+  ).toContainEqual(["publish", "c", "", 0]);
 });
 
 it("entries of older versions get the results of older releases, also from a runner that has seen newer ones", () => {

@@ -4,8 +4,9 @@ import type { ChangeApi } from "../../src/changes/change-tap.ts";
 import { KeyspaceEvents } from "../../src/changes/keyspace-events.ts";
 import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
 import { SystemClock } from "../../src/net/system-clock.ts";
-import { Listeners } from "../../src/pubsub/listeners.ts";
+import { Listeners, type Message } from "../../src/pubsub/listeners.ts";
 import { PubSub } from "../../src/pubsub/pubsub.ts";
+import type { CacheMachine } from "../../src/shard/cache-machine.ts";
 
 export interface LoneMessages {
   readonly messages: PubSub;
@@ -13,8 +14,24 @@ export interface LoneMessages {
   readonly keyspaceEvents: KeyspaceEvents;
 }
 
-export function loneMessages(changes: ChangeApi): LoneMessages {
+/** The messages that `machines` log are delivered at the end of each command. */
+export function loneMessages(
+  changes: ChangeApi & { readonly machines?: readonly CacheMachine[] },
+): LoneMessages {
   const listeners = new Listeners();
+  const logged: Message[] = [];
+  for (const { observers } of changes.machines ?? [])
+    observers.add({
+      published: (message) => logged.push(message),
+      savepoint() {
+        const { length } = logged;
+        return () => logged.splice(length);
+      },
+      commandEnded() {
+        for (const message of logged.splice(0)) listeners.deliver(message);
+      },
+      appliedEncodedSet() {},
+    });
   const node = { clock: new SystemClock(), peers: () => [], whenUp: () => {} };
   return {
     messages: new PubSub(node, listeners),

@@ -109,6 +109,13 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
   fc.record({ type: fc.constant("call" as const), args: fc.array(value, { maxLength: 5 }) }),
   fc.record({ type: fc.constant("call" as const), args: fc.array(value), atMs: fc.integer({ min: 1 }) }),
   fc.record({
+    type: fc.constant("publish" as const),
+    key,
+    kind: fc.constantFrom("channel", "shard-channel" as const),
+    channel: value,
+    text: value,
+  }),
+  fc.record({
     type: fc.constant("take-tokens" as const),
     key,
     way: fc.constantFrom("bucket", "window" as const),

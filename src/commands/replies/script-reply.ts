@@ -2,6 +2,7 @@
  * The result of a script on its way from a shard to a client: one flat list, in which each value is told by a letter and what belongs to it.
  * Behind `*`, `~` and `%` stands how many replies, or pairs of them, follow.
  */
+import type { Message } from "../../base/message.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { type ReplyForm, replyArray } from "./reply-forms.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
@@ -41,10 +42,9 @@ export function hasToldEnough(calls: number, bytes: number): boolean {
 }
 
 /** A message that the script publishes. */
-export interface ScriptMessage {
-  readonly command: string;
-  readonly channel: string;
-  readonly text: string;
+export interface ScriptMessage extends Message {
+  /** The shard whose log has the message, whose text is then left out here. null: the receiving node has to publish it. */
+  readonly loggedOn: number | null;
 }
 
 /** How often a script has used a command, and what came of it. */
@@ -113,8 +113,13 @@ export function countsOf(text: string): readonly CommandCount[] {
 }
 
 function readMessage(message: Reply): ScriptMessage {
-  const [command, channel, text] = replyArray(message);
-  return { command: String(command), channel: String(channel), text: String(text) };
+  const [command, channel, text, shard] = replyArray(message);
+  return {
+    kind: command === "publish" ? "channel" : "shard-channel",
+    channel: String(channel),
+    text: String(text),
+    loggedOn: shard === undefined ? null : Number(shard),
+  };
 }
 
 export const scriptForm: ReplyForm = (writer, value) => {

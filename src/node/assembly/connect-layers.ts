@@ -38,7 +38,10 @@ export function connectLayers(node: NodeLayers, slots: ListenerSlots, initial: I
     control: controlListener(node, initial),
     gossipEvent: (event) => onGossipEvent(node, node.knownLeaders.hints, event),
     identityChanged: () => node.membership.identityChanged(),
-    routeChanged: (group) => node.router.routeChanged(group),
+    routeChanged: (group) => {
+      node.router.routeChanged(group);
+      if (group !== SYSTEM_GROUP) node.messages.logged?.leaderChanged(shardOfGroup(group));
+    },
   });
   slots.requests.connect({ requestUndecided: (shard) => node.outages.requestFailed(shard) });
   servePeers(node);
@@ -125,6 +128,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     onReplicaClosed: (group) => {
       if (group === SYSTEM_GROUP) return;
       node.watches.onReplicaChanged(shardOfGroup(group));
+      node.messages.logged?.backlog.reset(shardOfGroup(group));
       node.changeServer.replicaClosed(shardOfGroup(group));
     },
     refusesMembers: ({ nodeId, weight }) => {

@@ -102,7 +102,14 @@ export interface MembershipLayerDeps {
     > &
     Pick<
       RequestLayer,
-      "router" | "meter" | "connectedClients" | "changes" | "changeServer" | "watches" | "messageApi"
+      | "router"
+      | "meter"
+      | "connectedClients"
+      | "changes"
+      | "changeServer"
+      | "watches"
+      | "messages"
+      | "messageApi"
     >;
   readonly ports: NodePorts;
   readonly random: Readonly<Record<"probe" | "otherClusters" | "membership", Random>>;

@@ -39,6 +39,7 @@ import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
+import { shardLogsOf } from "./shard-logs.ts";
 
 export interface RequestLayer {
   readonly forwarding: Forwarding;
@@ -99,6 +100,7 @@ export function createRequestLayer({
         whenUp: (peer, waiter) => links.whenUp(peer, waiter),
       },
       ports.listeners,
+      shardLogsOf(node, (shard) => router.floorOf(shard)),
     ),
   );
   const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));

@@ -72,6 +72,11 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
     onCommands: (commands) => node.shards.sample?.noteCommands(commands),
     onChange: (change) => watches.onLocalChange(shard, change),
     onNote: (key, note) => watches.onLocalNote(shard, key, note),
+    onMessages: (messages, changesLayout) => {
+      const { sequence, appliedIndex: index, layoutVersion } = cache();
+      node.messages.logged?.backlog.add(shard, { sequence, index, layoutVersion, messages, changesLayout });
+    },
+    onRestored: () => node.messages.logged?.backlog.reset(shard),
     onReplaced: () => watches.onReplicaChanged(shard),
     onHolding: () => capacity.changed(shard, cache()),
     onLeading: () => {

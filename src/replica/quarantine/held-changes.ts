@@ -1,6 +1,8 @@
 /** The changes of the entry that is being applied. Watchers get them only once the whole entry has succeeded. */
+import type { Message } from "../../base/message.ts";
 import type { Change, KeyNote } from "../../shard/change.ts";
 import type { ShardObserver } from "../../shard/observers/shard-observer.ts";
+import { HeldMessages } from "../held-messages.ts";
 
 /** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
@@ -13,6 +15,7 @@ export interface ChangeListeners {
 }
 
 export class HeldChanges implements ShardObserver {
+  readonly messages = new HeldMessages();
   /** A change, or the key of a note followed by the note: nothing is allocated for either. */
   readonly #held: (Change | string | null)[] = [];
   #count = 0;
@@ -56,7 +59,9 @@ export class HeldChanges implements ShardObserver {
   savepoint(): () => void {
     const [count, bytesLeft] = [this.#count, this.#bytesLeft];
     const paged = this.#paged.size === 0 ? null : new Map(this.#paged);
+    const messages = this.messages.count;
     return () => {
+      this.messages.rollBack(messages);
       if (this.#overflow !== null) return;
       this.#held.fill(null, count, this.#count);
       this.#count = count;
@@ -64,6 +69,10 @@ export class HeldChanges implements ShardObserver {
       this.#paged = new Map(paged);
       for (const [at, change] of this.#paged.values()) this.#held[at] = change;
     };
+  }
+
+  published(message: Message): void {
+    this.messages.add(message);
   }
 
   noted(key: string, note: KeyNote): void {

@@ -105,9 +105,15 @@ export class CrossShardExecutor implements CrossShardApi {
         continue;
       }
       const { replies, applied } = outcome;
-      for (const [at, { sink }] of this.#take(queue, replies.length).entries())
-        sink.reply(replies[at] ?? null);
+      const jobs = this.#take(queue, replies.length);
+      const answer = (): void => {
+        for (const [at, { sink }] of jobs.entries()) sink.reply(replies[at] ?? null);
+      };
+      // A caller can wait for the delivery of its messages only when their shard has applied them.
+      const answersLater = applied !== null && outcome.publishes === true;
+      if (!answersLater) answer();
       if (applied !== null) this.#noteApplying(family, applied);
+      if (answersLater) void this.#applying.get(family)?.then(answer);
     }
     this.#queues.delete(family);
   }
@@ -157,7 +163,7 @@ export class CrossShardExecutor implements CrossShardApi {
         const needsNoCheck = batch.every((job) => job.mayBeStale);
         if (needsNoCheck || (await attempt.commit(parts))) {
           this.#count(replies.length, parts);
-          return { replies, applied: attempt.applied };
+          return { replies, applied: attempt.applied, publishes: attempt.trial.publishes };
         }
       } catch (error) {
         if (isLayoutError(error)) continue;
@@ -269,6 +275,7 @@ class RecentFamilies {
 }
 
 interface Outcome {
+  readonly publishes?: boolean;
   readonly replies: readonly Reply[];
   readonly applied: Promise<void> | null;
 }

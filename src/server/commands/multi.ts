@@ -4,6 +4,7 @@ import { SINCE } from "../../base/cluster-version.ts";
 import { defineCommand, NO_KEYS } from "../../commands/define-command.ts";
 import { needsRelease } from "../../commands/replies/error-text.ts";
 import { SEE_TRANSACTIONS } from "../../commands/shared/differences.ts";
+import { inPublishingOrder } from "../messages/publishing-order.ts";
 import type { Request } from "../request.ts";
 import { withScripts } from "../scripts/script-lookup.ts";
 import { Execution } from "../transactions/execution.ts";
@@ -69,7 +70,10 @@ export const EXEC = defineCommand<Request>({
       .filter(({ entry }) => entry.name.startsWith("evalsha"))
       .map(({ args }) => args[1] ?? "");
     if (transaction.isSpoilt) request.refuse("EXECABORT Transaction discarded because of previous errors.");
-    else withScripts(request, scripts, () => new Execution(request, commands).begin(conditions));
+    else
+      inPublishingOrder(request, () =>
+        withScripts(request, scripts, () => new Execution(request, commands).begin(conditions)),
+      );
   },
 });
 

@@ -37,11 +37,11 @@ function publishingSpec(name: string, kind: ChannelKind, summary: string): Comma
     run(request) {
       const [channel, text, refusal] = [request.arg(1), request.arg(2), refusalOfSize(request.args)];
       if (refusal !== null) return request.refuse(refusal);
-      const { services, subscriber } = request.client;
+      const { subscriber } = request.client;
       // What the client publishes to itself comes behind the answer; in a transaction, behind that of EXEC.
       const line = request.steps !== null ? undefined : subscriber?.line;
       line?.hold();
-      request.answer(integerForm, services.messages.publish({ kind, channel, text }));
+      request.answer(integerForm, request.client.publish({ kind, channel, text }));
       line?.releaseBehindAnswer();
     },
   });

@@ -68,6 +68,12 @@ export class PushLine {
     });
   }
 
+  /** Sends what has waited for the answer that was just written, or as soon as the rest of that answer is. */
+  answerWritten(): void {
+    this.#held = false;
+    if (!this.#connection.writesInPart) this.resume();
+  }
+
   /** The answer that was in the way is complete. */
   resume(): void {
     if (this.#held) return;

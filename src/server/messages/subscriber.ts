@@ -15,7 +15,7 @@ const WORDS: Readonly<Record<TopicKind, readonly [come: string, gone: string]>> 
 
 /** What a subscriber needs of its client. */
 export interface ListeningClient {
-  readonly connection: PushedConnection;
+  readonly connection: PushedConnection & { destroy(): void };
   readonly version: 2 | 3;
   readonly services: {
     readonly messages: PubSubApi;
@@ -58,6 +58,11 @@ export class Subscriber implements Listener {
   hear(message: Message, pattern: string | null): void {
     const { services, version } = this.#client;
     this.line.push(services.messageTexts.of(message, pattern, version));
+  }
+
+  /** A closed connection is the only way in which Redis clients learn of lost messages. */
+  missed(): void {
+    this.#client.connection.destroy();
   }
 
   /** Begins to listen; answers what the client is told of it. */

@@ -72,6 +72,7 @@ function scriptFootprint(
   const isNamed = command.startsWith("evalsha");
   const shardMap = knownShardMap(shardApi);
   if (shardMap === null || (isNamed && scripts.needsLookup(script, shardApi))) return EXCLUSIVE;
+  if (client.hasMessagesInFlight) return EXCLUSIVE;
   const [first] = declared;
   const isDeclared =
     first !== undefined && command.startsWith("eval") && scripts.usesOnlyDeclaredKeys(script, isNamed);

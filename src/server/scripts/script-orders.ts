@@ -12,6 +12,7 @@ import { withDebug } from "../../scripts/script-rights.ts";
 import type { LogOp } from "../../shard/log-op.ts";
 import { ErrorReply, isOutOfTurn, needsOtherShards, type Reply } from "../../shard/reply.ts";
 import type { CommandNumber } from "../../shard/shard-api.ts";
+import { inPublishingOrder } from "../messages/publishing-order.ts";
 import type { Request } from "../request.ts";
 import { keysReadBy } from "../tracking/script-reads.ts";
 import { inspectorFor } from "./script-inspection.ts";
@@ -207,19 +208,19 @@ function noteCommands({ client, database }: Request, { counts, errors, calls }: 
   for (const args of calls) monitors.tellScripted(args, database, shardApi.wallMs());
 }
 
-/** What the script published goes out now: it is carried out, and only this node was told. */
+/** Replies when the script's logged messages are delivered. Publishes its messages if no shard has logged them. */
 function tell(request: Request, value: Reply, { messages, error }: ScriptNews): void {
   const { client } = request;
+  const answer = (): void => (error === null ? request.answer(scriptForm, value) : request.refuse(error));
+  const loggedOn = messages[0]?.loggedOn ?? null;
+  if (loggedOn !== null) {
+    client.services.messages.whenDelivered(shardId(loggedOn), messages, answer);
+    return;
+  }
   const line = messages.length === 0 ? undefined : client.subscriber?.line;
   line?.hold();
-  for (const { command, channel, text } of messages)
-    client.services.messages.publish({
-      kind: command === "publish" ? "channel" : "shard-channel",
-      channel,
-      text,
-    });
-  if (error === null) request.answer(scriptForm, value);
-  else request.refuse(error);
+  for (const message of messages) client.publish(message);
+  answer();
   line?.releaseBehindAnswer();
 }
 
@@ -232,6 +233,7 @@ export function scriptSpec({
 }: ScriptFacts & { readonly isReadOnly: boolean }): CommandSpec<Request> {
   return defineCommand<Request>({
     ...facts,
+    run: (request) => inPublishingOrder(request, () => facts.run(request)),
     arity: -3,
     executes: "node",
     flags: isReadOnly ? ["noscript", "readonly"] : ["noscript"],

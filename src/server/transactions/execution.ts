@@ -15,6 +15,7 @@ import { refusalInExec } from "../access-check.ts";
 import { commandFootprint } from "../pipeline/request-footprint.ts";
 import { Request, type RequestOwner } from "../request.ts";
 import { recordListing } from "./listings.ts";
+import { isPublish, Publications } from "./publications.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
 
@@ -26,6 +27,7 @@ export class Execution implements RequestOwner, ReplySink {
   readonly #exec: Request;
   readonly #steps: RecordedSteps;
   readonly #requests: readonly Request[];
+  #publications: Publications | null = null;
   #unsettled: number;
   #isDecided = false;
   #work = 0;
@@ -52,6 +54,10 @@ export class Execution implements RequestOwner, ReplySink {
     let bytes = 0;
     for (const request of this.#requests) {
       this.#countWork();
+      if (isPublish(request)) {
+        this.#addPublication(request);
+        bytes += request.argumentBytes;
+      }
       if (!asksShards(request)) continue;
       client.tracking?.starts(request, this.#exec);
       run(request);
@@ -63,7 +69,7 @@ export class Execution implements RequestOwner, ReplySink {
         return;
       }
     }
-    const { steps } = this.#steps;
+    const steps = this.#publications?.insertInto(this.#steps.steps) ?? this.#steps.steps;
     if (steps.length + conditions.length === 0) this.reply([]);
     else client.shardApi.transact(steps, conditions, timeoutMs + extraTimeMs(steps.length, bytes), this);
   }
@@ -79,8 +85,10 @@ export class Execution implements RequestOwner, ReplySink {
     }
     // What the client publishes to itself comes behind the answer.
     this.#exec.client.subscriber?.line.hold();
-    this.#steps.answer(replyArray(value));
-    for (const request of this.#requests) if (!asksShards(request)) request.attempt(run);
+    this.#steps.answer(this.#publications?.answer(replyArray(value)) ?? replyArray(value));
+    for (const request of this.#requests)
+      if (!asksShards(request) && !request.settled && this.#publications?.isLogged(request) !== true)
+        request.attempt(run);
     this.#isDecided = true;
     if (this.#unsettled === 0) this.#answer();
   }
@@ -94,6 +102,16 @@ export class Execution implements RequestOwner, ReplySink {
     const { stats, clock } = this.#exec.client.services;
     stats.record(request, clock.nowMs() - request.startedMs);
     if (--this.#unsettled === 0 && this.#isDecided) this.#answer();
+  }
+
+  #addPublication(request: Request): void {
+    const refusal = refusalInExec(request);
+    if (refusal !== null) {
+      request.refuse(refusal);
+      return;
+    }
+    this.#publications ??= new Publications(request.client);
+    this.#publications.add(request, this.#steps.steps.length);
   }
 
   #countWork(): void {

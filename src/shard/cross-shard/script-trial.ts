@@ -49,6 +49,8 @@ export class ScriptTrials {
   readonly #libraries = new Map<string, Library | ErrorReply>();
   /** Weighted steps of the scripts themselves. */
   steps = 0;
+  /** The first key that the latest script has declared, or else used. */
+  firstKey: string | undefined;
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
@@ -56,6 +58,7 @@ export class ScriptTrials {
   }
 
   *run(op: ScriptOp): Task<Reply> {
+    this.firstKey = op.order.keys[0];
     const program = yield* this.#programOf(op);
     if (program instanceof ErrorReply) return program;
     const progress: Progress = { replies: [], credit: INITIAL_CREDIT, guessedKeys: [] };
@@ -78,7 +81,10 @@ export class ScriptTrials {
     const { runner } = host;
     const order: ScriptOrder = {
       ...given,
-      execute: (shard, step, canSuspend) => pass.execute(shard, step, canSuspend),
+      execute: (shard, step, canSuspend) => {
+        this.firstKey ??= namedKeys(step as Step, this.#workspace.deps)[0];
+        return pass.execute(shard, step, canSuspend);
+      },
       copiedBytes: () => this.#workspace.copies.storedBytes,
     };
     host.beginEntry(host.entry.rules);

@@ -1,9 +1,13 @@
 /** One attempt to run commands, scripts and transactions one after the other, on copies of their keys. It changes no shard. */
 
+import { SINCE } from "../../base/cluster-version.ts";
+import type { Message } from "../../base/message.ts";
 import { isLimitReply, LimitExceeded } from "../metering/limit-replies.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
+import { hasMessages, moveMessages } from "../scripts/script-messages.ts";
 import type { TransactionCondition, TransactionStep } from "../shard-api.ts";
 import { extraTimeMs } from "../transactions/extra-time.ts";
+import { firstKeyOf } from "../transactions/step.ts";
 import { ScriptTrials } from "./script-trial.ts";
 import type { Assumption, Task } from "./task.ts";
 import { namedKeys, type PlannedPart, Workspace, type WorkspaceDeps } from "./workspace.ts";
@@ -33,6 +37,10 @@ export class Trial {
   /** Whether the writes so far may use the reserve of a full node. */
   get usesReserve(): boolean {
     return this.#workspace.ration.usesReserve;
+  }
+
+  get publishes(): boolean {
+    return this.#workspace.publishes;
   }
 
   get assumptions(): readonly Assumption[] {
@@ -69,13 +77,27 @@ export class Trial {
       if (command?.type === "run-script" || command?.type === "call-function") {
         this.#scripts ??= new ScriptTrials(workspace);
         workspace.ration.isShortOfMemory = command.order.isShortOfMemory === true;
-        replies.push(yield* this.#scripts.run(command));
+        replies.push(yield* this.#logMessages(yield* this.#scripts.run(command), steps));
         workspace.ration.isShortOfMemory = false;
       } else replies.push(yield* workspace.run(shard, step, false));
       const reply = replies.at(-1) ?? null;
       if (mayWrite && isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
     }
     return replies;
+  }
+
+  /** Plans a step for each message in the `result` of a script, on the shard of the first key of its job. Returns the script's reply. */
+  *#logMessages(result: Reply, steps: Job["steps"]): Task<Reply> {
+    const { version, commands, source } = this.#workspace.deps;
+    if (version < SINCE.loggedMessages || !hasMessages(result)) return result;
+    const key = firstKeyOf(steps, commands) ?? this.#scripts?.firstKey;
+    if (key === undefined) return result;
+    const shard = source.shardMap.shardOf(key);
+    const messages: Message[] = [];
+    const reply = moveMessages(result, shard, (message) => messages.push(message));
+    for (const message of messages)
+      yield* this.#workspace.run(shard, { command: { type: "publish", key, ...message }, query: null }, true);
+    return reply;
   }
 
   /** What the shards must check and do so that all jobs so far take effect. */

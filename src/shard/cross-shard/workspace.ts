@@ -73,6 +73,8 @@ export class Workspace {
   writtenBytes = 0;
   /** Calls of {@link run}. */
   operations = 0;
+  /** Whether a planned step publishes a message. */
+  publishes = false;
   readonly #scratch: ShardState<ShardComponents & { readonly precomputed: Precomputations }>;
   readonly #asked: { readonly shard: ShardState; readonly cursors: ScanCursors };
   readonly #writes = new Map<ShardId, { readonly steps: Step[]; bytes: number }>();
@@ -130,6 +132,12 @@ export class Workspace {
   *run(shard: ShardId, step: Step, isScripted: boolean): Task<Reply> {
     const { command, query } = step;
     this.operations++;
+    if (command?.type === "publish") {
+      yield* this.copies.use([command.key]);
+      this.#plan(this.deps.source.shardMap.shardOf(command.key), command, 0, false);
+      this.publishes = true;
+      return null;
+    }
     const op = command ?? query;
     if (command !== null && this.ration.isShortOfMemory) yield* this.copies.use(namedKeys(step, this.deps));
     if (command !== null && !this.ration.admits(command)) return OUT_OF_MEMORY;

@@ -1,5 +1,7 @@
 /** The observers of one shard. Each call is forwarded to all of them, in the order in which they were added. */
+
 import type { ShardId } from "../../base/ids.ts";
+import type { Message } from "../../base/message.ts";
 import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import type { Change, KeyNote } from "../change.ts";
 import type { Reply } from "../reply.ts";
@@ -76,6 +78,10 @@ export class ObserverList implements Required<ShardObserver> {
 
   noted(key: string, note: KeyNote): void {
     for (const observer of this.#all) observer.noted?.(key, note);
+  }
+
+  published(message: Message): void {
+    for (const observer of this.#all) observer.published?.(message);
   }
 
   revisionSkipped(blank: Change): void {

@@ -3,7 +3,9 @@
  * and long reads. An observer implements the methods that it needs. They are called in the middle of a command, so they may read the shard but
  * must not run commands on it.
  */
+
 import type { ShardId } from "../../base/ids.ts";
+import type { Message } from "../../base/message.ts";
 import type { Entry, Keyspace } from "../../store/keyspace.ts";
 import type { Change, KeyNote } from "../change.ts";
 import type { Reply } from "../reply.ts";
@@ -41,6 +43,8 @@ export interface ShardObserver {
   fieldsExpired?(key: string, fields: readonly string[]): void;
   /** A keyspace event that has no revision. */
   noted?(key: string, note: KeyNote): void;
+  /** A script or transaction has published `message`. */
+  published?(message: Message): void;
   /** A revision was used up without a change. `blank` stands for it in the history. */
   revisionSkipped?(blank: Change): void;
   /** A forced recovery has made earlier revisions meaningless. */

@@ -10,6 +10,7 @@ import { ErrorReply, OUT_OF_TURN, refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
 import { LibraryStore } from "../scripts/library-store.ts";
 import { isInTurn } from "../scripts/predecessor.ts";
+import { publishMessages } from "../scripts/script-messages.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Calls a function of a library, as `run-script` runs a script. Needs `SINCE.functions`. */
@@ -40,7 +41,9 @@ export const callFunctionOp: LogOpSpec<CallFunctionOp> = {
   apply(shard, { order }, index) {
     if (!isInTurn(shard, order)) return OUT_OF_TURN;
     const library = shard.libraries.withFunction(order.name);
-    return library === undefined ? NO_FUNCTION : shard.runner.call(shard, order, library, index);
+    return library === undefined
+      ? NO_FUNCTION
+      : publishMessages(shard, order.shard, shard.runner.call(shard, order, library, index));
   },
 };
 

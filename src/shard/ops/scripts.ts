@@ -10,6 +10,7 @@ import { compileSteps } from "../metering/prices.ts";
 import { OUT_OF_TURN, refusal } from "../reply.ts";
 import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
 import { isInTurn } from "../scripts/predecessor.ts";
+import { publishMessages } from "../scripts/script-messages.ts";
 import type { ScriptOrder } from "../scripts/script-runner.ts";
 
 /** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
@@ -94,7 +95,7 @@ export const runScriptOp: LogOpSpec<RunScriptOp> = {
     const fault = runner.check(name, source, shard.entry.allows(SINCE.meteredEntries));
     if (fault !== null) return fault;
     if (sent !== null) scripts.add(name, source, shard.limitScale);
-    return runner.run(shard, order, source, index);
+    return publishMessages(shard, order.shard, runner.run(shard, order, source, index));
   },
 };
 

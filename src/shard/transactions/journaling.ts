@@ -7,7 +7,7 @@ import { isScript, keysOfSteps, type Step } from "./step.ts";
 /** The journal of a command on a whole database takes heap for each key, so it is kept only for this many. */
 const JOURNALED_KEYS_MAX = 250_000;
 /** Frequent writes that add at most one key, and whose work and growth follow from their arguments. A few of them reach no limit. */
-const BOUNDED_OPS: ReadonlySet<string> = new Set(["set", "delete", "expire", "increment"]);
+const BOUNDED_OPS: ReadonlySet<string> = new Set(["set", "delete", "expire", "increment", "publish"]);
 const BOUNDED_CALLS = /^(?:hm?set|hincrby|hdel|[lr]push|[sz]add|[sz]rem|zincrby)$/i;
 const BOUNDED_STEPS_MAX = 64;
 /** Operations that change state which the journal does not record. No command of a client's transaction is among them. */

@@ -208,6 +208,16 @@ export function keysOfSteps(steps: readonly Step[], commands: ShardCommands): st
   return keys;
 }
 
+/** Returns the first key that `steps` declare. Its shard logs their messages. */
+export function firstKeyOf(steps: readonly Step[], commands: ShardCommands): string | undefined {
+  const keys: string[] = [];
+  for (const step of steps) {
+    carryStep(step, { key: (key) => keys.push(key), value: () => {} }, commands);
+    if (keys.length > 0) break;
+  }
+  return keys[0];
+}
+
 export function isScript({ command }: Step): boolean {
   return command?.type === "run-script" || command?.type === "call-function";
 }

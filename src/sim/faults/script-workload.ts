@@ -176,7 +176,8 @@ async function exceedLimit({ source: { router } }: Program, tag: string, otherTa
   await outcomeOf(promisedReply((sink) => router.transact(steps, [], TIMEOUT_MS, sink)));
 }
 
-function scriptStep(
+/** Returns a step that runs `source` with the key `declared` and the argument `undeclared`. */
+export function scriptStep(
   { source: { router }, process }: Program,
   source: string,
   declared: string,

@@ -19,6 +19,7 @@ import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HISTORY_MUTANTS } from "./history-mutants.ts";
 import { HOST_MUTANTS } from "./host-mutants.ts";
 import { MERGE_MUTANTS } from "./merge-mutants.ts";
+import { MESSAGE_MUTANTS } from "./message-mutants.ts";
 import type { Mutant } from "./mutant.ts";
 import { NODE_MUTANTS } from "./node-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
@@ -64,6 +65,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...SPLIT_MUTANTS,
   ...SPLIT_STREAM_MUTANTS,
   ...MERGE_MUTANTS,
+  ...MESSAGE_MUTANTS,
   ...WORKER_MUTANTS,
   ...WITHOUT_DATA_MUTANTS,
   ...REDIS_MUTANTS,

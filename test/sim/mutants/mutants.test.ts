@@ -39,6 +39,7 @@ const OTHER_FINDERS = [
   "computed-values",
   "impatient-calls",
   "pipelines",
+  "publishing",
   "feeds",
   "changes",
   "read-replicas",

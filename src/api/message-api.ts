@@ -1,4 +1,5 @@
 /** Messages as a program publishes and hears them. */
+import { addAbortListener } from "../base/abort-signal.ts";
 import { firstRelease, SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
@@ -42,7 +43,9 @@ export class MessageApi {
   readonly #messages: MessageRoute;
   readonly #gate: VersionGate;
   readonly #pace: WatchPace;
-  readonly #open = new Set<SubscriptionReader>();
+  /** The next instance of a node takes over this table. */
+  #open = new Map<SubscriptionReader, { readonly topics: readonly Topic[]; unsubscribe(): void }>();
+  #isSuspended = false;
   #closed = false;
 
   constructor(messages: MessageRoute, gate: VersionGate, clock: Clock) {
@@ -72,31 +75,51 @@ export class MessageApi {
     this.#checkRelease();
     const { signal } = options;
     const topics = (typeof names === "string" ? [names] : names).map(topicOf);
-    let unsubscribe = (): void => {};
-    const onAbort = (): void => void reader.return();
+    const entry = { topics, unsubscribe: (): void => {} };
     const reader = new SubscriptionReader(this.#pace, () => {
-      unsubscribe();
+      entry.unsubscribe();
       this.#open.delete(reader);
-      signal?.removeEventListener("abort", onAbort);
+      forgetSignal();
     });
+    const forgetSignal = addAbortListener(signal, () => void reader.return());
     if (this.#closed || signal?.aborted === true) {
       void reader.return();
       return reader;
     }
-    this.#open.add(reader);
-    signal?.addEventListener("abort", onAbort);
-    unsubscribe = this.#messages.subscribe(topics, reader);
+    this.#open.set(reader, entry);
+    if (!this.#isSuspended) entry.unsubscribe = this.#messages.subscribe(topics, reader);
     return reader;
+  }
+
+  /** Keeps the subscriptions open beyond {@link close}, for the next instance of this node. */
+  suspend(): void {
+    this.#isSuspended = true;
+  }
+
+  /** Fails the suspended subscriptions, because no further instance could be opened. */
+  cancelSuspension(): void {
+    this.#isSuspended = false;
+    this.close();
+  }
+
+  /** Continues the suspended subscriptions of the previous instance, without the messages that were published in between. */
+  adopt(previous: MessageApi): void {
+    this.#open = previous.#open;
+    for (const [reader, entry] of this.#open) {
+      entry.unsubscribe();
+      entry.unsubscribe = this.#messages.subscribe(entry.topics, reader);
+    }
   }
 
   /** Ends every subscription as its program wants it: with what has come, and without an error. */
   finish(): void {
-    for (const reader of [...this.#open]) reader.finish();
+    for (const reader of [...this.#open.keys()]) reader.finish();
   }
 
   close(error = new CremaError("CREMA_CLOSED", "the node closed during the subscription")): void {
+    if (this.#isSuspended) return;
     this.#closed = true;
-    for (const reader of [...this.#open]) reader.fail(error);
+    for (const reader of [...this.#open.keys()]) reader.fail(error);
   }
 
   #checkRelease(): void {

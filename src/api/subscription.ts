@@ -49,6 +49,8 @@ export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
    * Also resolves if the subscription ends first.
    */
   readonly started: Promise<void>;
+  /** Ends the subscription. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 interface Waiting {
@@ -150,6 +152,10 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
 
   [Symbol.asyncIterator](): this {
     return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
   }
 
   #give({ resolve }: Waiting): void {

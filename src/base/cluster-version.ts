@@ -189,6 +189,8 @@ export const SINCE = Object.freeze({
   loggedMessages: 6,
   /** The shared setting with the options of `--shards auto`. */
   shardLimits: 6,
+  /** Watches that share a subscription through a set of prefixes. Per connection: progress notifications, and the reason of a refusal. */
+  sharedWatches: 6,
   /** The excess in log entries, and the reserve of scripts on a full shard; a renewed expiry is no growth; deleting a tag mark counts as an invalidation. */
   removalsAtLimit: 6,
   /** Per connection: the call by which a client reports its requests. A node does not count the requests of such a client itself. */

@@ -38,6 +38,13 @@ export class PrefixIndex<Item> {
     this.#lengths = this.#lengths.filter((length) => length !== prefix.length);
   }
 
+  /** Returns whether `key` begins with any prefix of the index. */
+  matches(key: string): boolean {
+    for (const length of this.#lengths)
+      if (length <= key.length && this.#items.has(key.slice(0, length))) return true;
+    return false;
+  }
+
   /** Calls `visit` for every item whose prefix `key` begins with. */
   forEachMatch(key: string, visit: (item: Item) => void): void {
     for (const length of this.#lengths) {

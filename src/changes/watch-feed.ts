@@ -18,6 +18,8 @@ export interface WatchChange {
   readonly key: string;
   /** The new value for `put`, otherwise null. */
   readonly value: string | null;
+  /** The new value as it is stored, for `put`, and otherwise null. Every change of a watch has this property, but it is not enumerable. */
+  readonly bytes?: Uint8Array | null;
 }
 
 /** Changes a watcher may be behind. */
@@ -50,11 +52,16 @@ export class WatchFeed {
   #waiting = new Set<FeedReader>();
   /** Changes since it was last seen who is too far behind. */
   #unchecked = 0;
-  /** Resolves when nothing is missed any more, or the watch has ended. */
+  /** Resolves when nothing is missed any more. */
   readonly started: Promise<void>;
   #begin: () => void = () => {};
 
-  constructor() {
+  /** The watched prefix, as a binary string. */
+  readonly prefix: string;
+  #isStarted = false;
+
+  constructor(prefix = "") {
+    this.prefix = prefix;
     this.started = new Promise((resolve) => {
       this.#begin = resolve;
     });
@@ -65,8 +72,14 @@ export class WatchFeed {
     return this.#end;
   }
 
+  /** Whether a change that is missed from now on would be a gap for the readers. */
+  get hasBegun(): boolean {
+    return this.#isStarted || this.#end.number > 0;
+  }
+
   /** From here on every change comes. */
   begin(): void {
+    this.#isStarted = true;
     this.#begin();
   }
 
@@ -89,7 +102,6 @@ export class WatchFeed {
   }
 
   leave(reader: FeedReader): void {
-    this.#begin();
     this.readers.delete(reader);
     this.#waiting.delete(reader);
   }

@@ -8,18 +8,51 @@ import type { ByteReader } from "../wire/byte-reader.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { WireError } from "../wire/wire-error.ts";
 
-/** To the source: shard, prefix, the first revision wanted (0: what comes next), and optionally whether {@link OP_NOTE} is wanted. */
+/**
+ * To the source: shard, prefix, and the first revision wanted (0: what comes next). Three optional flags follow: whether {@link OP_NOTE} is
+ * wanted, whether the link's set of prefixes replaces the prefix, and whether a replica that may be outdated should refuse.
+ */
 export const OP_SUBSCRIBE = 1;
-/** To the source. */
+/** To the source: removes a subscription or a prefix. */
 export const OP_CANCEL = 2;
 /** To the watcher: a {@link Change}. */
 export const OP_CHANGE = 3;
-/** To the watcher: a {@link SourceState}. Sent again after a split or a merge. */
+/** To the watcher: a {@link SourceState}. Sent again after a replay, a split or a merge, and before a replica stops serving. */
 export const OP_STARTED = 4;
-/** To the watcher: whether what it asked for is gone for good; then, only to a user who may not watch the prefix, the reason. */
+/** To the watcher: an {@link EndReason}. */
 export const OP_ENDED = 5;
 /** To the watcher, if it wants them: a key, and what Redis tells of it although it is no change. */
 export const OP_NOTE = 6;
+/** To the source: a prefix for the set of this link. The response is {@link OP_PREFIX_ADDED} or {@link OP_ENDED}. */
+export const OP_ADD_PREFIX = 7;
+/** To the watcher. */
+export const OP_PREFIX_ADDED = 8;
+/** To the watcher, with the number 0: pairs of a shard and the revision up to which all its started subscriptions are complete. */
+export const OP_PROGRESS = 9;
+
+const REFUSAL_BYTES_MAX = 4_096;
+
+/** Why a source does not serve a watch: it cannot at present, it no longer has the requested changes, or it refuses. */
+export type EndReason =
+  | "retry"
+  | "compacted"
+  | { readonly code: "CREMA_NOT_ALLOWED" | "CREMA_BUSY"; readonly message: string };
+
+/** A watcher with an older `protocol` reports every refusal as CREMA_NOT_ALLOWED. */
+export function writeEndReason(writer: ByteWriter, reason: EndReason, protocol: number): void {
+  writer.bool(reason !== "retry");
+  if (typeof reason === "string") return;
+  writer.utf8(reason.message);
+  if (protocol >= SINCE.sharedWatches) writer.bool(reason.code === "CREMA_BUSY");
+}
+
+/** Throws `WireError`. */
+export function readEndReason(reader: ByteReader): EndReason {
+  if (!reader.bool()) return "retry";
+  if (reader.remaining === 0) return "compacted";
+  const message = reader.utf8(REFUSAL_BYTES_MAX);
+  return { code: reader.remaining > 0 && reader.bool() ? "CREMA_BUSY" : "CREMA_NOT_ALLOWED", message };
+}
 
 /** How far a source has told its changes, and how its shard has come to be. */
 export interface SourceState {

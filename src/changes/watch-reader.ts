@@ -21,12 +21,14 @@ export interface WatchOptions {
 }
 
 /** The changes of a watch, for `for await`. */
-export interface Watch extends AsyncIterableIterator<WatchChange> {
+export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Change> {
   /**
    * Resolves when every shard is watched, so that all later writes are reported. Also resolves if the watch ends first;
    * the iteration then reports the reason.
    */
   readonly started: Promise<void>;
+  /** Ends the watch. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export class WatchReader implements Watch, PacedReader {
@@ -41,9 +43,13 @@ export class WatchReader implements Watch, PacedReader {
   #error: CremaError | null = null;
   /** Nothing comes any more but what is there. */
   #finishing = false;
+  #resolveStarted: () => void = () => {};
 
   constructor(feed: WatchFeed, pace: WatchPace, onEnd: () => void) {
-    this.started = feed.started;
+    this.started = new Promise((resolve) => {
+      this.#resolveStarted = resolve;
+    });
+    void feed.started.then(this.#resolveStarted);
     this.#feed = feed;
     this.#pace = pace;
     this.#onEnd = onEnd;
@@ -68,6 +74,7 @@ export class WatchReader implements Watch, PacedReader {
   /** Ends the watch behind what has come so far. */
   finish(): void {
     this.#finishing = true;
+    this.#resolveStarted();
     this.readOn();
   }
 
@@ -115,9 +122,14 @@ export class WatchReader implements Watch, PacedReader {
     return this;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   #end(): void {
     if (this.#place === null) return;
     this.#place = null;
+    this.#resolveStarted();
     this.#feed.leave(this);
     this.#onEnd();
   }

@@ -1,14 +1,14 @@
 /** A watched prefix, and how far it has followed each shard. */
 import { databaseOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
-import type { ShardId } from "../base/ids.ts";
+import type { NodeId, ShardId } from "../base/ids.ts";
 import type { Change } from "../shard/change.ts";
 import type { PastMerge } from "../shard/merge/merge-state.ts";
 import { childOf, type PastSplit } from "../shard/split/split-state.ts";
 import type { Channel } from "../transport/channel.ts";
-import { textFromBinary } from "../wire/binary-text.ts";
+import { bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
 import type { MergeGate } from "./merge-gate.ts";
-import type { WatchChange, WatchFeed } from "./watch-feed.ts";
+import type { WatchChange } from "./watch-feed.ts";
 import type { SourceState } from "./watch-frames.ts";
 
 /** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
@@ -24,17 +24,24 @@ export interface ChangeSink {
   /** `shard` has split, or has absorbed its child. The changes of their keys go on. */
   resharded?(shard: ShardId): void;
   /** Changes may have been missed, and no more come. */
-  ended(): void;
+  ended(error: CremaError): void;
 }
+
+/** A revision for each of some shards. */
+export type Revisions = Readonly<Record<number, number>>;
 
 /** A prefix that is watched over all shards. */
 export interface Topic {
-  readonly prefix: string;
-  readonly feed: WatchFeed;
-  /** Hears what the feed would have carried; null: programs read the feed. */
-  readonly sink: ChangeSink | null;
+  /** The prefix, or null for all those of the process' prefix set. */
+  readonly prefix: string | null;
+  readonly sink: ChangeSink;
+  /** Is called when every shard has its starting point. */
+  readonly onStarted: () => void;
+  /** Whether the sink can simply begin again after a gap, as a near cache does. It then takes the first replica that it finds. */
+  readonly isRestartable: boolean;
+  isEnded: boolean;
   /** By shard, the revision after which the watch was asked to begin. */
-  readonly from: Readonly<Record<number, number>>;
+  readonly from: Revisions;
   /** Of the cluster when the watch began. */
   readonly halvings: number;
   /** By shard. A child may have none until its parent has told of the split. */
@@ -45,7 +52,7 @@ export interface Topic {
 
 /** One shard of one topic. */
 export interface Follower {
-  readonly id: number;
+  id: number;
   readonly topic: Topic;
   readonly shard: ShardId;
   /**
@@ -54,7 +61,11 @@ export interface Follower {
    */
   seen: number | null;
   source: "local" | Channel | null;
+  /** Whether the source has accepted the subscription. Progress notifications apply only from then on. */
+  isAccepted: boolean;
   tries: number;
+  /** The replicas that cannot serve this follower, since it last had a source. Another one may have a longer history. */
+  refusals: { readonly nodes: Set<NodeId>; readonly sinceMs: number; readonly error: CremaError } | null;
   /** The revision after which it began; null until that is known. */
   from: number | null;
   /** It counts as unstarted. */
@@ -65,7 +76,8 @@ export interface Follower {
 
 export function loseSource(follower: Follower): void {
   follower.source = null;
-  follower.topic.sink?.sourceChanged?.(follower.shard, "nowhere");
+  follower.isAccepted = false;
+  follower.topic.sink.sourceChanged?.(follower.shard, "nowhere");
 }
 
 /** Everything up to `revision` was delivered, or is not wanted. */
@@ -79,7 +91,7 @@ export function startAt(follower: Follower, revision: number): void {
 export function markStarted(follower: Follower): void {
   const { topic, isUnstarted } = follower;
   follower.isUnstarted = false;
-  if (isUnstarted && --topic.unstarted === 0) topic.feed.begin();
+  if (isUnstarted && --topic.unstarted === 0) topic.onStarted();
 }
 
 /** `seen`: null to begin with what comes next. */
@@ -90,7 +102,19 @@ export function addFollower(
   seen: number | null,
   isUnstarted: boolean,
 ): Follower {
-  const follower = { id, topic, shard, seen, source: null, tries: 0, from: seen, isUnstarted, gate: null };
+  const follower = {
+    id,
+    topic,
+    shard,
+    seen,
+    source: null,
+    isAccepted: false,
+    refusals: null,
+    tries: 0,
+    from: seen,
+    isUnstarted,
+    gate: null,
+  };
   if (isUnstarted) topic.unstarted++;
   topic.followers[shard] = follower;
   return follower;
@@ -138,15 +162,22 @@ export function isHidden({ key }: Change): boolean {
   return databaseOf(key) !== 0;
 }
 
+const BINARY_VALUE = Symbol("binary value");
+/** `bytes` is not enumerable, because programs compare and serialise whole changes. Each reader gets a copy that it may modify. */
+const BYTES_PROPERTY: PropertyDescriptor = Object.freeze({
+  get(this: { readonly [BINARY_VALUE]: string | null }): Uint8Array | null {
+    const binary = this[BINARY_VALUE];
+    return binary === null ? null : bytesFromBinary(binary);
+  },
+});
+
 /** Frozen: all watchers of a key are given this one. */
 export function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
-  return Object.freeze({
-    shard,
-    revision,
-    type,
-    key: textFromBinary(key),
-    value: value === null ? null : textFromBinary(value.toString()),
-  });
+  const binary = value === null ? null : value.toString();
+  const text = binary === null ? null : textFromBinary(binary);
+  const change = { shard, revision, type, key: textFromBinary(key), value: text };
+  Object.defineProperty(change, BINARY_VALUE, { value: binary });
+  return Object.freeze(Object.defineProperty(change, "bytes", BYTES_PROPERTY));
 }
 
 export function lagged(follower: Follower): CremaError {

@@ -1,19 +1,22 @@
 /**
  * Watching a prefix over all shards. Each shard is followed through this node's replica where there is one, else through
  * a replica elsewhere (WATCH frames over the link); when the source goes away another takes over at the next revision.
- * Watchers of one prefix that want what comes next share all of this.
+ * `watchers.ts` connects the watches of a program to these flows.
  *
  * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
  * the watch ends with CREMA_WATCH_LAGGED. The changes of a key keep their order over splits and merges.
  */
+
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { type NodeId, type ShardId, shardId } from "../base/ids.ts";
+import { type ClusterId, type NodeId, type ShardId, shardId } from "../base/ids.ts";
 import { checkOptions, SHARED_OPTIONS } from "../contracts/call-options.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
 import { parentOf } from "../placement/shard-tree.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { barredError } from "../routing/pending-request.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
 import type { Change, KeyNote } from "../shard/change.ts";
 import type { PastMerge } from "../shard/merge/merge-state.ts";
 import type { Channel } from "../transport/channel.ts";
@@ -23,49 +26,63 @@ import { FRAME_WATCH } from "../wire/frame-types.ts";
 import { WireError } from "../wire/wire-error.ts";
 import { MergeGate } from "./merge-gate.ts";
 import { PrefixIndex } from "./prefix-index.ts";
+import { PrefixSet } from "./prefix-set.ts";
 import { ServedWatches, type WatchScreen } from "./served-watches.ts";
 import { SourcePositions } from "./source-positions.ts";
-import { type WatchChange, WatchFeed } from "./watch-feed.ts";
 import {
+  type EndReason,
+  OP_ADD_PREFIX,
   OP_CANCEL,
   OP_CHANGE,
   OP_ENDED,
   OP_NOTE,
+  OP_PREFIX_ADDED,
+  OP_PROGRESS,
   OP_STARTED,
   OP_SUBSCRIBE,
   readChange,
+  readEndReason,
   readSourceState,
   type SourceState,
   sourceStateOf,
 } from "./watch-frames.ts";
-import { WatchPace } from "./watch-pace.ts";
-import { type Watch, type WatchOptions, WatchReader } from "./watch-reader.ts";
+import type { Watch, WatchOptions } from "./watch-reader.ts";
+import { canServeWatches, mayBeOutdated } from "./watch-source.ts";
 import {
   addFollower,
   type ChangeSink,
   childStart,
+  type FlowSource,
   type Follower,
-  isHidden,
   isNews,
   lacksChild,
   lagged,
   loseSource,
   markStarted,
   newChildren,
+  type Revisions,
   startAt,
   type Topic,
-  watchChange,
 } from "./watch-topic.ts";
+import { type FlowProvider, type ResumableFlow, Watchers } from "./watchers.ts";
 
 export type { ChangeSink, FlowSource } from "./watch-topic.ts";
 
-/** How often a shard without a source is tried again. */
-const RETRY_MS = 200;
+/** The pause before a shard without a source is tried again grows with each attempt. The history of a busy shard is short. */
+const RETRY_STEP_MS = 5;
+const RETRY_MS_MAX = 200;
+/** So many attempts follow a refusal at once. */
+const IMMEDIATE_TRIES = 4;
+/** For so many attempts, a new watch avoids replicas that may be outdated. */
+const CHOOSY_TRIES = 12;
+/** If one replica has refused a watch for good, the others have this long to accept it. */
+const OTHER_REPLICAS_WAIT_MS = 2_000;
+/** A node before release 0.6.0 serves this many subscriptions on one link, and gives no reason when it refuses more. */
+const OLD_SUBSCRIPTIONS_MAX = 10_000;
 /** Attempts at replicas in the own zone, before all are tried. The first may only begin to dial. */
 const ZONE_TRIES = 3;
 /** A child that no replica has served for so long after its merge is gone. */
 const MERGED_CHILD_WAIT_MS = 5_000;
-const DENIAL_BYTES_MAX = 4_096;
 
 const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
 
@@ -73,7 +90,10 @@ export interface WatchDeps {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly shards: Replicas;
+  readonly version: VersionGate;
   shardMap(): ShardMap;
+  /** Is called when a replica has turned a watch away, so that {@link replicas} may be out of date. */
+  refreshReplicas?(): void;
   /** Nodes that hold a replica, the likeliest first. */
   replicas(shard: ShardId): readonly NodeId[];
   /** Those of {@link replicas} that are in the zone of this node or client. Default: none. */
@@ -90,29 +110,39 @@ export interface ChangeFlow {
   end(): void;
 }
 
-export class Watches {
+export class Watches implements FlowProvider {
+  readonly prefixes: PrefixSet;
   readonly #node: WatchDeps;
-  readonly #pace: WatchPace;
   readonly #served: ServedWatches;
+  /** The topic of {@link prefixes} is indexed under the empty prefix. */
   readonly #topics = new PrefixIndex<Topic>();
-  /** Topics that watchers who want what comes next may join, by prefix. */
-  readonly #shared = new Map<string, Topic>();
-  /** Those that follow a replica elsewhere, by id. */
-  readonly #remote = new Map<number, Follower>();
+  #sharedTopic: Topic | null = null;
+  #watchers: Watchers;
+  /** The cluster in which the suspended watchers have got their revisions. */
+  #formerCluster: ClusterId | null = null;
+  /** The followers that have a replica elsewhere as their source, by link and id. */
+  readonly #remote = new Map<Channel, Map<number, Follower>>();
   /** Questions how far sources have come. */
   readonly #positions = new SourcePositions();
   /** By shard: the last revision that this node's replica has told its topics, whatever its key. */
   readonly #toldRevisions: number[] = [];
   #nextId = 1;
-  #open = 0;
   #retryTimer: Timer | null = null;
+  #retryAtMs = 0;
   #closed = false;
+  #isHandingOver = false;
   #barred: string | CremaError | null = null;
 
   constructor(node: WatchDeps) {
     this.#node = node;
-    this.#pace = new WatchPace(node.clock);
-    this.#served = new ServedWatches(node.shards);
+    this.#watchers = new Watchers(this, node.clock);
+    this.#served = new ServedWatches(node.shards, node.clock);
+    this.prefixes = new PrefixSet({
+      clock: node.clock,
+      nextId: () => this.#nextId++,
+      sources: () => this.#sharedSources(),
+      retryLater: () => this.#armRetry(),
+    });
   }
 
   /** Ends every watch with `reason`, and tells the same to whoever begins one; null: serves again. */
@@ -123,62 +153,101 @@ export class Watches {
 
   /** Watches open on this node. */
   get open(): number {
-    return this.#open;
+    return this.#watchers.open;
+  }
+
+  get sharesPrefixes(): boolean {
+    return this.#node.version.allows(SINCE.sharedWatches);
+  }
+
+  get shardCount(): number {
+    return this.#node.shardMap().count;
   }
 
   watch(prefix: string, options: WatchOptions = {}): Watch {
     checkOptions(options, WATCH_OPTIONS, SHARED_OPTIONS);
-    const { from, signal } = options;
-    const ended = signal?.aborted === true || this.#closed;
-    if (ended || this.#barred !== null) {
-      const reader = new WatchReader(new WatchFeed(), this.#pace, () => {});
-      if (ended || this.#barred === null) void reader.return();
-      else reader.fail(barredError(this.#barred, null));
-      return reader;
-    }
-    const binary = binaryFromText(prefix);
-    const joined = from === undefined ? this.#joinable(binary) : null;
-    const topic = joined ?? this.#newTopic(binary, from ?? {});
-    const onAbort = (): void => void reader.return();
-    const reader = new WatchReader(topic.feed, this.#pace, () => {
-      this.#open--;
-      signal?.removeEventListener("abort", onAbort);
-      if (topic.feed.readers.size === 0) this.#drop(topic);
-    });
-    this.#open++;
-    signal?.addEventListener("abort", onAbort);
-    if (joined === null) {
-      if (from === undefined) this.#shared.set(binary, topic);
-      this.#topics.add(binary, topic);
-      for (const follower of Object.values(topic.followers)) this.#connect(follower);
-    }
-    return reader;
+    const watchers = this.#watchers;
+    if (options.signal?.aborted === true || (this.#closed && !this.#isHandingOver))
+      return watchers.ended(null);
+    if (this.#barred !== null) return watchers.ended(barredError(this.#barred, null));
+    return watchers.watch(binaryFromText(prefix), options);
+  }
+
+  /** Keeps the program's watches open beyond {@link close}, for the next instance of this node. */
+  suspend(cluster: ClusterId | null): void {
+    if (!this.#watchers.isSuspended) this.#formerCluster = cluster;
+    this.#watchers.suspend();
+    this.#isHandingOver = true;
+  }
+
+  /** Fails the suspended watches, because no further instance could be opened. */
+  cancelSuspension(): void {
+    this.#isHandingOver = false;
+    this.close();
+  }
+
+  /** Takes over the suspended watches of the previous instance. They continue with {@link joined}. */
+  adopt(previous: Watches): void {
+    this.#watchers = previous.#watchers;
+    this.#formerCluster = previous.#formerCluster;
+  }
+
+  /** Is called with each cluster map that lists this node. */
+  joined(cluster: ClusterId): void {
+    if (this.#watchers.isSuspended && !this.#isHandingOver && !this.#closed)
+      this.#watchers.resume(this, cluster === this.#formerCluster);
+  }
+
+  createFlow(prefix: string | null, from: Revisions, sink: ChangeSink, onStarted: () => void): ResumableFlow {
+    const topic = this.#newTopic({ prefix, from, sink, onStarted, isRestartable: false });
+    return {
+      connect: () => this.#start(topic),
+      isCurrent: () => topic.followers.every(({ source, seen }) => source !== null || seen === null),
+      position: () => this.#positionOf(topic),
+      end: () => this.#drop(topic),
+    };
   }
 
   /** Tells `sink` of every change of keys that begin with `prefix`, which is binary; null: nothing is served now. */
   flowTo(sink: ChangeSink, prefix = ""): ChangeFlow | null {
     if (this.#closed || this.#barred !== null) return null;
-    const topic = this.#newTopic(prefix, {}, sink);
-    const end = (): void => {
-      topic.feed.leave(reader);
-      this.#drop(topic);
-    };
-    const fail = (): void => {
-      end();
-      sink.ended();
-    };
-    const reader = { readNumber: Number.POSITIVE_INFINITY, readOn: () => {}, fail, finish: fail };
-    topic.feed.readers.add(reader);
-    this.#topics.add(prefix, topic);
-    for (const follower of Object.values(topic.followers)) this.#connect(follower);
-    return { started: topic.feed.started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end };
+    let onStarted = (): void => {};
+    const started = new Promise<void>((resolve) => {
+      onStarted = resolve;
+    });
+    const topic = this.#newTopic({ prefix, from: {}, sink, onStarted, isRestartable: true });
+    this.#start(topic);
+    return { started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end: () => this.#drop(topic) };
+  }
+
+  #positionOf({ followers, from }: Topic): Revisions | null {
+    const position: Record<number, number> = {};
+    for (const { shard, seen, source, gate, tries } of Object.values(followers)) {
+      if (gate?.awaited !== undefined) return null;
+      // `from` may name merged children, which get a follower only once their parent has a source.
+      if (seen === from[shard] && tries > 0) Object.assign(position, { ...from, ...position });
+      if (seen !== null)
+        position[shard] = Math.max(seen, source === "local" ? (this.#toldRevisions[shard] ?? 0) : 0);
+    }
+    return position;
+  }
+
+  #sharedSources(): ReadonlySet<Channel> | null {
+    const topic = this.#sharedTopic;
+    if (topic === null || topic.unstarted > 0) return null;
+    const sources = new Set<Channel>();
+    for (const { source, isAccepted } of Object.values(topic.followers)) {
+      if (!isAccepted) return null;
+      if (source !== null && source !== "local") sources.add(source);
+    }
+    return sources;
   }
 
   async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
     const source = followers[shard]?.source ?? null;
     if (source === null || followers[shard]?.gate?.awaited !== undefined) return null;
     if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
-    return this.#positions.ask(source, this.#nextId++, shard, prefix);
+    return this.#positions.ask(source, this.#nextId++, shard, prefix ?? "");
   }
 
   /** Whether any watch needs the changes of this node's replicas. */
@@ -198,27 +267,14 @@ export class Watches {
     if (!this.#served.isEmpty) this.#served.onLocalNote(shard, key, note);
     if (this.#topics.isEmpty) return;
     this.#topics.forEachMatch(key, ({ followers, sink }) => {
-      if (followers[shard]?.source === "local") sink?.noted?.(key, note);
+      if (followers[shard]?.source === "local") sink.noted?.(key, note);
     });
   }
 
   #tell(shard: ShardId, change: Change): void {
-    let told: WatchChange | null = null;
-    const tell = (topic: Topic): void => {
-      const follower = topic.followers[shard];
-      if (follower?.source !== "local") return;
-      if (follower.gate?.awaited !== undefined) {
-        this.#deliver(follower, change);
-        return;
-      }
-      if (!isNews(follower, change)) return;
-      if (topic.sink !== null) {
-        topic.sink.changed(change, shard);
-        return;
-      }
-      if (isHidden(change)) return;
-      told ??= watchChange(shard, change);
-      topic.feed.push(told);
+    const tell = ({ followers }: Topic): void => {
+      const follower = followers[shard];
+      if (follower?.source === "local") this.#deliver(follower, change);
     };
     if (change.type === "clear") this.#topics.forEach(tell);
     else this.#topics.forEachMatch(change.key, tell);
@@ -240,6 +296,11 @@ export class Watches {
     this.#served.onReplicaChanged(shard);
   }
 
+  /** Moves the watchers of `shard` to other replicas as soon as the one on this node begins to leave its group. */
+  onConfiguration(shard: ShardId): void {
+    if (this.isListening && !canServeWatches(this.#node.shards, shard)) this.onReplicaChanged(shard);
+  }
+
   /** This node's replica of `shard` may have split or merged. */
   onLayout(shard: ShardId): void {
     const cache = this.#node.shards.machine(shard)?.cache;
@@ -256,8 +317,10 @@ export class Watches {
   channelClosed(channel: Channel): void {
     this.#served.channelClosed(channel);
     this.#positions.channelClosed(channel);
-    for (const follower of [...this.#remote.values()]) {
-      if (follower.source !== channel) continue;
+    this.prefixes.channelClosed(channel);
+    const followers = this.#remote.get(channel)?.values() ?? [];
+    this.#remote.delete(channel);
+    for (const follower of followers) {
       loseSource(follower);
       this.#connect(follower);
     }
@@ -275,6 +338,15 @@ export class Watches {
     switch (operation) {
       case OP_SUBSCRIBE:
         this.#served.subscribe(channel, id, reader);
+        break;
+      case OP_ADD_PREFIX:
+        this.#served.addPrefix(channel, id, reader);
+        break;
+      case OP_PREFIX_ADDED:
+        this.prefixes.confirmed(channel, id);
+        break;
+      case OP_PROGRESS:
+        this.#onProgress(channel, reader);
         break;
       case OP_CANCEL:
         this.#served.cancel(channel, id);
@@ -295,6 +367,7 @@ export class Watches {
     const reader = new ByteReader(body);
     const [operation, id] = [reader.u8(), reader.varint()];
     if (operation === OP_SUBSCRIBE) this.#served.subscribe(channel, id, reader, screen);
+    else if (operation === OP_ADD_PREFIX) this.#served.addPrefix(channel, id, reader, screen);
     else if (operation === OP_CANCEL) this.#served.cancel(channel, id);
     else throw new WireError(`watch operation ${operation} is for members only`, 0);
   }
@@ -306,29 +379,39 @@ export class Watches {
 
   /** Ends every watch as its program wants it: with what has come, and without an error. */
   finish(): void {
-    this.#topics.forEach(({ feed }) => void feed.finish());
+    this.#watchers.finish();
+    this.#failTopics(closedError());
   }
 
-  close(error = new CremaError("CREMA_CLOSED", "the node closed during the watch")): void {
+  close(error = closedError()): void {
     this.#closed = true;
     this.#retryTimer?.cancel();
+    this.#served.close();
     this.#failAll(error);
   }
 
   #failAll(error: CremaError): void {
-    this.#topics.forEach(({ feed }) => void feed.fail(error));
+    if (!this.#isHandingOver) this.#watchers.fail(error);
+    this.#failTopics(error);
   }
 
-  /** The topic of `prefix` if who joins it now is told what comes next, and nothing that was missed before. */
-  #joinable(prefix: string): Topic | null {
-    const topic = this.#shared.get(prefix);
-    return topic?.followers.every(({ source, seen }) => source !== null || seen === null) ? topic : null;
+  #failTopics(error: CremaError): void {
+    const topics: Topic[] = [];
+    this.#topics.forEach((topic) => void topics.push(topic));
+    for (const topic of topics) this.#fail(topic, error);
   }
 
-  #newTopic(prefix: string, from: Readonly<Record<number, number>>, sink: ChangeSink | null = null): Topic {
+  #fail(topic: Topic, error: CremaError): void {
+    if (topic.isEnded) return;
+    this.#drop(topic);
+    topic.sink.ended(error);
+  }
+
+  #newTopic(given: Pick<Topic, "prefix" | "from" | "sink" | "onStarted" | "isRestartable">): Topic {
     const { ids, layout } = this.#node.shardMap();
     const { halvings = 0 } = layout;
-    const topic: Topic = { prefix, feed: new WatchFeed(), sink, from, halvings, followers: [], unstarted: 0 };
+    const { from } = given;
+    const topic: Topic = { ...given, halvings, followers: [], unstarted: 0, isEnded: false };
     // Whether a child that `from` omits has changed since is known only to its parent.
     const deferred = new Set<ShardId | null>();
     for (const shard of ids) {
@@ -345,56 +428,115 @@ export class Watches {
       if (!deferred.has(shard))
         addFollower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0);
     }
-    if (topic.unstarted === 0) topic.feed.begin();
     return topic;
   }
 
+  #start(topic: Topic): void {
+    this.#topics.add(topic.prefix ?? "", topic);
+    if (topic.prefix === null) this.#sharedTopic = topic;
+    if (topic.unstarted === 0) topic.onStarted();
+    for (const follower of Object.values(topic.followers)) this.#connect(follower);
+  }
+
+  /** Looks for a source: the replica on this node, then those in its zone, then any. */
   #connect(follower: Follower): void {
-    const { topic } = follower;
+    const { topic, shard, refusals } = follower;
+    const { self, shards, clock } = this.#node;
     // An earlier shard may have ended the watch, or have absorbed this one.
-    if (topic.feed.readers.size === 0 || topic.followers[follower.shard] !== follower) return;
-    const machine = this.#node.shards.machine(follower.shard);
-    const state = machine === undefined ? null : sourceStateOf(machine.cache);
-    if (machine !== undefined && state !== null && this.#node.shards.canReadLocally(follower.shard)) {
-      if (lacksChild(follower, state)) {
-        this.#armRetry();
-        return;
-      }
-      const missed = follower.seen === null ? [] : machine.cache.changesSince(follower.seen);
-      if (missed === "compacted") {
-        topic.feed.fail(lagged(follower));
-        return;
-      }
-      this.#remote.delete(follower.id);
-      follower.source = "local";
-      this.#learnMerges(follower, state);
-      for (const change of missed) this.#deliver(follower, change);
-      this.#reach(follower, state);
-      topic.sink?.sourceChanged?.(follower.shard, "here");
+    if (topic.isEnded || topic.followers[shard] !== follower || this.#closed) return;
+    const isCandidate = (node: NodeId): boolean => node !== self && refusals?.nodes.has(node) !== true;
+    const others = this.#node.replicas(shard).filter(isCandidate);
+    const isChoosy = !topic.isRestartable && follower.seen === null && follower.tries < CHOOSY_TRIES;
+    const isAvoided =
+      refusals?.nodes.has(self) || (isChoosy && others.length > 0 && mayBeOutdated(shards, shard));
+    const cache = !isAvoided && canServeWatches(shards, shard) ? shards.machine(shard)?.cache : undefined;
+    if (cache !== undefined) {
+      this.#followLocal(follower, cache);
       return;
     }
-    const isOther = (node: NodeId): boolean => node !== this.#node.self;
-    const near = (this.#node.zoneReplicas?.(follower.shard) ?? []).filter(isOther);
-    const replicas =
-      near.length > 0 && follower.tries < ZONE_TRIES
-        ? near
-        : this.#node.replicas(follower.shard).filter(isOther);
-    const node = replicas[follower.tries++ % Math.max(1, replicas.length)];
-    const channel = node === undefined ? null : this.#node.channel(node);
-    const writer = channel?.beginFrame(FRAME_WATCH) ?? null;
-    if (channel === null || writer === null) {
+    if (
+      refusals !== null &&
+      (others.length === 0 || clock.nowMs() > refusals.sinceMs + OTHER_REPLICAS_WAIT_MS)
+    ) {
+      this.#fail(topic, refusals.error);
+      return;
+    }
+    const near =
+      follower.tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []).filter(isCandidate) : [];
+    const candidates = near.length > 0 ? near : others;
+    const first = follower.tries++ % Math.max(1, candidates.length);
+    for (const node of [...candidates.slice(first), ...candidates.slice(0, first)]) {
+      const channel = this.#node.channel(node);
+      if (channel !== null && this.#subscribe(follower, channel, isChoosy)) return;
+    }
+    // A replica in the zone is worth the time that it takes to dial it.
+    this.#armRetry(near.length > 0 && follower.seen === null ? undefined : follower.tries);
+  }
+
+  #followLocal(follower: Follower, cache: CacheMachine): void {
+    const state = sourceStateOf(cache);
+    if (lacksChild(follower, state)) {
       this.#armRetry();
       return;
     }
+    const missed = follower.seen === null ? [] : cache.changesSince(follower.seen);
+    if (missed === "compacted") {
+      this.#refusedBy(this.#node.self, follower, lagged(follower));
+      return;
+    }
+    follower.source = "local";
+    this.#learnMerges(follower, state);
+    for (const change of missed) this.#deliver(follower, change);
+    this.#reach(follower, state);
+    this.#accepted(follower, "here");
+  }
+
+  /** Returns false if the link is full. */
+  #subscribe(follower: Follower, channel: Channel, needsCurrent: boolean): boolean {
+    const { id, shard, seen, topic } = follower;
+    const followers = this.#remote.get(channel) ?? new Map<number, Follower>();
+    const isOldNode = channel.terms.protocol < SINCE.sharedWatches;
+    if (isOldNode && followers.size >= OLD_SUBSCRIPTIONS_MAX) {
+      const message = `too many watches: a node before 0.6.0 serves ${OLD_SUBSCRIPTIONS_MAX} pairs of shard and prefix`;
+      this.#refusedBy(channel.remote.node, follower, refusalError({ code: "CREMA_BUSY", message }));
+      return true;
+    }
+    const writer =
+      topic.prefix !== null || this.prefixes.sendTo(channel) ? channel.beginFrame(FRAME_WATCH) : null;
+    if (writer === null) return false;
     writer.u8(OP_SUBSCRIBE);
-    writer.varint(follower.id);
-    writer.varint(follower.shard);
-    writer.latin1(topic.prefix);
-    writer.varint(follower.seen === null ? 0 : follower.seen + 1);
-    writer.bool(topic.sink?.noted !== undefined);
+    writer.varint(id);
+    writer.varint(shard);
+    writer.latin1(topic.prefix ?? "");
+    writer.varint(seen === null ? 0 : seen + 1);
+    writer.bool(topic.sink.noted !== undefined);
+    if (!isOldNode) {
+      writer.bool(topic.prefix === null);
+      writer.bool(needsCurrent);
+    }
     channel.endFrame();
     follower.source = channel;
-    this.#remote.set(follower.id, follower);
+    this.#remote.set(channel, followers.set(id, follower));
+    return true;
+  }
+
+  #accepted(follower: Follower, source: FlowSource): void {
+    follower.isAccepted = true;
+    follower.tries = 0;
+    follower.refusals = null;
+    follower.topic.sink.sourceChanged?.(follower.shard, source);
+    this.prefixes.checkStarts();
+  }
+
+  /** Handles a replica that cannot serve `follower`, now or later. The watch fails with `error` unless another replica can. */
+  #refusedBy(node: NodeId, follower: Follower, error: CremaError): void {
+    if (follower.topic.isRestartable || error.code === "CREMA_NOT_ALLOWED") {
+      this.#fail(follower.topic, error);
+      return;
+    }
+    follower.refusals ??= { nodes: new Set(), sinceMs: this.#node.clock.nowMs(), error };
+    follower.refusals.nodes.add(node);
+    this.#connect(follower);
   }
 
   #fromSource(channel: Channel, operation: number, id: number, reader: ByteReader): void {
@@ -403,34 +545,49 @@ export class Watches {
       this.#cancel(channel, id);
       return;
     }
-    const follower = this.#remote.get(id);
-    if (follower?.source !== channel) {
-      // The link was full when the watch ended here.
-      if (tells) this.#cancel(channel, id);
+    const follower = this.#remote.get(channel)?.get(id);
+    if (operation === OP_ENDED) this.#onEnded(channel, id, readEndReason(reader));
+    // A subscription is unknown if the link was full when its watch ended here.
+    else if (follower === undefined) this.#cancel(channel, id);
+    else if (operation === OP_STARTED) this.#onStarted(follower, readSourceState(reader));
+    else if (operation === OP_CHANGE) this.#deliver(follower, readChange(reader));
+    else follower.topic.sink.noted?.(reader.latin1(), reader.latin1());
+  }
+
+  #onStarted(follower: Follower, state: SourceState): void {
+    if (lacksChild(follower, state)) {
+      this.#disconnect(follower);
+      follower.source = null;
+      // Frames of the cancelled subscription may still arrive, and must not count for the next one.
+      follower.id = this.#nextId++;
+      this.#armRetry();
       return;
     }
-    if (operation === OP_STARTED) {
-      const state = readSourceState(reader);
-      if (lacksChild(follower, state)) {
-        this.#cancel(channel, id);
-        follower.source = null;
-        this.#armRetry();
-        return;
-      }
-      this.#reach(follower, state);
-      follower.tries = 0;
-      follower.topic.sink?.sourceChanged?.(follower.shard, "elsewhere");
-    } else if (operation === OP_CHANGE) {
-      this.#deliver(follower, readChange(reader));
-    } else if (operation === OP_NOTE) {
-      follower.topic.sink?.noted?.(reader.latin1(), reader.latin1());
-    } else {
-      loseSource(follower);
-      const { feed } = follower.topic;
-      if (!reader.bool()) this.#armRetry();
-      else if (reader.remaining === 0) feed.fail(lagged(follower));
-      else feed.fail(new CremaError("CREMA_NOT_ALLOWED", reader.utf8(DENIAL_BYTES_MAX)));
+    this.#reach(follower, state);
+    this.#accepted(follower, "elsewhere");
+  }
+
+  #onEnded(channel: Channel, id: number, reason: EndReason): void {
+    const error = typeof reason === "string" ? null : refusalError(reason);
+    const follower = this.#remote.get(channel)?.get(id);
+    if (follower === undefined) {
+      this.prefixes.refused(channel, id, error);
+      return;
     }
+    this.#remote.get(channel)?.delete(id);
+    loseSource(follower);
+    this.#node.refreshReplicas?.();
+    if (reason !== "retry") this.#refusedBy(channel.remote.node, follower, error ?? lagged(follower));
+    else if (follower.tries < IMMEDIATE_TRIES) this.#connect(follower);
+    else this.#armRetry(follower.tries);
+  }
+
+  #onProgress(channel: Channel, reader: ByteReader): void {
+    const revisions = new Map<number, number>();
+    while (reader.remaining > 0) revisions.set(reader.varint(), reader.varint());
+    for (const follower of this.#remote.get(channel)?.values() ?? [])
+      if (follower.isAccepted)
+        follower.seen = Math.max(follower.seen ?? 0, revisions.get(follower.shard) ?? 0);
   }
 
   /** `follower` has had everything up to the revision of `state`. It hands the keys that its shard has split off by then to new followers. */
@@ -444,7 +601,7 @@ export class Watches {
         addFollower(topic, this.#nextId++, child, seen, follower.isUnstarted),
       );
       startAt(follower, revision);
-      if (children.length > 0) topic.sink?.resharded?.(shard);
+      if (children.length > 0) topic.sink.resharded?.(shard);
       for (const child of children) this.#connect(child);
     });
     if (state.halvings > 0) for (const each of Object.values(topic.followers)) this.#completeMerges(each);
@@ -470,7 +627,7 @@ export class Watches {
         return;
       }
       this.#dropChild(parent, merge);
-      topic.sink?.resharded?.(parent.shard);
+      topic.sink.resharded?.(parent.shard);
       gate.open();
     }
   }
@@ -484,34 +641,38 @@ export class Watches {
       delete topic.followers[follower.shard];
       this.#disconnect(follower);
       markStarted(follower);
+      this.prefixes.checkStarts();
     }
   }
 
   #inOrder(follower: Follower, revision: number, run: () => void): void {
     if (follower.gate === null) run();
     else follower.gate.pass(revision, run);
-    if (follower.gate?.isFull === true) follower.topic.feed.fail(lagged(follower));
+    if (follower.gate?.isFull === true) this.#fail(follower.topic, lagged(follower));
   }
 
   #deliver(follower: Follower, change: Change): void {
     const { topic, shard } = follower;
-    if (!isNews(follower, change)) return;
-    if (change.type !== "clear" && !change.key.startsWith(topic.prefix)) return;
-    this.#inOrder(follower, change.revision, () => {
-      if (topic.sink !== null) topic.sink.changed(change, shard);
-      else if (!isHidden(change)) topic.feed.push(watchChange(shard, change));
-    });
+    if (!isNews(follower, change) || topic.isEnded) return;
+    const matches =
+      topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
+    if (matches || change.type === "clear")
+      this.#inOrder(follower, change.revision, () => topic.sink.changed(change, shard));
   }
 
   #drop(topic: Topic): void {
-    this.#topics.delete(topic.prefix, topic);
-    if (this.#shared.get(topic.prefix) === topic) this.#shared.delete(topic.prefix);
+    if (topic.isEnded) return;
+    topic.isEnded = true;
+    this.#topics.delete(topic.prefix ?? "", topic);
+    if (topic === this.#sharedTopic) this.#sharedTopic = null;
     for (const follower of Object.values(topic.followers)) this.#disconnect(follower);
+    if (topic.isRestartable) topic.onStarted();
   }
 
   #disconnect({ id, source }: Follower): void {
-    this.#remote.delete(id);
-    if (source !== null && source !== "local") this.#cancel(source, id);
+    if (source === null || source === "local") return;
+    this.#remote.get(source)?.delete(id);
+    this.#cancel(source, id);
   }
 
   #cancel(source: Channel, id: number): void {
@@ -522,22 +683,40 @@ export class Watches {
     source.endFrame();
   }
 
-  #armRetry(): void {
-    if (this.#retryTimer !== null || this.#closed) return;
-    this.#retryTimer = this.#node.clock.setTimer(RETRY_MS, () => this.#retry());
+  #armRetry(tries = Number.POSITIVE_INFINITY): void {
+    const { clock } = this.#node;
+    const delayMs = Math.min(RETRY_MS_MAX, tries * RETRY_STEP_MS);
+    const atMs = clock.nowMs() + delayMs;
+    if (this.#closed || (this.#retryTimer !== null && this.#retryAtMs <= atMs)) return;
+    this.#retryTimer?.cancel();
+    this.#retryAtMs = atMs;
+    this.#retryTimer = clock.setTimer(delayMs, () => this.#retry());
   }
 
   #retry(): void {
     this.#retryTimer?.cancel();
     this.#retryTimer = null;
+    this.prefixes.flush();
     const lateMs = this.#node.clock.nowMs() - MERGED_CHILD_WAIT_MS;
-    this.#topics.forEach(({ followers, feed }) => {
-      for (const { shard, gate } of Object.values(followers)) {
+    this.#topics.forEach((topic) => {
+      const { followers } = topic;
+      for (const parent of Object.values(followers)) {
+        // A child may have become complete through its last revision, which its source reported when it closed.
+        this.#completeMerges(parent);
+        const { shard, gate } = parent;
         const child =
           gate?.awaited && gate.sinceMs < lateMs ? followers[shard + gate.awaited.shardCount] : undefined;
-        if (child?.source === null) feed.fail(lagged(child));
+        if (child?.source === null) this.#fail(topic, lagged(child));
       }
       for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
     });
   }
+}
+
+function closedError(): CremaError {
+  return new CremaError("CREMA_CLOSED", "the node closed during the watch");
+}
+
+function refusalError({ code, message }: Exclude<EndReason, string>): CremaError {
+  return new CremaError(code, message, { retryable: code === "CREMA_BUSY" });
 }

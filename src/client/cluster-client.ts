@@ -180,7 +180,12 @@ export class ClusterClient {
       channel: (node: Identity["node"]) => this.#channel(node),
     };
     this.watches = this.#connections.add(
-      new Watches({ ...surroundings, shardMap: () => this.router.shardMap }),
+      new Watches({
+        ...surroundings,
+        version: this.#version,
+        refreshReplicas: () => this.#follower.doubt(),
+        shardMap: () => this.router.shardMap,
+      }),
     );
     this.changes = this.#connections.add(
       new Changes(

@@ -48,6 +48,10 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
     return this;
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
   protected isEnd(error: unknown): boolean {
     return error instanceof CremaError && (error.code === "CREMA_ABORTED" || error.code === "CREMA_CLOSED");
   }
@@ -67,10 +71,6 @@ export class DeferredFeed extends DeferredIterator<ChangeBatch, ChangeFeed> impl
 
   close(): void {
     void this.return();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return();
   }
 
   protected override isEnd(): boolean {

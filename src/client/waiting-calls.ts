@@ -3,7 +3,7 @@
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ChangeFeed } from "../contracts/change-feed.ts";
-import type { Connecting, StartedIterator, WaitLimits } from "../contracts/connecting.ts";
+import type { Connecting, DisposableIterator, StartedIterator, WaitLimits } from "../contracts/connecting.ts";
 import type { Clock } from "../ports/clock.ts";
 import { overloadError } from "../routing/pending-request.ts";
 import { OUTSTANDING_MAX } from "../routing/router.ts";
@@ -55,7 +55,10 @@ export class WaitingCalls implements Connecting {
     });
   }
 
-  defer<Item>(signal: AbortSignalLike | undefined, open: () => StartedIterator<Item>): StartedIterator<Item> {
+  defer<Item>(
+    signal: AbortSignalLike | undefined,
+    open: () => StartedIterator<Item>,
+  ): DisposableIterator<Item> {
     return new DeferredIterator(this, signal, open);
   }
 

@@ -14,6 +14,10 @@ export interface StartedIterator<Item> extends AsyncIterableIterator<Item> {
   readonly started: Promise<void>;
 }
 
+export interface DisposableIterator<Item> extends StartedIterator<Item> {
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 export interface Connecting {
   /**
    * Runs `call` with the rest of the timeout once the client has connected. Calls run in the order in which they were made, and before
@@ -21,7 +25,10 @@ export interface Connecting {
    */
   run<Result>(limits: WaitLimits, call: (timeoutMs: number) => Result | Promise<Result>): Promise<Result>;
   /** Stands in for the result of `open`, which is called once the client has connected. It waits without a timeout. */
-  defer<Item>(signal: AbortSignalLike | undefined, open: () => StartedIterator<Item>): StartedIterator<Item>;
+  defer<Item>(
+    signal: AbortSignalLike | undefined,
+    open: () => StartedIterator<Item>,
+  ): DisposableIterator<Item>;
   /** As {@link defer}, for a change feed. */
   deferFeed(signal: AbortSignalLike | undefined, open: () => ChangeFeed): ChangeFeed;
 }

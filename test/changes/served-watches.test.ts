@@ -2,8 +2,14 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../src/base/ids.ts";
-import { ServedWatches } from "../../src/changes/served-watches.ts";
-import { OP_CHANGE, OP_ENDED, OP_STARTED } from "../../src/changes/watch-frames.ts";
+import { LINK_BYTES_MAX, ServedWatches } from "../../src/changes/served-watches.ts";
+import {
+  OP_CHANGE,
+  OP_ENDED,
+  OP_PREFIX_ADDED,
+  OP_PROGRESS,
+  OP_STARTED,
+} from "../../src/changes/watch-frames.ts";
 import type { ShardService } from "../../src/replica/shard-service.ts";
 import type { Change } from "../../src/shard/change.ts";
 import { NO_MERGES } from "../../src/shard/merge/merge-state.ts";
@@ -19,6 +25,7 @@ let isDestroyed: boolean;
 let sent: [operation: number, id: number][];
 let watches: ServedWatches;
 let channel: Channel;
+let reportProgress: () => void;
 
 beforeEach(() => {
   isFull = false;
@@ -27,7 +34,7 @@ beforeEach(() => {
   const writer = new ByteWriter();
   const link: Partial<Channel> = {
     isOpen: true,
-    terms: { protocol: 5 },
+    terms: { protocol: 6 },
     beginFrame: () => (isFull ? null : writer),
     endFrame: () => {
       const reader = new ByteReader(writer.take());
@@ -41,8 +48,14 @@ beforeEach(() => {
   const shards = {
     machine: () => ({ cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } } }),
     canReadLocally: () => true,
+    group: () => ({ raft: { self: "a", configuration: { voters: ["a"] } } }),
   };
-  watches = new ServedWatches(shards as unknown as ShardService);
+  watches = new ServedWatches(shards as unknown as ShardService, {
+    setTimer: (_delayMs, callback) => {
+      reportProgress = callback;
+      return { cancel() {} };
+    },
+  });
 });
 
 function subscribe(id: number, prefix: string): void {
@@ -97,4 +110,54 @@ test("a full link loses the watch and stays: its watcher is told when there is r
     [OP_STARTED, 1],
     [OP_CHANGE, 1],
   ]);
+});
+
+test("progress is reported, but not while a watcher is unaware that it has missed a change", () => {
+  subscribe(1, "a");
+  subscribe(2, "b");
+  sent = [];
+  watches.onLocalChange(SHARD, put(1, "other"));
+  reportProgress();
+  expect(sent).toEqual([[OP_PROGRESS, 0]]);
+  isFull = true;
+  watches.onLocalChange(SHARD, put(2, "a"));
+  isFull = false;
+  reportProgress();
+  expect(sent).toEqual([[OP_PROGRESS, 0]]);
+});
+
+function addPrefix(id: number, prefix: string, screen?: (prefix: string) => string | null): void {
+  const writer = new ByteWriter();
+  writer.latin1(prefix);
+  watches.addPrefix(channel, id, new ByteReader(writer.take()), screen);
+}
+
+test("a shared subscription gets each change once, and only under the prefixes that its user may read", () => {
+  const screen = (prefix: string) => (prefix.startsWith("a") ? null : "no right");
+  const subscribeShared = () =>
+    watches.subscribe(channel, 9, new ByteReader(Uint8Array.of(SHARD, 0, 0, 0, 1)), screen);
+  addPrefix(1, "secret", screen);
+  subscribeShared();
+  addPrefix(2, "a", screen);
+  addPrefix(3, "ab", screen);
+  subscribeShared();
+  watches.onLocalChange(SHARD, put(1, "abc"));
+  watches.onLocalChange(SHARD, put(2, "secret"));
+  expect(sent).toEqual([
+    [OP_ENDED, 1],
+    [OP_ENDED, 9],
+    [OP_PREFIX_ADDED, 2],
+    [OP_PREFIX_ADDED, 3],
+    [OP_STARTED, 9],
+    [OP_CHANGE, 9],
+  ]);
+});
+
+test("a prefix beyond the limit of a link is refused, until another is removed", () => {
+  const half = "x".repeat(LINK_BYTES_MAX / 2);
+  addPrefix(1, half);
+  addPrefix(2, half);
+  watches.cancel(channel, 1);
+  addPrefix(3, half);
+  expect(sent.map(([operation]) => operation)).toEqual([OP_PREFIX_ADDED, OP_ENDED, OP_PREFIX_ADDED]);
 });

@@ -19,7 +19,10 @@ test("programs hear of database 0 alone, and sinks of all", async () => {
         cache: { revision: 0, splitter: { state: NO_SPLITS }, merger: { state: NO_MERGES } },
       }),
       canReadLocally: () => true,
+      group: () => ({ raft: { self: "a", configuration: { voters: ["a"] } } }),
     },
+    version: { allows: () => true },
+    replicas: () => [],
     shardMap: () => new ShardMap({ shardCount: 1 }, () => 0),
   };
   const watches = new Watches(surroundings as unknown as WatchDeps);

@@ -86,6 +86,7 @@ function raftListener(node: NodeLayers): ConsensusListener["raft"] {
     onConfiguration: (group, configuration) => {
       node.control.configurationChanged(group, configuration);
       node.moves.configurationChanged(group);
+      if (group !== SYSTEM_GROUP) node.watches.onConfiguration(shardOfGroup(group));
       const { voters, votersOutgoing, learners } = configuration;
       node.events.emit({ type: "configuration-changed", group, voters, votersOutgoing, learners });
     },
@@ -121,6 +122,7 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
       if (control.isListed) node.lifecycle.joined();
       membership.mapChanged(map, previous);
       node.messages.membersChanged();
+      if (control.isListed) node.watches.joined(map.clusterId);
     },
     onCluster: (clusterId, founded) => membership.entered(clusterId, founded),
     onRemoved: () => membership.outcast((control.map?.members ?? []).map(({ address }) => address)),

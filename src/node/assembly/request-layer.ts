@@ -128,7 +128,7 @@ export function createRequestLayer({
   );
   const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
   const watches = resources.add(
-    new Watches({ self, clock, shards, shardMap, replicas, zoneReplicas, channel }),
+    new Watches({ self, clock, version, shards, shardMap, replicas, zoneReplicas, channel }),
   );
   const forwarding = new Forwarding(shards, leaders, clock);
   const router: Router = resources.add(

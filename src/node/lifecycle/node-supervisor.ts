@@ -64,13 +64,19 @@ export class NodeSupervisor {
   #replace(message: string, options: NodeOptions): void {
     if (this.#change !== null || !this.#support.mayGoOn()) return;
     const old = this.#node;
+    old.watches.suspend(old.clusterId);
+    old.messageApi.suspend();
     // From here on it takes no write: what was empty stays empty.
     const closed = old.close();
     this.#support.log("warn", message);
     this.#support.ending(old);
     this.#change = closed
       .then(() => this.#begin(old, options))
-      .catch((error: unknown) => this.#support.failed(error))
+      .catch((error: unknown) => {
+        old.watches.cancelSuspension();
+        old.messageApi.cancelSuspension();
+        this.#support.failed(error);
+      })
       .finally(() => {
         this.#change = null;
       });
@@ -82,6 +88,8 @@ export class NodeSupervisor {
     const node = await this.#support.open(options);
     this.#node = node;
     this.#adopt(node);
+    node.watches.adopt(old.watches);
+    node.messageApi.adopt(old.messageApi);
     this.#support.begins(node);
     node.start();
   }

@@ -14,13 +14,15 @@ import { ValueSet } from "./api/collections/value-set.ts";
 import type { GetOrSetOptions, LoadMany } from "./api/computed/computed-options.ts";
 import { ComputedValues, type Load, type Place } from "./api/computed/computed-values.ts";
 import { invalidateTag } from "./api/computed/tags.ts";
-import type { DataSource } from "./api/data-source.ts";
+import { type DataSource, openWatch } from "./api/data-source.ts";
+import { LiveMap, type LiveMapOptions } from "./api/live-map.ts";
 import { Election, type ElectionOptions } from "./api/locks/election.ts";
 import { Lock, type LockOptions, type TryLockOptions } from "./api/locks/lock.ts";
 import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
+import { withCallerStack } from "./base/caller-stack.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
 import type { Watches } from "./changes/watches.ts";
@@ -33,6 +35,7 @@ import {
 } from "./contracts/call-options.ts";
 import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
 import type { Tracer } from "./contracts/tracing.ts";
+import { binaryFromBytes, textFromBinary } from "./wire/binary-text.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {
@@ -190,12 +193,20 @@ export abstract class CremaCache {
 
   /**
    * Yields every change under `prefix`, in order per shard, once `started` has resolved. Ends when the node closes.
-   * Fails with CREMA_WATCH_LAGGED rather than miss a change.
+   * It continues through deployments, failovers, splits and merges. Fails with CREMA_WATCH_LAGGED rather than miss a change, and with
+   * CREMA_BUSY if there are too many watches.
    */
   watch(prefix: string, options?: WatchOptions): Watch {
-    const { cache, watches } = this.#source();
-    const open = (): Watch => watches.watch(prefix, options);
-    return cache.connecting?.defer(options?.signal, open) ?? open();
+    return openWatch(this.#source(), prefix, options);
+  }
+
+  /**
+   * Returns a read-only map of the text values under `prefix`, which follows their changes until it is closed. After a lag or an outage it
+   * loads them again by itself. Each load scans the keys of the whole cluster.
+   */
+  liveMap(prefix: string, options?: LiveMapOptions): Promise<LiveMap<string>> {
+    const decode = (_key: string, bytes: Uint8Array): string => textFromBinary(binaryFromBytes(bytes));
+    return LiveMap.open({ source: this.#source, prefix, hiddenLength: 0, decode }, options);
   }
 
   /**
@@ -213,15 +224,17 @@ export abstract class CremaCache {
    * Returns a position of the change stream that includes every write acknowledged before this call. A read replica can wait for it. It
    * asks the leader of every shard, and a user needs `+position`.
    */
-  async position(options: CallOptions = {}): Promise<string> {
-    checkOptions(options, CALL_OPTIONS);
+  async position(given: CallOptions = {}): Promise<string> {
+    const options = checkOptions(given, CALL_OPTIONS);
     const { changes, cache } = this.#source();
     if (cache.connecting !== null)
       return cache.connecting.run(options, (timeoutMs) => this.position({ ...options, timeoutMs }));
-    return changes.position({
-      ...options,
-      timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,
-    });
+    return withCallerStack(
+      changes.position({
+        ...options,
+        timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,
+      }),
+    );
   }
 
   /** Returns a view of the keys that begin with `name:`, with values of one type. */

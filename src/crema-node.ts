@@ -7,6 +7,7 @@ import type { CacheValue } from "./api/cache-values.ts";
 import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./api/cluster-administration.ts";
 import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
 import type { Address } from "./base/address.ts";
+import { nameArgument, numberArgument } from "./base/arguments.ts";
 import { CremaError } from "./base/errors.ts";
 import type { ClusterId, NodeId } from "./base/ids.ts";
 import type { RecoveryPlan } from "./cluster/recovery/recovery-plan.ts";
@@ -14,6 +15,7 @@ import type { DiscardedWrites } from "./cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "./cluster/upgrade.ts";
 import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
 import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
+import { readOptions } from "./contracts/call-options.ts";
 import type { LogEntry, LogLevel, NodeEvent } from "./contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
 import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./contracts/reshard-api.ts";
@@ -50,6 +52,7 @@ export interface OpenHooks {
 /** `leave` of another node by command waits this long. */
 const REMOTE_LEAVE_TIMEOUT_MS = 60_000;
 const READY_TIMEOUT_MS = 30_000;
+const FORCE_OPTION = Object.freeze({ force: true });
 
 /** For the promotion of a read replica. The package does not export it. */
 export let nodeOf: (running: RunningNode) => CremaNode;
@@ -154,12 +157,12 @@ export class CremaNode extends CremaCache {
    * generator. Returns a function that withdraws the service. Throws `TypeError` if this node already serves `name`.
    */
   serve(name: string, handlers: ServiceHandlers): () => void {
-    return this.#running.services.serve(name, handlers);
+    return this.#running.services.serve(nameArgument("the name of a service", name), handlers);
   }
 
   /** Returns a client for the service `name`. `Handlers` is the type of the object passed to `serve`. */
   service<Handlers extends ServiceHandlers = UnknownHandlers>(name: string): Service<Handlers> {
-    return new Service(name, () => this.#running.node);
+    return new Service(nameArgument("the name of a service", name), () => this.#running.node);
   }
 
   /** Manages the users that belong to the cluster. */
@@ -309,9 +312,10 @@ export class CremaNode extends CremaCache {
    */
   async waitUntilReady(timeoutMs?: number): Promise<void> {
     const running = this.#running;
+    const waitMs = numberArgument("timeoutMs", timeoutMs ?? READY_TIMEOUT_MS);
     const isReady = (): boolean => running.node.notReadyReason() === null;
     const isCopying = (): boolean => running.node.startGate.isCopying && !running.node.lifecycle.isEnding;
-    do await running.node.waitFor(isReady, timeoutMs ?? READY_TIMEOUT_MS);
+    do await running.node.waitFor(isReady, waitMs);
     while (timeoutMs === undefined && !isReady() && isCopying());
     if (isReady()) {
       // Whoever listens hears it first.
@@ -320,7 +324,7 @@ export class CremaNode extends CremaCache {
     }
     throw new CremaError(
       "CREMA_NOT_READY",
-      `not ready within ${timeoutMs ?? READY_TIMEOUT_MS} ms: ${this.#running.node.notReadyReason()}`,
+      `not ready within ${waitMs} ms: ${this.#running.node.notReadyReason()}`,
       { retryable: true },
     );
   }
@@ -328,7 +332,10 @@ export class CremaNode extends CremaCache {
   /** Resolves when any shard has a leader. Rejects with CREMA_NO_LEADER after `timeoutMs` (default 30,000). */
   async waitForLeader(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     if (
-      await this.#running.node.waitFor(() => this.shardLeaders().some((leader) => leader !== null), timeoutMs)
+      await this.#running.node.waitFor(
+        () => this.shardLeaders().some((leader) => leader !== null),
+        numberArgument("timeoutMs", timeoutMs),
+      )
     )
       return;
     throw new CremaError("CREMA_NO_LEADER", `no shard had a leader within ${timeoutMs} ms`, {
@@ -349,7 +356,11 @@ export class CremaNode extends CremaCache {
     timeoutMs = READY_TIMEOUT_MS,
     options: JoinOptions = {},
   ): Promise<void> {
-    return this.#running.join(seeds.map(parseSeed), timeoutMs, options);
+    return this.#running.join(
+      seeds.map(parseSeed),
+      numberArgument("timeoutMs", timeoutMs),
+      readOptions(options, FORCE_OPTION),
+    );
   }
 
   /**
@@ -360,7 +371,7 @@ export class CremaNode extends CremaCache {
    * program that must exit in any case calls `stop` or `close`.
    */
   leave(options?: LeaveOptions): Promise<void> {
-    return this.#running.leave(options);
+    return this.#running.leave(readOptions(options ?? {}, FORCE_OPTION));
   }
 
   /**
@@ -378,7 +389,11 @@ export class CremaNode extends CremaCache {
     timeoutMs = REMOTE_LEAVE_TIMEOUT_MS,
     options: LeaveOptions = {},
   ): Promise<void> {
-    return this.#running.drain(nodeId, timeoutMs, options);
+    return this.#running.drain(
+      nodeId,
+      numberArgument("timeoutMs", timeoutMs),
+      readOptions(options, FORCE_OPTION),
+    );
   }
 
   /**

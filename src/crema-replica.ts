@@ -123,8 +123,8 @@ export class CremaReplica extends CremaCache {
     return this.close();
   }
 
-  #timed(options: CallOptions): CallOptions {
-    checkOptions(options, CALL_OPTIONS);
+  #timed(given: CallOptions): CallOptions {
+    const options = checkOptions(given, CALL_OPTIONS);
     const { timeoutMs = this.#running.options.requestTimeoutMs } = options;
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
     return { ...options, timeoutMs };

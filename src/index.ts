@@ -21,13 +21,15 @@ export type {
   LoadManyContext,
 } from "./api/computed/computed-options.ts";
 export type { Load } from "./api/computed/computed-values.ts";
+export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./api/live-map.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./api/locks/election.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
-export type { Namespace, NamespaceOptions, TypedValue } from "./api/namespace.ts";
+export type { Namespace, NamespaceOperations, NamespaceOptions, TypedValue } from "./api/namespace.ts";
 export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
 export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
-export type { Operation, ResultOf, ResultsOf } from "./api/transaction-operations.ts";
+export type { Operation, ResultOf, ResultsOf, TypedRead } from "./api/transaction-operations.ts";
+export type { TypedChange } from "./api/typed-watch.ts";
 export type { Address } from "./base/address.ts";
 export { formatAddress, parseAddress } from "./base/address.ts";
 export { CremaError, type CremaErrorCode } from "./base/errors.ts";

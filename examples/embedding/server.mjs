@@ -1,5 +1,5 @@
 /**
- * A web application with logins. Each of its instances is a member of one Crema cluster, which holds the sessions.
+ * A web application with logins. Each of its instances is a member of one Crema cluster, which holds the sessions and feature flags.
  * They survive `pm2 reload` and the crash of an instance. See docs/guides/embedding.md.
  *
  *   npm install ./crema-node-*.tgz express express-session
@@ -20,7 +20,11 @@ const stopping = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopping.abort());
 const stopRequested = once(stopping.signal, "abort");
 
-function createApp(node) {
+async function createApp(node) {
+  const storedFlags = node.namespace("flags");
+  // Each instance reads the flags from its own copy, which follows the changes of all instances. It closes with the node.
+  const flags = await storedFlags.liveMap();
+  flags.on("error", (error) => console.error(`feature flags: ${error.message}`));
   const app = express();
   app.use((_request, response, next) => {
     // A busy keep-alive connection would otherwise hold the server open.
@@ -52,7 +56,13 @@ function createApp(node) {
   });
   app.get("/me", ({ session: { user } }, response) => {
     if (user === undefined) response.sendStatus(401);
-    else response.json({ user, pid: process.pid });
+    else response.json({ user, pid: process.pid, flags: Object.fromEntries(flags) });
+  });
+  app.post("/flags/:name", express.json(), async (request, response) => {
+    // A real application allows this only to its administrators.
+    if (request.session.user === undefined) return response.sendStatus(401);
+    await storedFlags.put(request.params.name, request.body?.on === true);
+    response.sendStatus(204);
   });
   app.post("/logout", async (request, response) => {
     await promisify(request.session.destroy).call(request.session);
@@ -83,7 +93,7 @@ async function run() {
   );
   try {
     // The node serves at once. It is ready when it holds its copies, and only then may another instance be stopped.
-    const server = createApp(node).listen(Number(PORT), HOST);
+    const server = (await createApp(node)).listen(Number(PORT), HOST);
     await once(server, "listening");
     await Promise.race([node.waitUntilReady(), stopRequested]);
     if (!stopping.signal.aborted) process.send?.("ready");

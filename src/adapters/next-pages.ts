@@ -3,6 +3,7 @@
  */
 
 import type { Namespace } from "../api/namespace.ts";
+import { isBytes } from "../base/arguments.ts";
 import type { CremaCache } from "../crema-cache.ts";
 import { type BuiltPages, buildIdOf, builtPagesOf, type NextServerContext } from "./next-build.ts";
 import { type Connect, type NextCacheOptions, NextSite, type SiteConnection } from "./next-site.ts";
@@ -180,7 +181,7 @@ function asStale(found: Found, context: NextContext): Found {
 
 /** Turns bytes back into the buffers that Next.js stored. */
 function withBuffers<Value>(value: Value): Value {
-  if (value instanceof Uint8Array) return Buffer.from(value) as unknown as Value;
+  if (isBytes(value)) return Buffer.from(value) as unknown as Value;
   if (value instanceof Map)
     return new Map([...value].map(([key, each]) => [key, withBuffers(each)])) as unknown as Value;
   if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype)

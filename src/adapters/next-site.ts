@@ -45,8 +45,7 @@ export class NextSite {
   #opening: Promise<SiteConnection> | null = null;
 
   constructor(connect: Connect, options: NextCacheOptions) {
-    checkOptions(options, OPTIONS);
-    const { prefix = "next", ttlMs = MONTH_MS, onError = warn } = options;
+    const { prefix = "next", ttlMs = MONTH_MS, onError = warn } = checkOptions(options, OPTIONS);
     if (typeof connect !== "function")
       throw new TypeError("connect must be a function that returns a node or client");
     if (!(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);

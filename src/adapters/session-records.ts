@@ -38,8 +38,7 @@ export class SessionRecords<Session extends StoredSession> {
   readonly #stored = new WeakMap<Session, string>();
 
   constructor(cache: CremaCache, options: SessionStoreOptions) {
-    checkOptions(options, OPTIONS);
-    const { prefix = "session", ttlMs = DAY_MS } = options;
+    const { prefix = "session", ttlMs = DAY_MS } = checkOptions(options, OPTIONS);
     if (!(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
     this.#cache = cache;
     this.#sessions = cache.namespace(prefix, { codec: "json" });

@@ -2,6 +2,7 @@
  * A driver for unstorage, backed by a node or client.
  */
 
+import { types } from "node:util";
 import { checkOptions } from "../contracts/call-options.ts";
 import type { CremaCache } from "../crema-cache.ts";
 
@@ -62,5 +63,5 @@ export function cremaDriver(cache: CremaCache, options: CremaDriverOptions = {})
 
 function rawOf(value: RawValue): string | Uint8Array {
   if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
-  return value instanceof ArrayBuffer ? new Uint8Array(value) : value;
+  return types.isArrayBuffer(value) ? new Uint8Array(value) : value;
 }

@@ -14,6 +14,7 @@ import {
   NO_OPTIONS,
   PUT_OPTIONS,
   type PutOptions,
+  readOptions,
   SHARED_OPTIONS,
   TRANSACTION_OPTIONS,
   type TransactionOptions,
@@ -34,8 +35,8 @@ import {
   binaryOf,
   bytesOrNull,
   type CacheValue,
+  checkedStep,
   checkedTtl,
-  checkStep,
   isOne,
   putCommand,
   type StoredValue,
@@ -233,7 +234,8 @@ export class CacheApi {
     if (!Number.isSafeInteger(expectedVersion) || expectedVersion < 0) {
       throw new RangeError(`expectedVersion must be an integer >= 0, got ${expectedVersion}`);
     }
-    const ttlMs = options.ttlMs === undefined ? KEEP_TTL : checkedTtl(options.ttlMs);
+    const { ttlMs: givenTtlMs } = readOptions(options, CAS_OPTIONS);
+    const ttlMs = givenTtlMs === undefined ? KEEP_TTL : checkedTtl(givenTtlMs);
     const binaryKey = binaryFromText(key);
     const command: LogOp = {
       type: "set",
@@ -253,9 +255,8 @@ export class CacheApi {
     by: number | bigint = 1,
     options: CallOptions = NO_OPTIONS,
   ): Promise<number | bigint> {
-    checkStep(by);
     const binaryKey = binaryFromText(key);
-    return this.#write(binaryKey, { type: "increment", key: binaryKey, by }, options, asSum);
+    return this.#write(binaryKey, { type: "increment", key: binaryKey, by: checkedStep(by) }, options, asSum);
   }
 
   /**
@@ -445,7 +446,11 @@ export class CacheApi {
 
   #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
     // A transaction must not ignore a condition or a time to live: both belong in its steps.
-    checkOptions(options, known, known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS);
-    return options.timeoutMs ?? this.requestTimeoutMs;
+    const { timeoutMs } = checkOptions(
+      options,
+      known,
+      known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS,
+    );
+    return timeoutMs ?? this.requestTimeoutMs;
   }
 }

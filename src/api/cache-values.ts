@@ -2,7 +2,8 @@
  * What programs give to the cache and get from it, and how shards keep it.
  */
 
-import type { PutOptions } from "../contracts/call-options.ts";
+import { isBytes, numberArgument } from "../base/arguments.ts";
+import { PUT_OPTIONS, type PutOptions, readOptions } from "../contracts/call-options.ts";
 import { faultError } from "../contracts/promised-reply.ts";
 import type { SetOp } from "../shard/ops/set.ts";
 import { FAULTS, type Reply } from "../shard/reply.ts";
@@ -24,7 +25,8 @@ export interface Versioned {
 }
 
 /** `key` is binary. Throws for options that contradict each other, and for what is no value. */
-export function putCommand(key: string, value: CacheValue, options: PutOptions, defaultTtlMs: number): SetOp {
+export function putCommand(key: string, value: CacheValue, given: PutOptions, defaultTtlMs: number): SetOp {
+  const options = readOptions(given, PUT_OPTIONS);
   if (options.ifAbsent && options.ifPresent)
     throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
   if (options.keepTtl && options.ttlMs !== undefined)
@@ -43,21 +45,24 @@ export function putCommand(key: string, value: CacheValue, options: PutOptions, 
 }
 
 /** Throws `RangeError` for what cannot be added to a counter. */
-export function checkStep(by: number | bigint): void {
+export function checkedStep(given: number | bigint): number | bigint {
+  const by = typeof given === "bigint" ? given : numberArgument("by", given);
   if (typeof by === "bigint" && BigInt.asIntN(64, by) !== by)
     throw new RangeError(`by must fit 64 bits, got ${by}`);
   if (typeof by === "number" && !Number.isSafeInteger(by))
     throw new RangeError(`by must be an integer, got ${by}`);
+  return by;
 }
 
 /** `value` as the shards keep it. Throws `TypeError` for what is none. */
 export function binaryOf(value: CacheValue): string {
   if (typeof value === "string") return binaryFromText(value);
-  if (value instanceof Uint8Array) return binaryFromBytes(value);
+  if (isBytes(value)) return binaryFromBytes(value);
   throw new TypeError("a value must be a string or a Uint8Array");
 }
 
-export function checkedTtl(ttlMs: number): number {
+export function checkedTtl(given: number): number {
+  const ttlMs = numberArgument("ttlMs", given);
   if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
     throw new RangeError(`ttlMs must be 0 .. ${TTL_MS_MAX}, got ${ttlMs}`);
   return ttlMs === 0 ? NO_TTL : Math.max(1, Math.floor(ttlMs));

@@ -1,5 +1,6 @@
 /** What everything that is built on keys needs of a node or a client. */
 
+import type { Watch, WatchOptions } from "../changes/watch-reader.ts";
 import type { Watches } from "../changes/watches.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -9,6 +10,7 @@ import type { CacheApi } from "./cache-api.ts";
 export interface DataSource {
   readonly cache: CacheApi;
   readonly clock: Clock;
+  readonly watches: Pick<Watches, "watch">;
   /** Set for a client that has only the rights of a user. */
   readonly hasLogin?: boolean;
   /** Reads through it are not counted. @see CacheApi.requests */
@@ -23,6 +25,12 @@ export interface WatchedSource {
   readonly clock: Pick<Clock, "nowMs" | "setTimer">;
   readonly router: Pick<RequestApi, "read" | "shardMap" | "shardOf">;
   readonly watches: Pick<Watches, "flowTo">;
+}
+
+/** Begins a watch. For a client that has not connected yet, it begins with the connection. */
+export function openWatch({ cache, watches }: DataSource, prefix: string, options?: WatchOptions): Watch {
+  const open = (): Watch => watches.watch(prefix, options);
+  return cache.connecting?.defer(options?.signal, open) ?? open();
 }
 
 /** Resolves after `delayMs`. */

@@ -1,15 +1,28 @@
 /**
  * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
  */
+
+import { nameArgument, objectArgument } from "../base/arguments.ts";
 import { afterWrites, allWrites } from "../base/partial-writes.ts";
-import { type CallOptions, checkOptions, type PutOptions } from "../contracts/call-options.ts";
-import type { StoredValue } from "./cache-values.ts";
+import type { Watch, WatchOptions } from "../changes/watch-reader.ts";
+import {
+  type CallOptions,
+  checkOptions,
+  PUT_OPTIONS,
+  type PutOptions,
+  readOptions,
+} from "../contracts/call-options.ts";
+import { bytesFromBinary } from "../wire/binary-text.ts";
+import { binaryOf, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
-import type { DataSource } from "./data-source.ts";
+import { type DataSource, openWatch } from "./data-source.ts";
 import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
+import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
 import type { NearCaches } from "./near/near-caches.ts";
+import type { Operation, TypedRead } from "./transaction-operations.ts";
+import { type Decode, type TypedChange, typedWatch } from "./typed-watch.ts";
 import { type CodecChoice, ValueCodec } from "./value-codec.ts";
 
 /** Options of {@link CremaCache.namespace}. */
@@ -34,6 +47,19 @@ export interface TypedValue<Value> {
   readonly ttlMs: number | null;
 }
 
+/** The operations of a transaction on the keys of a namespace. Each has the result of the method of the same name. */
+export interface NamespaceOperations<Value> {
+  get(key: string): TypedRead<"get", Value>;
+  getVersioned(key: string): TypedRead<"getVersioned", Value>;
+  put(
+    key: string,
+    value: Value,
+    options?: Omit<PutOptions, "timeoutMs" | "signal">,
+  ): Extract<Operation, { readonly type: "put" }>;
+  delete(key: string): { readonly type: "delete"; readonly key: string };
+}
+
+const PUT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
 const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
   ttlMs: true,
   codec: true,
@@ -50,6 +76,7 @@ export class Namespace<Value> {
   readonly #computed: ComputedValues;
   readonly #ttl: { readonly ttlMs?: number };
   readonly #codec: ValueCodec<Value>;
+  readonly #decode: Decode<Value> = (key, bytes) => this.#codec.decode(key, bytes);
   readonly #near: NearCache<Value> | null;
 
   constructor(
@@ -59,8 +86,7 @@ export class Namespace<Value> {
     nearCaches: NearCaches,
     options: NamespaceOptions<Value> = {},
   ) {
-    checkOptions(options, OPTIONS);
-    const { ttlMs, codec = "packed", near } = options;
+    const { ttlMs, codec = "packed", near } = checkOptions(options, OPTIONS);
     if (typeof name !== "string" || name === "")
       throw new TypeError("a namespace name must be a non-empty string");
     if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
@@ -69,10 +95,7 @@ export class Namespace<Value> {
     this.#computed = computed;
     this.#ttl = ttlMs === undefined ? {} : { ttlMs };
     this.#codec = new ValueCodec(source, codec);
-    this.#near =
-      near === undefined
-        ? null
-        : nearCaches.cacheOf(this.keyOf(""), codec, near, (at, bytes) => this.#codec.decode(at, bytes));
+    this.#near = near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode);
   }
 
   /** Statistics of the near cache, or null without `near`. */
@@ -82,12 +105,12 @@ export class Namespace<Value> {
 
   /** Returns the full key, as other clients see it. */
   keyOf(key: string): string {
-    return `${this.name}:${key}`;
+    return `${this.name}:${nameArgument("a key", key)}`;
   }
 
   /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
   get(key: string, options?: CallOptions): Promise<Value | null> {
-    const kept = options === undefined ? this.#near?.look(key) : undefined;
+    const kept = options === undefined && typeof key === "string" ? this.#near?.look(key) : undefined;
     return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
   }
 
@@ -96,7 +119,8 @@ export class Namespace<Value> {
    * if `get` is needed.
    */
   peek(key: string): Value | null | undefined {
-    const kept = this.#near?.look(key) ?? this.#near?.lookHere(key);
+    const name = nameArgument("a key", key);
+    const kept = this.#near?.look(name) ?? this.#near?.lookHere(name);
     if (kept !== undefined) return kept.value;
     const at = this.keyOf(key);
     const bytes = this.#source().cache.peekBytes(at);
@@ -104,7 +128,7 @@ export class Namespace<Value> {
   }
 
   async #get(key: string, options?: CallOptions): Promise<Value | null> {
-    if (this.#near !== null) return (await this.#near.read(key, options)).value;
+    if (this.#near !== null) return (await this.#near.read(nameArgument("a key", key), options)).value;
     const at = this.keyOf(key);
     const bytes = await this.#source().cache.getBytes(at, options);
     return bytes === null ? null : this.#codec.decode(at, bytes);
@@ -128,8 +152,7 @@ export class Namespace<Value> {
 
   /** Stores a value. Returns the new version, or null if a condition failed. */
   async put(key: string, value: Value, options: PutOptions = {}): Promise<{ version: number } | null> {
-    const given = options.keepTtl ? options : { ...this.#ttl, ...options };
-    return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), given);
+    return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), this.#withTtl(options));
   }
 
   /**
@@ -142,17 +165,18 @@ export class Namespace<Value> {
     value: Value,
     options?: CallOptions & { readonly ttlMs?: number },
   ): Promise<{ version: number } | null> {
-    const given = expectedVersion === 0 ? { ...this.#ttl, ...options } : options;
+    const given = expectedVersion === 0 ? this.#withTtl(options ?? {}) : options;
     return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#codec.encode(value), given);
   }
 
   /** Deletes a key. Returns whether it existed. */
-  delete(key: string, options?: CallOptions): Promise<boolean> {
+  async delete(key: string, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.delete(this.keyOf(key), options);
   }
 
   /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
   async getMany(keys: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
+    if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
     const values: (Value | null)[] = [];
     for (let at = 0; at < keys.length; at += AT_ONCE)
       values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, options)))));
@@ -161,7 +185,9 @@ export class Namespace<Value> {
 
   /** Stores all entries; of duplicate keys the last wins. Not atomic: use `transaction` for that. */
   async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
+    // A wrong key is refused before anything is written.
     const all = [...entries];
+    for (const entry of all) nameArgument("a key", objectArgument("an entry", entry)[0]);
     for (let at = 0; at < all.length; at += AT_ONCE)
       await allWrites(
         all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),
@@ -201,25 +227,74 @@ export class Namespace<Value> {
   }
 
   /** Like {@link CremaCache.getOrSet}, within this namespace. */
-  getOrSet(key: string, load: Load<Value>, options: GetOrSetOptions = {}): Promise<Value> {
-    return this.#computed.getOrSet(this.#placeOf(key), load, { ...this.#ttl, ...options });
+  getOrSet(key: string, load: Load<Value, Value>, options?: GetOrSetOptions): Promise<Value>;
+  /** Like {@link CremaCache.getOrSet}, for a loader that returns null or undefined for a missing row. */
+  getOrSet<Missing extends null | undefined>(
+    key: string,
+    load: Load<Value | Missing, Value>,
+    options?: GetOrSetOptions,
+  ): Promise<Value | Missing | null>;
+  async getOrSet(key: string, load: Load<Value, Value>, options: GetOrSetOptions = {}): Promise<Value> {
+    return await this.#computed.getOrSet(this.#placeOf(key), load as Load<Value>, this.#withTtl(options));
   }
 
   /** Like {@link CremaCache.getOrSetMany}, within this namespace. */
-  getOrSetMany(
+  async getOrSetMany(
     keys: readonly string[],
-    load: LoadMany<Value>,
+    load: LoadMany<Value, Value>,
     options: GetOrSetOptions = {},
   ): Promise<(Value | null)[]> {
-    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf(key), load, { ...this.#ttl, ...options });
+    return await this.#computed.getOrSetMany(
+      keys,
+      (key) => this.#placeOf(key),
+      load as LoadMany<Value>,
+      this.#withTtl(options),
+    );
+  }
+
+  /** Like {@link CremaCache.watch} for the keys of this namespace that begin with `prefix`, with decoded values. */
+  watch(prefix = "", options?: WatchOptions): Watch<TypedChange<Value>> {
+    return typedWatch(openWatch(this.#source(), this.keyOf(prefix), options), this.keyOf(""), this.#decode);
+  }
+
+  /** Like {@link CremaCache.liveMap} for the keys of this namespace that begin with `prefix`, with decoded values. */
+  async liveMap(prefix = "", options?: LiveMapOptions): Promise<LiveMap<Value>> {
+    const hiddenLength = this.keyOf("").length;
+    return await LiveMap.open(
+      { source: this.#source, prefix: this.keyOf(prefix), hiddenLength, decode: this.#decode },
+      options,
+    );
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. One transaction may use several namespaces. */
+  get operations(): NamespaceOperations<Value> {
+    const decode = this.#decode;
+    return {
+      get: (key) => ({ type: "get", key: this.keyOf(key), decode }),
+      getVersioned: (key) => ({ type: "getVersioned", key: this.keyOf(key), decode }),
+      put: (key, value, options = {}) => ({
+        ...this.#withTtl(checkOptions(options, PUT_OPERATION_OPTIONS)),
+        type: "put",
+        key: this.keyOf(key),
+        // The bytes are copied, because a codec may reuse its buffer for the next operation.
+        value: bytesFromBinary(binaryOf(this.#codec.encode(value))),
+      }),
+      delete: (key) => ({ type: "delete", key: this.keyOf(key) }),
+    };
+  }
+
+  /** Adds the default time to live, unless `given` names another or keeps the current one. */
+  #withTtl<Options extends PutOptions>(given: Options): Options {
+    const options = readOptions(given ?? {}, PUT_OPTIONS) as Options;
+    return options.keepTtl ? options : { ...this.#ttl, ...options };
   }
 
   #placeOf(key: string): Place<Value> {
     return {
-      name: key,
+      name: nameArgument("a key", key),
       key: this.keyOf(key),
       encode: (value) => this.#codec.encode(value),
-      decode: (at, bytes) => this.#codec.decode(at, bytes),
+      decode: this.#decode,
       near: this.#near,
     };
   }

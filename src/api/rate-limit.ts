@@ -2,9 +2,10 @@
  * A limit that all programs of a cluster share. The shard counts, by its own time, so a request is one write and the clocks of those who ask do not
  * matter.
  */
+import { nameArgument } from "../base/arguments.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
-import { type CallOptions, checkOptions } from "../contracts/call-options.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions, readOptions } from "../contracts/call-options.ts";
 import { promisedReply } from "../contracts/promised-reply.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
@@ -55,7 +56,7 @@ export class RateLimit {
       throw new TypeError(`algorithm must be 'bucket' or 'window', got '${algorithm}'`);
     if (algorithm === "window" && options.burst !== undefined)
       throw new TypeError("burst applies only to the algorithm 'bucket'");
-    this.name = name;
+    this.name = nameArgument("the name of a rate limit", name);
     this.#source = source;
     this.#limit = { limit, perMs, algorithm, burst };
   }
@@ -64,7 +65,8 @@ export class RateLimit {
    * Takes `count` units if all are available, and otherwise none. Rejects with `RangeError` if `count` could never be
    * allowed.
    */
-  async take(count = 1, options: CallOptions = {}): Promise<RateLimitResult> {
+  async take(count = 1, given: CallOptions = {}): Promise<RateLimitResult> {
+    const options = readOptions(given, CALL_OPTIONS);
     const { limit, perMs, algorithm, burst } = this.#limit;
     const { cache, router } = this.#source();
     checkNumber("count", count);

@@ -2,8 +2,10 @@
  * What a program hears of the channels that it subscribed to, for `for await`. Messages that it has not read wait, up to a limit; a program that
  * falls behind is told so by an error, and nobody else waits for it.
  */
+
 import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { BoundedQueue } from "../base/bounded-queue.ts";
+import { rejectionForCaller, withCallerStack } from "../base/caller-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import type { PacedReader, WatchPace } from "../changes/watch-pace.ts";
 import type { Listener, Message } from "../pubsub/listeners.ts";
@@ -54,8 +56,7 @@ export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
 }
 
 interface Waiting {
-  resolve(result: IteratorResult<ReceivedMessage>): void;
-  reject(error: CremaError): void;
+  resolve(result: IteratorResult<ReceivedMessage> | PromiseLike<never>): void;
 }
 
 interface Unread {
@@ -106,7 +107,7 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
   fail(error: CremaError): void {
     if (this.#state !== "open") return;
     if (this.#waiting === null) this.#error = error;
-    else this.#waiting.reject(error);
+    else this.#waiting.resolve(rejectionForCaller(error));
     this.#waiting = null;
     this.#end();
   }
@@ -122,13 +123,13 @@ export class SubscriptionReader implements Subscription, Listener, PacedReader {
     if (this.#error !== null) {
       const error = this.#error;
       this.#error = null;
-      return Promise.reject(error);
+      return withCallerStack(Promise.reject(error));
     }
     if (this.#state === "ended") return Promise.resolve(DONE);
     if (this.#waiting !== null)
       return Promise.reject(new TypeError("a subscription allows only one reader at a time"));
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
+    return new Promise((resolve) => {
+      this.#waiting = { resolve };
       this.readOn();
     });
   }

@@ -1,6 +1,7 @@
 /**
  * What programs put into a transaction, and what each operation answers: the same as the call of that name.
  */
+import { recordEntries } from "../base/arguments.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ShardId } from "../base/ids.ts";
 import type { PutOptions } from "../contracts/call-options.ts";
@@ -14,10 +15,11 @@ import {
   asSum,
   bytesOrNull,
   type CacheValue,
+  checkedStep,
   checkedTtl,
-  checkStep,
   isOne,
   putCommand,
+  storedOrNull,
   textOrNull,
   type Versioned,
   versionedOrNull,
@@ -34,6 +36,13 @@ export type Operation =
   | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint }
   | { readonly type: "expire"; readonly key: string; readonly ttlMs: number };
 
+/** A read of a transaction that returns a decoded value. {@link Namespace.operations} creates it. */
+export interface TypedRead<Type extends "get" | "getVersioned", Value> {
+  readonly type: Type;
+  readonly key: string;
+  readonly decode: (key: string, bytes: Uint8Array) => Value;
+}
+
 /** The result of each type of operation. */
 interface Results {
   readonly get: string | null;
@@ -47,7 +56,10 @@ interface Results {
 }
 
 /** The result of one operation of a transaction. */
-export type ResultOf<One extends Operation> = Results[One["type"]];
+export type ResultOf<One extends Operation> =
+  One extends TypedRead<infer Type, infer Value>
+    ? (Type extends "get" ? Value : Omit<Versioned, "value"> & { readonly value: Value }) | null
+    : Results[One["type"]];
 
 /** The results of a transaction, in the order of its operations. */
 export type ResultsOf<Operations extends readonly Operation[]> = {
@@ -89,8 +101,7 @@ export function stepOf(
       return done({ type: "delete", keys: [key] });
     case "increment": {
       const { by = 1 } = operation;
-      checkStep(by);
-      return done({ type: "increment", key, by });
+      return done({ type: "increment", key, by: checkedStep(by) });
     }
     case "expire":
       return done({ type: "expire", key, ttlMs: checkedTtl(operation.ttlMs), condition: "always" });
@@ -105,7 +116,7 @@ export function conditionsOf(
   versions: Readonly<Record<string, number>>,
   shardOf: (key: string) => ShardId,
 ): readonly TransactionCondition[] {
-  return Object.entries(versions).map(([text, version]) => {
+  return recordEntries("ifVersions", versions).map(([text, version]) => {
     if (!Number.isSafeInteger(version) || version < 0)
       throw new RangeError(`the version of ${text} must be an integer >= 0, got ${version}`);
     const key = binaryFromText(text);
@@ -118,16 +129,32 @@ export function resultsOf<const Operations extends readonly Operation[]>(
   operations: Operations,
   replies: readonly Reply[],
 ): ResultsOf<Operations> {
-  const results = operations.map(({ type, key }, at) => {
+  const results = operations.map((operation, at) => {
+    const { type, key } = operation;
     try {
       const reply = replies[at] ?? null;
       if (reply instanceof ErrorReply) throw faultError(reply);
-      return RESULTS[type](reply);
+      return isTypedRead(operation) ? decodedResult(operation, reply) : RESULTS[type](reply);
     } catch (error) {
       throw error instanceof CremaError ? refused(`${type} ${key}`, error) : error;
     }
   });
   return results as unknown as ResultsOf<Operations>;
+}
+
+type AnyTypedRead = TypedRead<"get" | "getVersioned", unknown>;
+
+function isTypedRead(operation: Operation): operation is AnyTypedRead {
+  return typeof (operation as Partial<AnyTypedRead>).decode === "function";
+}
+
+function decodedResult({ type, key, decode }: AnyTypedRead, reply: Reply): unknown {
+  if (type === "get") {
+    const bytes = bytesOrNull(reply);
+    return bytes && decode(key, bytes);
+  }
+  const stored = storedOrNull(reply);
+  return stored && { value: decode(key, stored.bytes), version: stored.version, ttlMs: stored.ttlMs };
 }
 
 function refused(what: string, { code, message }: CremaError): CremaError {

@@ -4,13 +4,13 @@
  */
 
 import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { rejectionForCaller, withCallerStack } from "../base/caller-stack.ts";
 import type { CremaError } from "../base/errors.ts";
 import type { Place, WatchChange, WatchFeed } from "./watch-feed.ts";
 import type { PacedReader, WatchPace } from "./watch-pace.ts";
 
 interface Waiting {
-  resolve(result: IteratorResult<WatchChange>): void;
-  reject(error: CremaError): void;
+  resolve(result: IteratorResult<WatchChange> | PromiseLike<never>): void;
 }
 
 /** Options of {@link CremaCache.watch}. */
@@ -66,7 +66,7 @@ export class WatchReader implements Watch, PacedReader {
   fail(error: CremaError): void {
     if (this.#place === null || this.#finishing) return;
     if (this.#waiting === null) this.#error = error;
-    else this.#waiting.reject(error);
+    else this.#waiting.resolve(rejectionForCaller(error));
     this.#waiting = null;
     this.#end();
   }
@@ -82,14 +82,14 @@ export class WatchReader implements Watch, PacedReader {
     if (this.#error !== null) {
       const error = this.#error;
       this.#error = null;
-      return Promise.reject(error);
+      return withCallerStack(Promise.reject(error));
     }
     if (this.#place === null) return Promise.resolve({ done: true, value: undefined });
     if (this.#waiting !== null) {
       return Promise.reject(new TypeError("a watch allows only one reader at a time"));
     }
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
+    return new Promise((resolve) => {
+      this.#waiting = { resolve };
       this.readOn();
     });
   }

@@ -7,6 +7,7 @@
  * the watch ends with CREMA_WATCH_LAGGED. The changes of a key keep their order over splits and merges.
  */
 
+import { numberArgument, recordEntries } from "../base/arguments.ts";
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../base/ids.ts";
@@ -164,13 +165,13 @@ export class Watches implements FlowProvider {
     return this.#node.shardMap().count;
   }
 
-  watch(prefix: string, options: WatchOptions = {}): Watch {
-    checkOptions(options, WATCH_OPTIONS, SHARED_OPTIONS);
+  watch(prefix: string, given: WatchOptions = {}): Watch {
+    const options = checkOptions(given, WATCH_OPTIONS, SHARED_OPTIONS);
     const watchers = this.#watchers;
     if (options.signal?.aborted === true || (this.#closed && !this.#isHandingOver))
       return watchers.ended(null);
     if (this.#barred !== null) return watchers.ended(barredError(this.#barred, null));
-    return watchers.watch(binaryFromText(prefix), options);
+    return watchers.watch(binaryFromText(prefix), { ...options, from: checkedRevisions(options.from ?? {}) });
   }
 
   /** Keeps the program's watches open beyond {@link close}, for the next instance of this node. */
@@ -711,6 +712,18 @@ export class Watches implements FlowProvider {
       for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
     });
   }
+}
+
+function checkedRevisions(from: Revisions): Revisions {
+  const revisions: Record<number, number> = {};
+  for (const [shard, given] of recordEntries<number | null | undefined>("from", from)) {
+    if (given === undefined || given === null) continue;
+    const revision = numberArgument(`the revision of shard ${shard}`, given);
+    if (!Number.isSafeInteger(revision) || revision < 0)
+      throw new RangeError(`the revision of shard ${shard} must be an integer >= 0, got ${revision}`);
+    revisions[numberArgument("a shard in from", shard)] = revision;
+  }
+  return revisions;
 }
 
 function closedError(): CremaError {

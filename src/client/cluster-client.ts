@@ -5,6 +5,7 @@
 
 import { CacheApi } from "../api/cache-api.ts";
 import { MessageApi } from "../api/message-api.ts";
+import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { type Address, isLoopbackHost, sameAddress } from "../base/address.ts";
 import { CloseStack } from "../base/close-stack.ts";
 import { ClusterVersion } from "../base/cluster-version.ts";
@@ -267,8 +268,8 @@ export class ClusterClient {
   }
 
   /** @see MapFollower.begin */
-  connect(timeoutMs: number, isAborted: () => boolean = () => false): Promise<void> {
-    return this.#follower.begin(timeoutMs, isAborted);
+  connect(timeoutMs: number, signal?: AbortSignalLike): Promise<void> {
+    return this.#follower.begin(timeoutMs, signal);
   }
 
   /** Keeps trying to connect until the client is closed. Calls wait meanwhile. */

@@ -1,5 +1,5 @@
 /** Watches, subscriptions and change feeds that a program begins before its client has connected. */
-import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ChangeBatch, ChangeFeed } from "../contracts/change-feed.ts";
 import type { Connecting, StartedIterator } from "../contracts/connecting.ts";
@@ -16,9 +16,9 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
   #failure: { readonly error: unknown } | null = null;
 
   constructor(calls: Connecting, signal: AbortSignalLike | undefined, open: () => Opened) {
-    const onAbort = (): void => this.#ended.abort();
+    const onAbort = (): void => this.#ended.abort(signal?.reason);
     if (signal?.aborted === true) onAbort();
-    signal?.addEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
     this.#wait = calls
       .run({ timeoutMs: Number.POSITIVE_INFINITY, signal: this.#ended.signal }, () => {
         this.opened = open();
@@ -26,7 +26,7 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
       .catch((error: unknown) => {
         if (!this.isEnd(error)) this.#failure = { error };
       })
-      .finally(() => signal?.removeEventListener("abort", onAbort));
+      .finally(() => removeAbortListener(signal, onAbort));
     this.started = this.#wait.then(() => this.opened?.started);
   }
 

@@ -4,7 +4,9 @@
  * them may have been replaced meanwhile. If a node of another cluster answers instead, the follower looks for a successor of its cluster.
  */
 
+import type { AbortSignalLike } from "../base/abort-signal.ts";
 import { type Address, formatAddress } from "../base/address.ts";
+import { isBytes } from "../base/arguments.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
@@ -92,12 +94,13 @@ export class MapFollower {
    * Asks the named nodes, one after the other, until one has a map. Rejects with CREMA_UNREACHABLE when none has within `timeoutMs`, and at once
    * with an error that a retry cannot mend.
    */
-  async begin(timeoutMs: number, isAborted: () => boolean): Promise<void> {
+  async begin(timeoutMs: number, signal?: AbortSignalLike): Promise<void> {
     const { clock, random } = this.#parts;
     const untilMs = clock.nowMs() + timeoutMs;
     const reasons = new Map<string, string>();
     const timeLeftMs = (): number => {
-      if (isAborted() || this.#closed) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
+      if (signal?.aborted === true || this.#closed)
+        throw new CremaError("CREMA_ABORTED", "connecting was aborted", { cause: signal?.reason });
       if (clock.nowMs() >= untilMs) throw unreachable(reasons, this.#poller.problems, timeoutMs);
       return untilMs - clock.nowMs();
     };
@@ -308,7 +311,7 @@ export class MapFollower {
 
   /** null: there is no newer map. */
   #take(answer: unknown): void {
-    if (!(answer instanceof Uint8Array) || this.#closed) return;
+    if (!isBytes(answer) || this.#closed) return;
     const map = decodeMap(answer);
     if (map.clusterVersion < SINCE.clients) throw tooOld("a member of this cluster");
     // Somebody else may have the address of a node that was named.

@@ -5,7 +5,7 @@
  */
 import type { CacheValue } from "../api/cache-values.ts";
 import type { SubscribeOptions, Subscription } from "../api/subscription.ts";
-import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
 import { CremaError, type CremaErrorCode } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { ClusterMap } from "../cluster/cluster-map.ts";
@@ -105,8 +105,8 @@ export class RejoiningClient {
   /** Keeps trying to connect. If `signal` aborts before the client has connected, it closes the client. */
   connectInBackground(signal?: AbortSignalLike): void {
     const onAbort = (): void => void this.close();
-    signal?.addEventListener("abort", onAbort);
-    this.#forgetSignal = () => signal?.removeEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
+    this.#forgetSignal = () => removeAbortListener(signal, onAbort);
     this.#current.connectInBackground();
   }
 

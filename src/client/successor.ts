@@ -6,6 +6,7 @@
  */
 
 import { type Address, formatAddress } from "../base/address.ts";
+import { isBytes } from "../base/arguments.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -65,7 +66,7 @@ export async function findSuccessor({
   const found = commonest(named) ?? commonest(members, majorityOf(members.length));
   if (found === null) return "unknown";
   const answer = await calls.call(found.address, METHOD_FETCH, 0, { timeoutMs: PROBE_TIMEOUT_MS });
-  if (!(answer instanceof Uint8Array)) return "unknown";
+  if (!isBytes(answer)) return "unknown";
   const successor = decodeMap(answer);
   if (successor.clusterId !== found.clusterId) return "unknown";
 

@@ -1,7 +1,9 @@
 /** The calls of a client that was created before it could reach its cluster. None of them has been sent. */
 
-import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
+import { rejectionForCaller } from "../base/caller-stack.ts";
 import { CremaError } from "../base/errors.ts";
+import { CALL_OPTIONS, readOptions } from "../contracts/call-options.ts";
 import type { ChangeFeed } from "../contracts/change-feed.ts";
 import type { Connecting, DisposableIterator, StartedIterator, WaitLimits } from "../contracts/connecting.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -26,23 +28,21 @@ export class WaitingCalls implements Connecting {
     this.#requestTimeoutMs = requestTimeoutMs;
   }
 
-  run<Result>(
-    { timeoutMs = this.#requestTimeoutMs, signal }: WaitLimits,
-    call: (timeoutMs: number) => Result | Promise<Result>,
-  ): Promise<Result> {
+  run<Result>(limits: WaitLimits, call: (timeoutMs: number) => Result | Promise<Result>): Promise<Result> {
+    const { timeoutMs = this.#requestTimeoutMs, signal } = readOptions(limits, CALL_OPTIONS);
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
-    return new Promise((resolve, reject) => {
-      if (signal?.aborted === true) throw aborted();
+    return new Promise((resolve) => {
+      if (signal?.aborted === true) throw aborted(signal);
       if (this.#refusal !== null) throw this.#refusal;
       if (this.#waiting.size >= OUTSTANDING_MAX) throw overloadError(OUTSTANDING_MAX);
       const end = (error: CremaError | null): void => {
         this.#waiting.delete(end);
         timer?.cancel();
-        signal?.removeEventListener("abort", onAbort);
-        if (error !== null) reject(error);
+        removeAbortListener(signal, onAbort);
+        if (error !== null) resolve(rejectionForCaller(error));
         else resolve(new Promise((run) => run(call(Math.max(1, deadlineMs - this.#clock.nowMs())))));
       };
-      const onAbort = (): void => end(aborted());
+      const onAbort = (): void => end(aborted(signal));
       const onTimeout = (): void =>
         end(
           new CremaError("CREMA_UNREACHABLE", `the client has not connected yet: ${this.#reason}`, {
@@ -50,7 +50,7 @@ export class WaitingCalls implements Connecting {
           }),
         );
       const timer = timeoutMs > TIMER_MS_MAX ? null : this.#clock.setTimer(timeoutMs, onTimeout);
-      signal?.addEventListener("abort", onAbort);
+      addAbortListener(signal, onAbort);
       this.#waiting.add(end);
     });
   }
@@ -90,6 +90,8 @@ export class WaitingCalls implements Connecting {
   }
 }
 
-function aborted(): CremaError {
-  return new CremaError("CREMA_ABORTED", "the call was aborted before the client had connected");
+function aborted(signal: AbortSignalLike | undefined): CremaError {
+  return new CremaError("CREMA_ABORTED", "the call was aborted before the client had connected", {
+    cause: signal?.reason,
+  });
 }

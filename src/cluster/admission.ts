@@ -1,7 +1,9 @@
 /**
  * How a node becomes a member: it asks any member, which has the map changed and answers the map that lists it.
  */
+
 import { type Address, formatAddress } from "../base/address.ts";
+import { isBytes } from "../base/arguments.ts";
 import { type ClusterVersion, firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { BootNonce, NodeId } from "../base/ids.ts";
@@ -209,6 +211,6 @@ function needsUpgrade(): CremaError {
 }
 
 function bytesOf(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   throw new WireError("malformed join message: expected bytes", 0);
 }

@@ -9,6 +9,7 @@
  * something new to every other, and in a fleet that grows gossip carried nothing else (decisions/0016).
  */
 
+import { isBytes } from "../base/arguments.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -237,6 +238,6 @@ function whereReplicasMove(map: ClusterMap, previous: ClusterMap | null): Readon
 }
 
 function bytesOf(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   throw new WireError("malformed cluster map: expected bytes", 0);
 }

@@ -2,6 +2,7 @@
  * This node's access to the system group: proposing map commands, here if this node leads it, else by one call to the
  * node that does.
  */
+import { isBytes } from "../base/arguments.ts";
 import { CremaError } from "../base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
 import type { MultiRaft } from "../host/multi-raft.ts";
@@ -35,7 +36,7 @@ export class SystemGroup {
   constructor(parts: SystemGroupParts) {
     this.#parts = parts;
     parts.calls.handle(METHOD_PROPOSE, (params) => {
-      if (!(params instanceof Uint8Array)) throw new WireError("malformed map command: expected bytes", 0);
+      if (!isBytes(params)) throw new WireError("malformed map command: expected bytes", 0);
       return this.proposeHere(decodeMapCommand(params));
     });
   }

@@ -2,7 +2,8 @@
  * A reply sink for callers that wait with a promise.
  */
 
-import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
+import { rejectionForCaller } from "../base/caller-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import {
   ENTRY_EXHAUSTED,
@@ -34,11 +35,11 @@ export function promisedResult<Result>(
 ): Promise<Result> {
   return new Promise((resolve, reject) => {
     if (!signal) {
-      start(new PromiseSink(resolve, reject, resultOf));
+      start(new PromiseSink(resolve, resultOf));
     } else if (signal.aborted) {
-      reject(new CremaError("CREMA_ABORTED", "aborted before anything was sent"));
+      reject(new CremaError("CREMA_ABORTED", "aborted before anything was sent", { cause: signal.reason }));
     } else {
-      start(new AbortableSink(new PromiseSink(resolve, reject, resultOf), signal));
+      start(new AbortableSink(new PromiseSink(resolve, resultOf), signal));
     }
   });
 }
@@ -54,27 +55,21 @@ function asItIs(reply: Reply): Reply {
 }
 
 class PromiseSink<Result> implements ReplySink {
-  readonly #resolve: (result: Result) => void;
-  readonly #reject: (error: CremaError) => void;
+  readonly #resolve: (result: Result | PromiseLike<never>) => void;
   readonly #resultOf: (reply: Reply) => Result;
 
-  constructor(
-    resolve: (result: Result) => void,
-    reject: (error: CremaError) => void,
-    resultOf: (reply: Reply) => Result,
-  ) {
+  constructor(resolve: (result: Result | PromiseLike<never>) => void, resultOf: (reply: Reply) => Result) {
     this.#resolve = resolve;
-    this.#reject = reject;
     this.#resultOf = resultOf;
   }
 
   reply(value: Reply): void {
-    if (value instanceof ErrorReply) this.#reject(faultError(value));
+    if (value instanceof ErrorReply) this.fail(faultError(value));
     else this.#resolve(this.#resultOf(value));
   }
 
   fail(error: CremaError): void {
-    this.#reject(error);
+    this.#resolve(rejectionForCaller(error));
   }
 }
 
@@ -84,23 +79,26 @@ class AbortableSink implements ReplySink {
   readonly #signal: AbortSignalLike;
   readonly #onAbort = (): void => {
     this.#sink.fail(
-      new CremaError("CREMA_ABORTED", "aborted while waiting for the reply", { ambiguous: true }),
+      new CremaError("CREMA_ABORTED", "aborted while waiting for the reply", {
+        ambiguous: true,
+        cause: this.#signal.reason,
+      }),
     );
   };
 
   constructor(sink: ReplySink, signal: AbortSignalLike) {
     this.#sink = sink;
     this.#signal = signal;
-    signal.addEventListener("abort", this.#onAbort);
+    addAbortListener(signal, this.#onAbort);
   }
 
   reply(value: Reply): void {
-    this.#signal.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#signal, this.#onAbort);
     this.#sink.reply(value);
   }
 
   fail(error: CremaError): void {
-    this.#signal.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#signal, this.#onAbort);
     this.#sink.fail(error);
   }
 }

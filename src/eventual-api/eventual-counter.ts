@@ -8,10 +8,15 @@ export class EventualCounter {
   readonly #keyspace: string;
   readonly #key: string;
   readonly #api: KeyspaceApi;
-  readonly #check: (options: EventualOptions) => void;
+  readonly #check: (options: EventualOptions) => EventualOptions;
 
   /** `keyspace` and `key` are binary. `check` throws for options that are none. */
-  constructor(keyspace: string, key: string, api: KeyspaceApi, check: (options: EventualOptions) => void) {
+  constructor(
+    keyspace: string,
+    key: string,
+    api: KeyspaceApi,
+    check: (options: EventualOptions) => EventualOptions,
+  ) {
     this.#keyspace = keyspace;
     this.#key = key;
     this.#api = api;
@@ -20,20 +25,17 @@ export class EventualCounter {
 
   /** Adds the positive or negative integer `by`. Returns the value known afterwards. */
   async add(by = 1, options: EventualOptions = NO_OPTIONS): Promise<number> {
-    this.#check(options);
     if (!Number.isSafeInteger(by)) throw new RangeError(`by must be an integer, got ${by}`);
-    return await this.#api.add(this.#keyspace, this.#key, by, options);
+    return await this.#api.add(this.#keyspace, this.#key, by, this.#check(options));
   }
 
   /** Returns the known value of the counter. */
   async value(options: EventualOptions = NO_OPTIONS): Promise<number> {
-    this.#check(options);
-    return await this.#api.count(this.#keyspace, this.#key, options);
+    return await this.#api.count(this.#keyspace, this.#key, this.#check(options));
   }
 
   /** Resets the counter. A member that increments concurrently restores all of its own earlier increments. */
   async delete(options: EventualOptions = NO_OPTIONS): Promise<void> {
-    this.#check(options);
-    await this.#api.forgetCounter(this.#keyspace, this.#key, options);
+    await this.#api.forgetCounter(this.#keyspace, this.#key, this.#check(options));
   }
 }

@@ -2,6 +2,7 @@
 
 import { binaryOf, type CacheValue, checkedTtl } from "../api/cache-values.ts";
 import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { objectArgument } from "../base/arguments.ts";
 import { checkOptions } from "../contracts/call-options.ts";
 import { checkConsistency } from "../eventual/consistency.ts";
 import { keyError, valueError } from "../replica/request-limits.ts";
@@ -58,9 +59,9 @@ export class EventualKeyspace {
    */
   put(key: string, value: CacheValue, options: EventualPutOptions = NO_OPTIONS): Promise<void> {
     try {
-      checkWait(options, PUT_OPTIONS);
-      const ttlMs = options.ttlMs === undefined ? 0 : endOf(options.ttlMs);
-      return this.#api.put(this.#binaryName, checkedKey(key), checkedValue(value), ttlMs, options);
+      const wait = checkWait(options, PUT_OPTIONS);
+      const ttlMs = wait.ttlMs === undefined ? 0 : endOf(wait.ttlMs);
+      return this.#api.put(this.#binaryName, checkedKey(key), checkedValue(value), ttlMs, wait);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -71,15 +72,17 @@ export class EventualKeyspace {
     entries: Iterable<readonly [key: string, value: CacheValue]>,
     options: EventualPutOptions = NO_OPTIONS,
   ): Promise<void> {
-    checkWait(options, PUT_OPTIONS);
-    const checked = Array.from(entries, ([key, value]) => [checkedKey(key), checkedValue(value)] as const);
-    await this.#api.putMany(this.#binaryName, checked, endOf(options.ttlMs ?? 0), options);
+    const wait = checkWait(options, PUT_OPTIONS);
+    const checked = Array.from(entries, (entry) => {
+      const [key, value] = objectArgument("an entry", entry);
+      return [checkedKey(key), checkedValue(value)] as const;
+    });
+    await this.#api.putMany(this.#binaryName, checked, endOf(wait.ttlMs ?? 0), wait);
   }
 
   /** Deletes a key on all members. Returns whether this node knew it. */
   async delete(key: string, options: EventualOptions = NO_OPTIONS): Promise<boolean> {
-    checkWait(options);
-    return await this.#api.delete(this.#binaryName, checkedKey(key), options);
+    return await this.#api.delete(this.#binaryName, checkedKey(key), checkWait(options));
   }
 
   /** Returns the newest value known to this node and the required number of others, or null. */
@@ -127,19 +130,19 @@ export class EventualKeyspace {
   }
 
   async #get(key: string, options: EventualOptions): Promise<string | null> {
-    checkWait(options);
-    return await this.#api.get(this.#binaryName, checkedKey(key), options);
+    return await this.#api.get(this.#binaryName, checkedKey(key), checkWait(options));
   }
 }
 
 /** Throws `TypeError` or `RangeError` for options that are none. */
-function checkWait(options: EventualOptions, known: object = OPTIONS): void {
-  if (options === NO_OPTIONS) return;
-  checkOptions(options, known);
+function checkWait<Options extends EventualOptions>(given: Options, known: object = OPTIONS): Options {
+  if (given === NO_OPTIONS) return given;
+  const options = checkOptions(given, known);
   const { consistency, timeoutMs } = options;
   if (consistency !== undefined) checkConsistency(consistency);
   if (timeoutMs !== undefined && !(timeoutMs > 0))
     throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
+  return options;
 }
 
 function endOf(ttlMs: number): number {

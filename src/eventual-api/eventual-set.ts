@@ -10,10 +10,15 @@ export class EventualSet {
   readonly #keyspace: string;
   readonly #key: string;
   readonly #api: KeyspaceApi;
-  readonly #check: (options: EventualOptions) => void;
+  readonly #check: (options: EventualOptions) => EventualOptions;
 
   /** `keyspace` and `key` are binary. `check` throws for options that are none. */
-  constructor(keyspace: string, key: string, api: KeyspaceApi, check: (options: EventualOptions) => void) {
+  constructor(
+    keyspace: string,
+    key: string,
+    api: KeyspaceApi,
+    check: (options: EventualOptions) => EventualOptions,
+  ) {
     this.#keyspace = keyspace;
     this.#key = key;
     this.#api = api;
@@ -22,14 +27,12 @@ export class EventualSet {
 
   /** Adds members. */
   async add(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<void> {
-    this.#check(options);
-    await this.#api.include(this.#keyspace, this.#key, binaryMembers(members), options);
+    await this.#api.include(this.#keyspace, this.#key, binaryMembers(members), this.#check(options));
   }
 
   /** Removes members. Returns how many of them this node knew. */
   async delete(members: string | readonly string[], options: EventualOptions = NO_OPTIONS): Promise<number> {
-    this.#check(options);
-    return await this.#api.exclude(this.#keyspace, this.#key, binaryMembers(members), options);
+    return await this.#api.exclude(this.#keyspace, this.#key, binaryMembers(members), this.#check(options));
   }
 
   /** Returns whether `member` is in the set. */
@@ -39,8 +42,7 @@ export class EventualSet {
 
   /** Returns all members, in no particular order. */
   async members(options: EventualOptions = NO_OPTIONS): Promise<readonly string[]> {
-    this.#check(options);
-    const members = await this.#api.members(this.#keyspace, this.#key, options);
+    const members = await this.#api.members(this.#keyspace, this.#key, this.#check(options));
     return members.map(textFromBinary);
   }
 }

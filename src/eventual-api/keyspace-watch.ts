@@ -2,7 +2,7 @@
  * Changes of an eventual keyspace as they reach this node, for `for await`. What is not read waits, up to a limit; who falls behind is told so by an error, and nobody else
  * waits for it.
  */
-import type { AbortSignalLike } from "../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
 import { BoundedQueue } from "../base/bounded-queue.ts";
 import { CremaError } from "../base/errors.ts";
 import type { Replica } from "../eventual/replica.ts";
@@ -37,10 +37,10 @@ export class KeyspaceWatch implements AsyncIterableIterator<BinaryChange, undefi
       () => this.#end(),
     );
     const onAbort = (): void => this.#end();
-    signal?.addEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
     this.#stop = () => {
       forget();
-      signal?.removeEventListener("abort", onAbort);
+      removeAbortListener(signal, onAbort);
     };
     if (signal?.aborted === true) this.#end();
   }

@@ -1,4 +1,5 @@
 /** The entrance of the typed API for eventual keyspaces: records each call on data. A key counts as `keyspace/key`, as in ACL rules. */
+import { rethrowForCaller } from "../base/caller-stack.ts";
 import { CremaError } from "../base/errors.ts";
 import type { Clock } from "../ports/clock.ts";
 import { SUMMARY_KEYS_MAX } from "../traffic/metered-requests.ts";
@@ -40,11 +41,16 @@ export function meteredKeyspaces(
         recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
       const result = call(...args) as Promise<unknown>;
       // The caller gets the rejection. Any other error than a CremaError is an invalid argument, and no request was made.
-      result.then(
-        () => record(null),
-        (error: unknown) => error instanceof CremaError && record(error),
+      return result.then(
+        (value) => {
+          record(null);
+          return value;
+        },
+        (error: unknown) => {
+          if (error instanceof CremaError) record(error);
+          return rethrowForCaller(error);
+        },
       );
-      return result;
     };
     return [name, kind === null ? call : metered];
   });

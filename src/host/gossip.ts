@@ -2,7 +2,9 @@
  * Drives the pure SWIM core with real ports: datagrams in and out, state exchanges and stream pings as calls to an
  * address, one timer for the core's next deadline. It passes on what the core says and decides nothing.
  */
+
 import type { Address } from "../base/address.ts";
+import { isBytes } from "../base/arguments.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
@@ -285,6 +287,6 @@ export class Gossip {
 }
 
 function bytesOf(value: unknown): Uint8Array {
-  if (value instanceof Uint8Array) return value;
+  if (isBytes(value)) return value;
   throw new WireError("malformed state exchange: expected bytes", 0);
 }

@@ -1,6 +1,8 @@
 /** Checks of arguments that several methods share. */
+
 import { Buffer } from "node:buffer";
 import { types } from "node:util";
+import { objectArgument } from "../base/arguments.ts";
 
 /** Throws `RangeError` unless `value` is an integer from `min` to `max`. */
 export function checkedInteger(name: string, value: number, min: number, max: number): number {
@@ -23,9 +25,13 @@ export function checkArray(name: string, value: unknown): void {
 export function collected<Name, Value>(
   entries: Iterable<readonly [Name, Value]>,
 ): Iterable<readonly [Name, Value]> {
+  if (Array.isArray(entries)) for (const entry of entries) objectArgument("an entry", entry);
   if (Array.isArray(entries) || entries instanceof Map) return entries;
   const copies: [Name, Value][] = [];
-  for (const [name, value] of entries) copies.push([copyOf(name), copyOf(value)]);
+  for (const entry of entries) {
+    const [name, value] = objectArgument("an entry", entry);
+    copies.push([copyOf(name), copyOf(value)]);
+  }
   return copies;
 }
 

@@ -201,8 +201,7 @@ export abstract class EmbeddedStore {
   /** Stores a value in place of whatever the key holds. Returns false if a condition was not met. */
   set(key: StoreKey, value: StoreValue, options?: SetOptions): boolean {
     if (options === undefined) return this.#replace(key, value, undefined);
-    checkOptions(options, SET_OPTIONS);
-    const { ttlMs, keepTtl, ifAbsent, ifPresent } = options;
+    const { ttlMs, keepTtl, ifAbsent, ifPresent } = checkOptions(options, SET_OPTIONS);
     if (ifAbsent && ifPresent) throw new TypeError("ifAbsent and ifPresent are mutually exclusive");
     if (keepTtl && ttlMs !== undefined) throw new TypeError("keepTtl and ttlMs are mutually exclusive");
     if (!(keepTtl || ifAbsent || ifPresent)) return this.#replace(key, value, ttlMs);

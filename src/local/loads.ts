@@ -66,12 +66,12 @@ const MISS_BYTES_MAX = 4 * 1024 * 1024;
 const MISS_OVERHEAD_BYTES = 80;
 
 /** Throws `TypeError` and `RangeError` for invalid options, and CREMA_ABORTED if the signal has aborted already. */
-export function storeLoadTermsOf(options: StoreLoadOptions = NO_OPTIONS): StoreLoadTerms {
-  checkOptions(options, OPTIONS);
+export function storeLoadTermsOf(given: StoreLoadOptions = NO_OPTIONS): StoreLoadTerms {
+  const options = checkOptions(given, OPTIONS);
   const { ttlMs } = options;
   if (ttlMs !== undefined) checkedTtl(ttlMs);
   const { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull } = loadTermsOf(options);
-  if (signal?.aborted) throw gaveUp("a value");
+  if (signal?.aborted) throw gaveUp("a value", signal);
   const acceptsMiss = options.nullTtlMs !== undefined;
   const abortsLoader = options.loadTimeoutMs !== undefined;
   return { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull, ttlMs, acceptsMiss, abortsLoader };

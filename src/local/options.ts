@@ -241,7 +241,6 @@ export function checkedTtl(ttlMs: number): number {
 /** The expiry that {@link TtlOptions} ask for, or `fallback` if they name none. */
 export function expiryOption(options: TtlOptions | undefined, fallback: number): number {
   if (options === undefined) return fallback;
-  checkOptions(options, TTL_OPTIONS);
-  const { ttlMs } = options;
+  const { ttlMs } = checkOptions(options, TTL_OPTIONS);
   return ttlMs === undefined ? fallback : expiryAfter(ttlMs);
 }

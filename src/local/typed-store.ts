@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { ValueCodec } from "../api/value-codec.ts";
+import { objectArgument } from "../base/arguments.ts";
 import { type CodecOptions, codecOf } from "./codecs.ts";
 import { Key } from "./engine/key.ts";
 import {
@@ -97,7 +98,10 @@ export class TypedStore<Value> {
   }
 
   *#encoded(entries: Iterable<readonly [StoreKey, Value]>): Generator<[StoreKey, StoreValue]> {
-    for (const [key, value] of entries) yield [key, this.#codec.encode(value)];
+    for (const entry of entries) {
+      const [key, value] = objectArgument("an entry", entry);
+      yield [key, this.#codec.encode(value)];
+    }
   }
 
   #decode(key: StoreKey, bytes: Uint8Array | null): Value | null {

@@ -2,7 +2,9 @@
  * The views that a store lends. A view of a private store points into its memory. Another thread could change shared memory
  * while the caller reads it, and a long value may not be contiguous, so those are copied to a buffer that is reused.
  */
+
 import { Buffer } from "node:buffer";
+import { isBytes } from "../base/arguments.ts";
 import { padded } from "./engine/layout.ts";
 import type { Memory } from "./engine/memory.ts";
 import { type NoValue, useValue } from "./engine/operations.ts";
@@ -60,7 +62,7 @@ export class Views {
 
   /** A call may overwrite the memory behind a view before it has read it. So a view that is passed as an argument is copied first. */
   stable<Input>(input: Input): Input | Uint8Array {
-    if (this.#lastLent === null || !(input instanceof Uint8Array)) return input;
+    if (this.#lastLent === null || !isBytes(input)) return input;
     return this.#lent.has(input.buffer) ? new Uint8Array(input) : input;
   }
 

@@ -1,4 +1,5 @@
 /** Callers that wait for a read replica to reach some state. Their conditions are checked after each batch. */
+import { addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
 import { CremaError } from "../base/errors.ts";
 import type { CallOptions } from "../contracts/call-options.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -38,13 +39,16 @@ export class Conditions {
   /** Rejects with CREMA_TIMEOUT and the text of `late`, or with CREMA_ABORTED. Without `timeoutMs` it waits indefinitely. */
   until(isDone: () => boolean, { timeoutMs, signal }: CallOptions, late: () => string): Promise<void> {
     return new Promise((resolve, reject) => {
-      const abort = (): void => stop(new CremaError("CREMA_ABORTED", "the wait for the replica was aborted"));
+      const abort = (): void =>
+        stop(
+          new CremaError("CREMA_ABORTED", "the wait for the replica was aborted", { cause: signal?.reason }),
+        );
       const expire = (): void => stop(new CremaError("CREMA_TIMEOUT", late(), { retryable: true }));
       const timer = timeoutMs === undefined ? null : this.#clock.setTimer(timeoutMs, expire);
-      signal?.addEventListener("abort", abort);
+      addAbortListener(signal, abort);
       const stop = this.add(isDone, (error) => {
         timer?.cancel();
-        signal?.removeEventListener("abort", abort);
+        removeAbortListener(signal, abort);
         if (error === null) resolve();
         else reject(error);
       });

@@ -80,7 +80,8 @@ export class Resharding {
     const { wait = true, timeoutMs = Number.POSITIVE_INFINITY, signal } = options;
     if (typeof wait !== "boolean") throw new TypeError("wait must be true or false");
     if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) throw new RangeError("timeoutMs must be above 0");
-    if (signal?.aborted === true) throw new CremaError("CREMA_ABORTED", "the call was aborted");
+    if (signal?.aborted === true)
+      throw new CremaError("CREMA_ABORTED", "the call was aborted", { cause: signal.reason });
     const plan = await this.#commit(target);
     if (wait) await this.#untilComplete(target, plan, timeoutMs, signal);
     return plan;
@@ -223,7 +224,10 @@ export class Resharding {
           retryable: true,
         });
       await this.#whileOpen(this.#node.waitFor(isAborted, Math.min(POLL_MS, deadlineMs - clock.nowMs())));
-      if (isAborted()) throw new CremaError("CREMA_ABORTED", `the wait was aborted: ${continues}`);
+      if (isAborted())
+        throw new CremaError("CREMA_ABORTED", `the wait was aborted: ${continues}`, {
+          cause: signal?.reason,
+        });
     }
   }
 

@@ -26,7 +26,7 @@ export async function openClient(given: GivenClientOptions): Promise<RejoiningCl
   return openOrClose(async (onFailure) => {
     const ports = await openClientPorts(given.nodes, options, onFailure.add(new CloseStack()));
     const client = onFailure.add(new RejoiningClient(ports, options));
-    await client.current.connect(options.connectTimeoutMs, () => given.signal?.aborted === true);
+    await client.current.connect(options.connectTimeoutMs, given.signal);
     return client;
   });
 }
@@ -36,7 +36,8 @@ export async function createClient(given: GivenClientOptions): Promise<Rejoining
   const options = resolveClientOptions(given);
   return openOrClose(async (onFailure) => {
     const ports = await openClientPorts(given.nodes, options, onFailure.add(new CloseStack()));
-    if (given.signal?.aborted === true) throw new CremaError("CREMA_ABORTED", "connecting was aborted");
+    if (given.signal?.aborted === true)
+      throw new CremaError("CREMA_ABORTED", "connecting was aborted", { cause: given.signal.reason });
     const client = onFailure.add(new RejoiningClient(ports, options));
     client.connectInBackground(given.signal);
     return client;

@@ -24,6 +24,7 @@ import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { type GivenNodeOptions, resolveNodeOptions } from "../config/options.ts";
 import { misplacedOption } from "../config/replica-options.ts";
 import type { AdminApi, JoinOptions, LeaveOptions } from "../contracts/admin-api.ts";
+import { CALL_OPTIONS, readOptions } from "../contracts/call-options.ts";
 import type { NodeEvents } from "../contracts/node-events.ts";
 import { findings } from "../contracts/problems.ts";
 import type { SkipOrder, SkipPlan } from "../contracts/quarantine.ts";
@@ -272,7 +273,9 @@ export class RunningNode {
   /** @see CremaNode.reshard */
   async reshard(target: ReshardTarget, options: ReshardOptions, by = BY_PROGRAM): Promise<ReshardPlan> {
     const order = ORDERS.reshard(checkedTarget(target));
-    return this.#orders.follow(by, order, () => this.node.resharding.run(target, options));
+    return this.#orders.follow(by, order, () =>
+      this.node.resharding.run(target, readOptions(options, CALL_OPTIONS)),
+    );
   }
 
   /** @see CremaNode.pauseSplit */
@@ -427,6 +430,7 @@ export class RunningNode {
       throw new CremaError(
         "CREMA_ABORTED",
         `aborted before joining a cluster: ${this.node.notReadyReason()}`,
+        { cause: signal?.reason },
       );
     this.#lifecycle.joined();
   }

@@ -1,8 +1,12 @@
 /** A service as a program calls it, wherever it is served. */
+
+import { addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
+import { withCallerStack } from "../base/caller-stack.ts";
 import { firstRelease, SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import { groupOfShard, type NodeId } from "../base/ids.ts";
 import { mayHaveChanged } from "../base/partial-writes.ts";
+import { CALL_OPTIONS, readOptions } from "../contracts/call-options.ts";
 import type { Member } from "../contracts/member.ts";
 import type { Rpc } from "../transport/rpc.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
@@ -121,18 +125,23 @@ export class Service<Handlers extends ServiceHandlers> {
     method: string,
     given: unknown,
     stream: number | null,
-    { timeoutMs = source.options.requestTimeoutMs, headers = {}, signal }: ServiceOptions,
+    options: ServiceOptions,
   ): Promise<ServiceAnswer> {
+    const {
+      timeoutMs = source.options.requestTimeoutMs,
+      headers = {},
+      signal,
+    } = readOptions(options, CALL_OPTIONS);
     const request = { service: this.name, method, given: stream === null ? given : null, headers, stream };
     const answer =
       member === source.nodeId
-        ? await askHere(source, request, timeoutMs, signal)
-        : await source.calls.call(member, METHOD_SERVICE, request, {
+        ? askHere(source, request, timeoutMs, signal)
+        : source.calls.call(member, METHOD_SERVICE, request, {
             timeoutMs,
             needs: SINCE.services,
             ...(signal === undefined ? {} : { signal }),
           });
-    const { thrown, ...rest } = answer as ServiceAnswer;
+    const { thrown, ...rest } = (await withCallerStack(answer)) as ServiceAnswer;
     if (thrown !== undefined) throw new ServiceError(thrown.name, thrown.message);
     return rest;
   }
@@ -174,16 +183,22 @@ function inTime<Answer>(
 ): Promise<Answer> {
   return new Promise((resolve, reject) => {
     const fail = (code: "CREMA_TIMEOUT" | "CREMA_ABORTED", message: string): void =>
-      reject(new CremaError(code, message, { ambiguous: true, retryable: code === "CREMA_TIMEOUT" }));
+      reject(
+        new CremaError(code, message, {
+          ambiguous: true,
+          retryable: code === "CREMA_TIMEOUT",
+          cause: signal?.reason,
+        }),
+      );
     const timer = clock.setTimer(timeoutMs, () =>
       fail("CREMA_TIMEOUT", `no response within ${timeoutMs} ms`),
     );
     const onAbort = (): void => fail("CREMA_ABORTED", "the call was aborted by its caller");
-    signal?.addEventListener("abort", onAbort);
+    addAbortListener(signal, onAbort);
     if (signal?.aborted === true) onAbort();
     answer.then(resolve, reject).finally(() => {
       timer.cancel();
-      signal?.removeEventListener("abort", onAbort);
+      removeAbortListener(signal, onAbort);
     });
   });
 }

@@ -2,6 +2,7 @@
  * Control-plane calls: ask a method of another node and await the answer. To a node id over its link; to an address
  * over a short connection of its own, because who lives there may be unknown. Every call ends, by its deadline at last.
  */
+import { addAbortListener, removeAbortListener } from "../base/abort-signal.ts";
 import type { Address } from "../base/address.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
@@ -175,7 +176,7 @@ export class Rpc {
     send: (call: OpenCall) => void,
   ): Promise<AddressedResult> {
     if (this.#closed) return Promise.reject(new CremaError("CREMA_CLOSED", "this node is closing"));
-    if (options.signal?.aborted) return Promise.reject(aborted(method, false));
+    if (options.signal?.aborted) return Promise.reject(aborted(method, false, options.signal.reason));
     const { callsWaitingMax, callsReservedPerNode } = this.#links.options;
     const isReserved = node !== null && (this.#openByNode.get(node) ?? 0) < callsReservedPerNode;
     if (this.#open.size >= callsWaitingMax && !isReserved) {
@@ -198,7 +199,8 @@ export class Rpc {
   ): OpenCall {
     const { clock } = this.#links;
     const id = ++this.#lastId;
-    const onAbort = (): void => this.#fail(call, aborted(method, call.channel !== null));
+    const onAbort = (): void =>
+      this.#fail(call, aborted(method, call.channel !== null, options.signal?.reason));
     const timer = clock.setTimer(options.timeoutMs, () => {
       const hint = call.ownDial?.isUnanswered === true ? `: ${NO_NODE}` : "";
       const message = `no response to '${method}' within ${options.timeoutMs} ms${hint}`;
@@ -217,12 +219,12 @@ export class Rpc {
       timer,
       resolve,
       reject,
-      forget: () => options.signal?.removeEventListener("abort", onAbort),
+      forget: () => removeAbortListener(options.signal, onAbort),
       channel: null,
       ownDial: null,
       ownChannel: null,
     };
-    options.signal?.addEventListener("abort", onAbort);
+    addAbortListener(options.signal, onAbort);
     this.#open.set(id, call);
     this.#count(node, 1);
     return call;
@@ -313,6 +315,9 @@ export class Rpc {
   }
 }
 
-function aborted(method: string, ambiguous: boolean): CremaError {
-  return new CremaError("CREMA_ABORTED", `the call of '${method}' was aborted by its caller`, { ambiguous });
+function aborted(method: string, ambiguous: boolean, cause: unknown): CremaError {
+  return new CremaError("CREMA_ABORTED", `the call of '${method}' was aborted by its caller`, {
+    ambiguous,
+    cause,
+  });
 }

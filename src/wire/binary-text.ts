@@ -7,6 +7,10 @@ import { unshared } from "../store/flat-string.ts";
 
 /** The UTF-8 bytes of `text` as a binary string. */
 export function binaryFromText(text: string): string {
+  if (typeof text !== "string")
+    throw Object.assign(new TypeError(`a key or name must be a string, got ${typeof text}`), {
+      code: "ERR_INVALID_ARG_TYPE",
+    });
   return isAscii(text) ? text : Buffer.from(text, "utf8").toString("latin1");
 }
 

@@ -13,7 +13,7 @@ export const OBJECT = "\0object";
 
 /** Throws {@link WireError} for tags that `storable` has not written. */
 export function untagCollections(value: unknown): unknown {
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value;
   if (Array.isArray(value)) return value.map(untagCollections);
   const fields = Object.entries(value);
   const [tag, content] = fields[0] ?? ["", null];

@@ -81,10 +81,12 @@ it.skipIf(lacksPrograms("pm2"))(
     const wrongAnswers: string[] = [];
     const brokenConnections: string[] = [];
     const answeredBy = new Set<number>();
+    const flagsOf = new Map<number, object>();
     const check = async ({ user, cookie }) => {
       const { status, body } = await ask("/me", cookie);
       if (status === 200 && JSON.parse(body).user === user) answeredBy.add(JSON.parse(body).pid);
       else wrongAnswers.push(`${user}: ${status} ${body}`);
+      if (status === 200) flagsOf.set(JSON.parse(body).pid, JSON.parse(body).flags);
     };
     const logIn = async (user: string) => {
       const { status, cookie, body } = await ask("/login", "", { user, password: PASSWORD });
@@ -112,8 +114,14 @@ it.skipIf(lacksPrograms("pm2"))(
       });
 
     const started = await untilServing([]);
+    await ask("/flags/before", users[0].cookie, { on: true });
     await pm2.run("reload", pm2.config);
     const reloaded = await untilServing(started);
+    await ask("/flags/after", users[0].cookie, { on: true });
+    await expect
+      .poll(() => reloaded.map((pid) => flagsOf.get(pid)))
+      .toEqual(Array(3).fill({ before: true, after: true }));
+    expect(pm2.logs()).not.toContain("feature flags:");
     expect([...wrongAnswers, ...brokenConnections]).toEqual([]);
     expect(pm2.logs().match(/exited with code \[\d+\] via signal \[\w+\]/g)).toEqual(
       Array(3).fill("exited with code [0] via signal [SIGINT]"),

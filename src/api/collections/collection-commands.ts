@@ -3,6 +3,7 @@
  * stands in `src/commands`.
  */
 
+import { addAbortListener, removeAbortListener } from "../../base/abort-signal.ts";
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { ShardId } from "../../base/ids.ts";
@@ -38,8 +39,8 @@ export class CollectionCommands {
    * Does the command that `words` tell, name first, on the shard of its key. Texts in the reply are binary. Linearizable; what it writes is applied exactly
    * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back. With `mayWait` false such a command answers null at once if it finds nothing.
    */
-  async ask(words: readonly CacheValue[], options: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
-    checkOptions(options, CALL_OPTIONS);
+  async ask(words: readonly CacheValue[], given: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
+    const options = checkOptions(given, CALL_OPTIONS);
     const connecting = this.#connecting();
     if (connecting !== null)
       return connecting.run(options, (timeoutMs) => this.ask(words, { ...options, timeoutMs }, mayWait));
@@ -100,12 +101,13 @@ export class CollectionCommands {
         sink.fail(
           new CremaError("CREMA_ABORTED", `aborted while waiting: any element that was taken ${outcome}`, {
             ambiguous,
+            cause: signal.reason,
           }),
         );
       };
       // Before anybody else can abort: an answer that was given is not put back any more.
-      const settled = (): void => signal.removeEventListener("abort", onAbort);
-      signal.addEventListener("abort", onAbort);
+      const settled = (): void => removeAbortListener(signal, onAbort);
+      addAbortListener(signal, onAbort);
       const waiting = this.#shardApi.wait(shard, call, forMs, timeoutMs, {
         reply(value) {
           settled();

@@ -3,7 +3,7 @@
  * they are text.
  */
 
-import { type CallOptions, checkOptions } from "../../contracts/call-options.ts";
+import { type CallOptions, checkOptions, readOptions } from "../../contracts/call-options.ts";
 import { bytesFromBinary, textFromBinary } from "../../wire/binary-text.ts";
 import type { CacheValue } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
@@ -72,7 +72,7 @@ export class Collection<Value> {
    * same command, because an element that arrives after an abort or a timeout is then put back.
    */
   async take(name: string, options: TakeOptions = {}): Promise<readonly Reply[] | null> {
-    const { waitMs = 0, ...rest } = options;
+    const { waitMs = 0, ...rest } = readOptions(options, { waitMs: true });
     if (!(waitMs >= 0)) throw new RangeError(`waitMs must be >= 0, got ${waitMs}`);
     const seconds = waitMs === Number.POSITIVE_INFINITY ? "0" : (Math.max(1, waitMs) / 1_000).toFixed(3);
     const taken = await this.#source().cache.collections.ask([name, this.key, seconds], rest, waitMs > 0);

@@ -1,4 +1,5 @@
 /** Fields with values at one key. */
+import { numberArgument, objectArgument } from "../../base/arguments.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./collection.ts";
@@ -33,9 +34,8 @@ export class Hash<Value> {
 
   /** Sets one or more fields atomically, and replaces their expiries. Returns the number of new fields. */
   async setMany(fields: Iterable<readonly [string, Value]>, options: FieldOptions = {}): Promise<number> {
-    checkOptions(options, FIELD_OPTIONS);
-    const { ttlMs = 0, ...rest } = options;
-    const entries = [...fields];
+    const { ttlMs = 0, ...rest } = checkOptions(options, FIELD_OPTIONS);
+    const entries = [...fields].map((entry) => objectArgument("an entry", entry));
     const args = entries.flatMap(([field, value]) => [field, this.#at.encode(value)]);
     if (ttlMs === 0) return this.#at.askNumber("hset", args, rest);
     // HSETEX does not return the number of new fields.
@@ -52,8 +52,7 @@ export class Hash<Value> {
 
   /** Sets a field only if it does not exist. Returns whether it was set. */
   async setIfAbsent(field: string, value: Value, options: FieldOptions = {}): Promise<boolean> {
-    checkOptions(options, FIELD_OPTIONS);
-    const { ttlMs = 0, ...rest } = options;
+    const { ttlMs = 0, ...rest } = checkOptions(options, FIELD_OPTIONS);
     const args = [field, this.#at.encode(value)];
     if (ttlMs === 0) return this.#at.askWhether("hsetnx", args, rest);
     return this.#at.askWhether("hsetex", ["FNX", "PX", ttlText(ttlMs), "FIELDS", "1", ...args], rest);
@@ -91,7 +90,7 @@ export class Hash<Value> {
 
   /** Returns the values in the order of `fields`, with null for missing ones. */
   async getMany(fields: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
-    if (fields.length === 0) return [];
+    if (objectArgument("fields", fields).length === 0) return [];
     return listOf(await this.#at.ask("hmget", fields, options)).map((each) => this.#at.decodeOrNull(each));
   }
 
@@ -136,7 +135,7 @@ export class Hash<Value> {
 }
 
 function ttlText(ttlMs: number): string {
-  if (!(ttlMs > 0 && ttlMs <= TTL_MS_MAX))
+  if (!(numberArgument("ttlMs", ttlMs) > 0 && ttlMs <= TTL_MS_MAX))
     throw new RangeError(`ttlMs must be > 0 and at most ${TTL_MS_MAX}, got ${ttlMs}`);
   return String(Math.ceil(ttlMs));
 }

@@ -1,4 +1,5 @@
 /** Values in an order at one key. The names of its calls are those of arrays. */
+import { numberArgument } from "../../base/arguments.ts";
 import type { CallOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, type TakeOptions } from "./collection.ts";
@@ -43,7 +44,7 @@ export class List<Value> {
 
   /** Returns the values from `start` up to but not including `end`, like `Array.slice`. */
   async slice(start = 0, end = Number.POSITIVE_INFINITY, options?: CallOptions): Promise<Value[]> {
-    if (end === 0) return [];
+    if (numberArgument("end", end) === 0) return [];
     const last = end === Number.POSITIVE_INFINITY ? -1 : end - 1;
     const found = await this.#at.ask("lrange", [String(start), String(last)], options);
     return listOf(found).map((each) => this.#at.decode(each));

@@ -1,5 +1,6 @@
 /** Values in the order of their scores at one key, each of them once. */
-import type { CallOptions } from "../../contracts/call-options.ts";
+import { numberArgument } from "../../base/arguments.ts";
+import { type CallOptions, readOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, pairsOf, type TakeOptions } from "./collection.ts";
 import type { Reply } from "./collection-commands.ts";
@@ -24,6 +25,8 @@ export interface ScoreRange extends RangeOptions {
   /** Maximum number of results. Default: all. */
   readonly limit?: number;
 }
+
+const RANGE_OPTIONS = Object.freeze({ reverse: true });
 
 /** A set of typed values ordered by score, returned by {@link CremaCache.sortedSet}. */
 export class SortedSet<Value> {
@@ -77,7 +80,7 @@ export class SortedSet<Value> {
 
   /** Returns the zero-based position of a value, or null if it is not a member. */
   async rank(value: Value, options: RangeOptions = {}): Promise<number | null> {
-    const { reverse = false, ...rest } = options;
+    const { reverse = false, ...rest } = readOptions(options, RANGE_OPTIONS);
     const name = reverse ? "zrevrank" : "zrank";
     return numberOrNull(await this.#at.ask(name, [this.#at.encode(value)], rest));
   }
@@ -88,8 +91,8 @@ export class SortedSet<Value> {
     end = Number.POSITIVE_INFINITY,
     options: RangeOptions = {},
   ): Promise<Scored<Value>[]> {
-    if (end === 0) return [];
-    const { reverse = false, ...rest } = options;
+    if (numberArgument("end", end) === 0) return [];
+    const { reverse = false, ...rest } = readOptions(options, RANGE_OPTIONS);
     const last = end === Number.POSITIVE_INFINITY ? -1 : end - 1;
     const args = [String(start), String(last), ...(reverse ? ["REV"] : []), "WITHSCORES"];
     return this.#scored(await this.#at.ask("zrange", args, rest));
@@ -97,7 +100,7 @@ export class SortedSet<Value> {
 
   /** Returns the members with a score from `min` to `max`. */
   async between(range: ScoreRange = {}): Promise<Scored<Value>[]> {
-    const { min, max, limit, reverse = false, ...rest } = range;
+    const { min, max, limit, reverse = false, ...rest } = readOptions(range, RANGE_OPTIONS);
     const ends = [scoreText(min ?? Number.NEGATIVE_INFINITY), scoreText(max ?? Number.POSITIVE_INFINITY)];
     const order = reverse ? ["REV"] : [];
     const count = limit === undefined ? [] : ["LIMIT", "0", String(limit)];

@@ -43,8 +43,8 @@ export class StreamGroup<Fields extends object> {
   readonly #consumer: string;
   readonly #options: GroupOptions;
 
-  constructor(at: Collection<unknown>, name: string, consumer: string, options: GroupOptions = {}) {
-    checkOptions(options, OPTIONS);
+  constructor(at: Collection<unknown>, name: string, consumer: string, given: GroupOptions = {}) {
+    const options = checkOptions(given, OPTIONS);
     const { takeOverMs } = options;
     if (takeOverMs !== undefined && !(takeOverMs > 0))
       throw new RangeError(`takeOverMs must be > 0, got ${takeOverMs}`);

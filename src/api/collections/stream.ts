@@ -2,8 +2,10 @@
  * Entries in the order in which they came, at one key. They stay until they are trimmed: every reader sees all of them, and the members of a
  * consumer group share them.
  */
+
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
-import type { CallOptions } from "../../contracts/call-options.ts";
+import { objectArgument } from "../../base/arguments.ts";
+import { type CallOptions, readOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
 import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
 import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
@@ -43,9 +45,12 @@ export class Stream<Fields extends object> {
 
   /** Appends an entry and returns its id. */
   async add(fields: Fields, options: AddOptions = {}): Promise<string> {
-    const { maxLength, ...rest } = options;
+    const { maxLength, ...rest } = readOptions(options, { maxLength: true });
     const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
-    const args = Object.entries(fields).flatMap(([field, value]) => [field, this.#at.encode(value)]);
+    const args = Object.entries(objectArgument("fields", fields)).flatMap(([field, value]) => [
+      field,
+      this.#at.encode(value),
+    ]);
     return textOf(await this.#at.ask("xadd", [...trimming, "*", ...args], rest));
   }
 
@@ -61,7 +66,8 @@ export class Stream<Fields extends object> {
   }
 
   /** Yields entries and waits for new ones, until `signal` aborts. */
-  async *read({ after, signal }: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
+  async *read(options: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
+    const { after, signal } = readOptions(options, { after: true, signal: true });
     let last = after ?? (await this.#lastId());
     while (signal?.aborted !== true) {
       const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];

@@ -6,7 +6,9 @@ import type { Consistency } from "../../shard/shard-api.ts";
 import { LOAD_OPTIONS, type LoadTerms, loadTermsOf, TIMER_MS_MAX } from "./load-wait.ts";
 
 /** The argument of a loader. */
-export interface LoadContext {
+export interface LoadContext<Stale = unknown> {
+  /** The value that this load refreshes, because of `staleMs` or `earlyMs`. It is undefined if the key has no value. */
+  readonly stale?: Stale | undefined;
   /** Aborts after `loadTimeoutMs`, or when no caller is waiting any more. */
   readonly signal: AbortSignal;
   /** Overrides the option `ttlMs` for this value. With 0 the result is returned but not stored. */
@@ -16,14 +18,15 @@ export interface LoadContext {
 }
 
 /** Like {@link LoadContext}, for a batch of keys. */
-export interface LoadManyContext {
+export interface LoadManyContext<Stale = unknown> {
+  readonly staleOf: (key: string) => Stale | undefined;
   readonly signal: AbortSignal;
   readonly setTtl: (key: string, ttlMs: number) => void;
   readonly addTags: (key: string, tags: readonly string[]) => void;
 }
 
 /** Computes a value. */
-export type Load<Value> = (context: LoadContext) => Value | Promise<Value>;
+export type Load<Value, Stale = unknown> = (context: LoadContext<Stale>) => Value | Promise<Value>;
 
 /** The values of a batch: a map, in which a missing key has no value, or an array in the order of the keys. */
 export type LoadedValues<Value> =
@@ -31,9 +34,9 @@ export type LoadedValues<Value> =
   | readonly (Value | null | undefined)[];
 
 /** Computes the values of `keys`. */
-export type LoadMany<Value> = (
+export type LoadMany<Value, Stale = unknown> = (
   keys: string[],
-  context: LoadManyContext,
+  context: LoadManyContext<Stale>,
 ) => LoadedValues<Value> | Promise<LoadedValues<Value>>;
 
 /** Options of {@link CremaCache.getOrSet} and {@link CremaCache.getOrSetMany}. */
@@ -103,8 +106,8 @@ const OPTIONS: Readonly<Record<keyof GetOrSetOptions, true>> = Object.freeze({
 const UNREACHABLE_AFTER_MS = 1_000;
 
 /** Throws `TypeError` and `RangeError` for options that mean nothing. */
-export function termsOf(options: GetOrSetOptions): Terms {
-  checkOptions(options, OPTIONS);
+export function termsOf(given: GetOrSetOptions): Terms {
+  const options = checkOptions(given, OPTIONS);
   const { ttlMs, staleMs = 0, earlyMs = 0, jitter = 0, tags = [] } = options;
   const { nullTtlMs, loadTimeoutMs, signal, timeoutMs, loadIfFull } = loadTermsOf(options);
   if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);

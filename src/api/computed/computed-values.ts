@@ -39,8 +39,16 @@ export class ComputedValues {
     options: GetOrSetOptions = {},
   ): Promise<Value> {
     const { name } = place;
-    const loadOne: LoadMany<Value> = async (_, { signal, setTtl, addTags }) => [
-      await load({ signal, setTtl: (ttlMs) => setTtl(name, ttlMs), addTags: (tags) => addTags(name, tags) }),
+    const loadOne: LoadMany<Value> = async (_, { signal, setTtl, addTags, staleOf }) => [
+      await load({
+        signal,
+        // The value is decoded on demand, so one in an old format can still be refreshed.
+        get stale() {
+          return staleOf(name);
+        },
+        setTtl: (ttlMs) => setTtl(name, ttlMs),
+        addTags: (tags) => addTags(name, tags),
+      }),
     ];
     const what = `'${place.key}'`;
     const call = this.#begin([place], loadOne, options, what);
@@ -78,7 +86,7 @@ export class ComputedValues {
     what: string,
   ): ComputedCall<Value> {
     const terms = termsOf(options);
-    if (terms.signal?.aborted) throw gaveUp(what);
+    if (terms.signal?.aborted) throw gaveUp(what, terms.signal);
     const scope = LoadScope.current;
     const nested = scope && places.find(({ key }) => scope.loads(this, key));
     if (nested !== undefined) throw selfWait(nested.key);

@@ -28,6 +28,8 @@ export interface LoadOrder {
   readonly signal: AbortSignal;
   /** No caller waits for the result. */
   readonly isRefresh: boolean;
+  /** Decodes the value that the load refreshes, or returns undefined. */
+  readonly stale: () => unknown;
 }
 
 interface Queued<Value> extends LoadOrder {
@@ -96,7 +98,7 @@ export class LoadBatch<Value> {
     );
     try {
       const names = [...results.keys()];
-      const values = await scope.run(() => this.#load([...names], contextOf(results, signal)));
+      const values = await scope.run(() => this.#load([...names], contextOf(orders, results, signal)));
       for (const [at, value] of inOrder<Value>(names, values).entries()) {
         const order = orders[at] as Queued<Value>;
         order.resolve({ ...(results.get(order.name) as Loaded<Value>), value });
@@ -109,14 +111,20 @@ export class LoadBatch<Value> {
   }
 }
 
-function contextOf<Value>(results: ReadonlyMap<string, Loaded<Value>>, signal: AbortSignal): LoadManyContext {
+function contextOf<Value>(
+  orders: readonly LoadOrder[],
+  results: ReadonlyMap<string, Loaded<Value>>,
+  signal: AbortSignal,
+): LoadManyContext {
   const resultOf = (name: string): Loaded<Value> => {
     const result = results.get(name);
     if (result === undefined) throw new RangeError(`'${name}' is not among the keys of this load`);
     return result;
   };
+  const staleValues = new Map(orders.map(({ name, stale }) => [name, stale]));
   return {
     signal,
+    staleOf: (name) => staleValues.get(name)?.(),
     setTtl(name, ttlMs) {
       checkChosenTtl(ttlMs);
       resultOf(name).ttlMs = ttlMs;

@@ -7,7 +7,7 @@ import { binaryOf } from "../cache-values.ts";
 import { sleep } from "../data-source.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";
-import { type Content, type Look, look, type Place } from "./computed-lookup.ts";
+import { type Content, type Look, look, type Place, valueFor } from "./computed-lookup.ts";
 import type { Loaded } from "./load-batch.ts";
 import { LoadGuard, ValueKeys } from "./load-guard.ts";
 import { loadTimedOut } from "./load-wait.ts";
@@ -40,6 +40,8 @@ export class LoadFlight<Value> {
   readonly #outcome: Outcome<Value> = { result: null, failure: null };
   readonly #ended: Promise<Outcome<Value>>;
   #waiting = 0;
+  /** The stale value at the version that the guard was taken for. */
+  #stale: Content<Value> | null = null;
 
   /**
    * `first`: what the owner has just read; null runs the loader without the cluster. `tick` returns rising numbers. `onClosed` is called, possibly
@@ -97,6 +99,7 @@ export class LoadFlight<Value> {
     let isLeased = false;
     for (let pollMs = POLL_MS_MIN; ; ) {
       if (!seen.isLoading && !isLeased) {
+        this.#stale = seen.found;
         const guard = await LoadGuard.take(requests, keys, seen.valueVersion, seen.guardVersion);
         if (guard !== null && (await this.#loadUnder(guard, lease))) return;
         isLeased = guard !== null;
@@ -166,6 +169,7 @@ export class LoadFlight<Value> {
         key,
         signal: this.#abandon.signal,
         isRefresh: this.#isRefresh,
+        stale: () => (this.#stale === null ? undefined : valueFor(this.#place, this.#stale)),
       });
     } catch (error) {
       this.#outcome.failure = { error, byLoader: true };

@@ -2,7 +2,9 @@
  * The time limits of `getOrSet`, which the cluster and the embedded store have in common: one for the loader, and one for the wait of each caller.
  * The embedded store imports this file, so it must not import cluster code.
  */
-import type { AbortSignalLike } from "../../base/abort-signal.ts";
+
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../../base/abort-signal.ts";
+import { rejectionForCaller } from "../../base/caller-stack.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -94,14 +96,14 @@ export class LoadWait<Terms extends LoadTerms = LoadTerms> {
     return new Promise((resolve, reject) => {
       const stop = (): void => {
         timer?.cancel();
-        signal?.removeEventListener("abort", onAbort);
+        removeAbortListener(signal, onAbort);
       };
       const fail = (error: CremaError): void => {
         stop();
-        reject(error);
+        resolve(rejectionForCaller(error));
         this.end(error);
       };
-      const onAbort = (): void => fail(gaveUp(what));
+      const onAbort = (): void => fail(gaveUp(what, signal));
       const onTimeout = (): void =>
         fail(
           new CremaError("CREMA_TIMEOUT", `timed out after ${timeoutMs} ms waiting for ${what}`, {
@@ -109,14 +111,14 @@ export class LoadWait<Terms extends LoadTerms = LoadTerms> {
           }),
         );
       const timer = timeoutMs === undefined ? null : this.#clock.setTimer(timeoutMs, onTimeout);
-      signal?.addEventListener("abort", onAbort);
+      addAbortListener(signal, onAbort);
       work.finally(stop).then(resolve, reject);
     });
   }
 }
 
-export function gaveUp(what: string): CremaError {
-  return new CremaError("CREMA_ABORTED", `aborted while waiting for ${what}`);
+export function gaveUp(what: string, signal: AbortSignalLike | undefined): CremaError {
+  return new CremaError("CREMA_ABORTED", `aborted while waiting for ${what}`, { cause: signal?.reason });
 }
 
 export function loadTimedOut(key: string, loadTimeoutMs: number): CremaError {

@@ -4,6 +4,7 @@
  * whether it was invalidated meanwhile. @see docs/decisions/0046-computed-values.md
  */
 
+import { nameArgument } from "../../base/arguments.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import {
   guardedKeyOf,
@@ -15,7 +16,7 @@ import {
 } from "../../base/computed-keys.ts";
 import { CremaError, isOutOfSpace } from "../../base/errors.ts";
 import { afterWrites } from "../../base/partial-writes.ts";
-import { type CallOptions, NO_OPTIONS } from "../../contracts/call-options.ts";
+import { CALL_OPTIONS, type CallOptions, NO_OPTIONS, readOptions } from "../../contracts/call-options.ts";
 import { tagIndexOf } from "../../placement/tag-indexes.ts";
 import type { TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
 import { binaryFromText, textFromBinary } from "../../wire/binary-text.ts";
@@ -106,9 +107,13 @@ export class LoadTags {
 /** Removes every value and remembered miss with `tag`, and cancels the storing of loads in flight. Returns the number of values. */
 export async function invalidateTag(
   source: DataSource,
-  tag: string,
-  options: CallOptions = NO_OPTIONS,
+  givenTag: string,
+  given: CallOptions = NO_OPTIONS,
 ): Promise<number> {
+  // The text of an array is no tag that any of its items names.
+  if (Array.isArray(givenTag) && givenTag.length > 1) throw new TypeError("invalidateTag takes one tag");
+  const tag = nameArgument("a tag", givenTag);
+  const options = readOptions(given, CALL_OPTIONS);
   const { cache, router } = source;
   await markInvalidation(source, tag, options);
   const record = binaryFromText(TAG_RECORD_PREFIX + tag);

@@ -2,6 +2,7 @@
  * One leader among all candidates of a name. Who is elected holds a lock, and remains leader until it resigns, dies or is cut off; then whoever has
  * waited longest is next.
  */
+import { nameArgument } from "../../base/arguments.ts";
 import { CremaError, type CremaErrorCode } from "../../base/errors.ts";
 import { checkOptions } from "../../contracts/call-options.ts";
 import type { DataSource } from "../data-source.ts";
@@ -70,7 +71,7 @@ export class Election {
     this.name = name;
     this.#source = source;
     this.#ttlMs = checkedLockTtl(options.ttlMs ?? TTL_MS);
-    this.#lockName = termsOf(`election:${name}`, "exclusive").name;
+    this.#lockName = termsOf(`election:${nameArgument("the name of an election", name)}`, "exclusive").name;
     this.#ended = this.#stand();
   }
 

@@ -1,5 +1,5 @@
 /** One call that waits for a lock, and what can end it early: its timeout, its signal, or the closing of its process. */
-import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { Timer } from "../../ports/clock.ts";
 import type { LockUse } from "../../routing/locks/process-locks.ts";
@@ -54,7 +54,7 @@ export class LockWait implements LockUse {
     this.#signal = signal;
     if (signal?.aborted) throw this.#aborted();
     source.router.locks.add(this);
-    signal?.addEventListener("abort", this.#onAbort);
+    addAbortListener(signal, this.#onAbort);
     if (this.waits && Number.isFinite(timeoutMs))
       this.#timer = source.clock.setTimer(timeoutMs, () => this.#timeOut(timeoutMs));
   }
@@ -131,13 +131,15 @@ export class LockWait implements LockUse {
 
   #finish(): void {
     this.#timer?.cancel();
-    this.#signal?.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#signal, this.#onAbort);
     this.#source.router.locks.delete(this);
     for (const resolve of this.#onSettled.splice(0)) resolve();
   }
 
   #aborted(): CremaError {
-    return new CremaError("CREMA_ABORTED", `aborted while waiting for the lock '${this.#name}'`);
+    return new CremaError("CREMA_ABORTED", `aborted while waiting for the lock '${this.#name}'`, {
+      cause: this.#signal?.reason,
+    });
   }
 }
 

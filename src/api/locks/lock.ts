@@ -2,7 +2,10 @@
  * A held lock, read lock or permit of a semaphore. It is renewed until it is released. If its holder dies or is cut off for longer than its
  * time to live, it passes on. A holder that was paused can learn of that too late, so a protected resource should refuse lower tokens.
  */
+
 import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { nameArgument } from "../../base/arguments.ts";
+import { withCallerStack } from "../../base/caller-stack.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { KEY_BYTES_MAX, LOCK_PERMITS_MAX } from "../../base/limits.ts";
@@ -81,8 +84,9 @@ export class Lock {
     kind: LockKind,
     options: LockOptions = {},
   ): Promise<Lock> {
-    checkOptions(options, LOCK_OPTIONS);
-    const lock = await Lock.#acquire(source, termsOf(name, kind), options);
+    const lock = await withCallerStack(
+      Lock.#acquire(source, termsOf(name, kind), checkOptions(options, LOCK_OPTIONS)),
+    );
     if (lock === null) throw takenError(name);
     return lock;
   }
@@ -94,8 +98,9 @@ export class Lock {
     kind: LockKind,
     options: TryLockOptions = {},
   ): Promise<Lock | null> {
-    checkOptions(options, TRY_OPTIONS);
-    return Lock.#acquire(source, termsOf(name, kind), { ...options, timeoutMs: 0 });
+    return withCallerStack(
+      Lock.#acquire(source, termsOf(name, kind), { ...checkOptions(options, TRY_OPTIONS), timeoutMs: 0 }),
+    );
   }
 
   static #acquire(source: DataSource, terms: LockTerms, options: LockOptions): Promise<Lock | null> {
@@ -172,6 +177,7 @@ export function checkedLockTtl(ttlMs: number): number {
 
 /** Throws `RangeError` and CREMA_KEY_INVALID. */
 export function termsOf(name: string, kind: LockKind): LockTerms {
+  nameArgument("the name of a lock", name);
   const isSemaphore = typeof kind === "object";
   const tableName = isSemaphore ? semaphoreName(name) : lockName(name);
   if (binaryFromText(tableName).length > KEY_BYTES_MAX)

@@ -97,8 +97,11 @@ export class NearCache<Value> {
     decode: (key: string, bytes: Uint8Array) => Value,
     options: NearOptions,
   ) {
-    checkOptions(options, OPTIONS);
-    const { maxEntries = ENTRIES_MAX, maxBytes = BYTES_MAX, ttlMs = Number.POSITIVE_INFINITY } = options;
+    const {
+      maxEntries = ENTRIES_MAX,
+      maxBytes = BYTES_MAX,
+      ttlMs = Number.POSITIVE_INFINITY,
+    } = checkOptions(options, OPTIONS);
     for (const [name, value] of Object.entries({ maxEntries, maxBytes }))
       if (!Number.isSafeInteger(value) || value < 1)
         throw new RangeError(`near.${name} must be a whole number above 0, got ${value}`);

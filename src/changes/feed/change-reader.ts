@@ -1,5 +1,5 @@
 /** What `changes()` returns: the batches of one consumer as plain data. */
-import type { AbortSignalLike } from "../../base/abort-signal.ts";
+import { type AbortSignalLike, addAbortListener, removeAbortListener } from "../../base/abort-signal.ts";
 import { CremaError } from "../../base/errors.ts";
 import type {
   ChangeBatch,
@@ -35,7 +35,9 @@ export class ChangeReader implements ChangeFeed {
   readonly #shardMaps: ShardMapCache;
   readonly #signal: AbortSignalLike | undefined;
   readonly #onAbort = (): void =>
-    this.#stream.close(new CremaError("CREMA_ABORTED", "the change feed was aborted"));
+    this.#stream.close(
+      new CremaError("CREMA_ABORTED", "the change feed was aborted", { cause: this.#signal?.reason }),
+    );
   #isReading = false;
   #isEnded = false;
 
@@ -50,7 +52,7 @@ export class ChangeReader implements ChangeFeed {
     const ignore = (): void => {};
     this.started = this.#stream.opened.then(ignore, ignore);
     if (options.signal?.aborted === true) this.#onAbort();
-    else options.signal?.addEventListener("abort", this.#onAbort);
+    else addAbortListener(options.signal, this.#onAbort);
   }
 
   get lagMs(): number {
@@ -92,7 +94,7 @@ export class ChangeReader implements ChangeFeed {
 
   close(): void {
     this.#isEnded = true;
-    this.#signal?.removeEventListener("abort", this.#onAbort);
+    removeAbortListener(this.#signal, this.#onAbort);
     this.#stream.close();
   }
 

@@ -1,4 +1,5 @@
 /** Feeds for Redis replicas below cluster version 3, which has no change stream. A node serves the shards that it leads, and gathers all. */
+import { isBytes } from "../../base/arguments.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
@@ -42,7 +43,7 @@ export class LeaderFeeds {
     if (this.#node.lifecycle.isClosed) throw new CremaError("CREMA_CLOSED", "the node has stopped");
     if (feeder === this.#node.nodeId) return this.#server.answer(question);
     const answer = await this.#calls.call(feeder, METHOD_FEED, question, CALL);
-    if (answer === null || answer instanceof Uint8Array) return answer;
+    if (answer === null || isBytes(answer)) return answer;
     throw new WireError("malformed feed data: expected bytes", 0);
   }
 }

@@ -1,5 +1,6 @@
 /** Opens consumers of the change stream in a node or a client, and ends them when that closes. */
 
+import { addAbortListener, removeAbortListener } from "../../base/abort-signal.ts";
 import { firstRelease, SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { BootNonce, NodeId } from "../../base/ids.ts";
@@ -102,18 +103,19 @@ export class Changes {
     if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
     // No prefix: the stream carries no records.
     const stream = this.open({ from: "now", prefixes: [], onGap: "skip" });
-    const abort = (): void => stream.close(new CremaError("CREMA_ABORTED", "the call was aborted"));
+    const abort = (): void =>
+      stream.close(new CremaError("CREMA_ABORTED", "the call was aborted", { cause: signal?.reason }));
     const late = `some shard did not report its position within ${timeoutMs} ms`;
     const timer = this.#source.clock.setTimer(timeoutMs, () =>
       stream.close(new CremaError("CREMA_TIMEOUT", late, { retryable: true })),
     );
-    signal?.addEventListener("abort", abort);
+    addAbortListener(signal, abort);
     if (signal?.aborted) abort();
     try {
       return formatPosition(await stream.opened);
     } finally {
       timer.cancel();
-      signal?.removeEventListener("abort", abort);
+      removeAbortListener(signal, abort);
       stream.close();
     }
   }

@@ -1,4 +1,5 @@
 /** The requests that a consumer of the change stream sends to nodes, and their responses. Needs `SINCE.changeStream`. */
+import { isBytes } from "../../base/arguments.ts";
 import { isHex64, type NodeId, SHARDS_MAX, type ShardId } from "../../base/ids.ts";
 import { KEY_BYTES_MAX } from "../../base/limits.ts";
 import type { Mark } from "../../wire/changes/entry-frame.ts";
@@ -120,7 +121,7 @@ function isShardRead(read: unknown): boolean {
 function isResponse(response: unknown): boolean {
   if (!isFields(response) || !isShard(response.shard)) return false;
   const { status, bytes, leader, timeMs, splitCount } = response;
-  if (status === "frames") return bytes instanceof Uint8Array;
+  if (status === "frames") return isBytes(bytes);
   if (status === "mark")
     return isMark(response) && isNatural(timeMs) && isNatural(splitCount) && splitCount <= SHARDS_MAX;
   if (status === "elsewhere") return leader === null || (typeof leader === "string" && isHex64(leader));

@@ -1,4 +1,5 @@
 /** Reads the snapshots of shards into the merger, a few at a time, and only as fast as the consumer takes them. */
+import { isBytes } from "../../base/arguments.ts";
 import type { NodeId, ShardId } from "../../base/ids.ts";
 import { FRAME_KINDS, FrameSplitter } from "../../wire/changes/change-frame.ts";
 import { type Mark, readEntryFrame } from "../../wire/changes/entry-frame.ts";
@@ -115,8 +116,7 @@ export class ShardLoader {
       const bytes = await session.ask(node, { type: "snapshot", shard });
       if (bytes === FAILED || !this.#isWanted(load)) return false;
       if (bytes === null && frames.pendingBytes === 0) return true;
-      if (!(bytes instanceof Uint8Array))
-        throw new WireError(`the snapshot of shard ${shard} is truncated`, 0);
+      if (!isBytes(bytes)) throw new WireError(`the snapshot of shard ${shard} is truncated`, 0);
       for (const frame of frames.push(bytes))
         for (const { records } of readEntryFrame(frame, FRAME_KINDS.snapshot).groups)
           merger.addNotice(shard, {

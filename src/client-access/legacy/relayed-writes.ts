@@ -2,6 +2,7 @@
  * The outcomes of the writes that this node has relayed for clients of release 0.2.0. A write is relayed at most once, by the node that
  * has proposed the entry of its first refusal. If the client repeats it to a later leader, that one fetches the outcome from its predecessor.
  */
+import { isBytes } from "../../base/arguments.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import type { NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -115,7 +116,7 @@ export class RelayedWrites {
 
   async #fetch(node: NodeId, name: string): Promise<Reply> {
     const bytes = await this.#calls.call(node, METHOD, name, CALL);
-    if (bytes instanceof Uint8Array) return decodeReply(new ByteReader(bytes));
+    if (isBytes(bytes)) return decodeReply(new ByteReader(bytes));
     throw new Error(`node ${node} does not know the outcome`);
   }
 }

@@ -9,6 +9,7 @@
  * @see raft/forced.ts, decisions/0015
  */
 
+import { isBytes } from "../../base/arguments.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import {
@@ -103,8 +104,7 @@ export class Recovery {
       const [group, lastIndex, lastTerm, ballot, command] = Array.isArray(params) ? params : [];
       if (!isNatural(group) || group > SHARDS_MAX || !isNatural(lastIndex) || !isNatural(lastTerm))
         throw new WireError("malformed recovery request: expected a group and its last log entry", 0);
-      const removal =
-        group === SYSTEM_GROUP && command instanceof Uint8Array ? decodeMapCommand(command) : undefined;
+      const removal = group === SYSTEM_GROUP && isBytes(command) ? decodeMapCommand(command) : undefined;
       this.#forceHere(
         { group: groupId(group), lastIndex, lastTerm },
         isNatural(ballot) ? ballot : null,

@@ -2,7 +2,9 @@
  * How nodes of one cluster compare their histories outside the cluster map. A majority of an old map is self-sufficient, so it must ask
  * at addresses that the map does not list, and members must answer nodes that they have removed.
  */
+
 import { type Address, formatAddress, parseAddress } from "../../base/address.ts";
+import { isBytes } from "../../base/arguments.ts";
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import type { NodeId } from "../../base/ids.ts";
@@ -94,7 +96,7 @@ export async function askHistory(
   try {
     const [remote, value] = await call();
     const [word, bytes] = Array.isArray(value) ? value : [];
-    const map = bytes instanceof Uint8Array ? decodeMap(bytes) : null;
+    const map = isBytes(bytes) ? decodeMap(bytes) : null;
     const state = STATES.find((known) => known === word) ?? "running";
     return { remote, state, map: map?.clusterId === clusterId ? map : null };
   } catch (error) {

@@ -186,6 +186,7 @@ function askByKey({ source }: Program, { kind, ttlMs, patienceMs }: Plan): Promi
   const unaware: DataSource = {
     cache: source.cache,
     clock: source.clock,
+    watches: source.watches,
     router: new Proxy(router, {
       get(_, name: keyof typeof router) {
         if (name === "allows") return (needed: number) => needed < SINCE.lockTable && router.allows(needed);

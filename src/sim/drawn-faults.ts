@@ -47,6 +47,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "restarting-joiner",
   "unequal-fleet",
   "publishing",
+  "watched-deployment",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -64,6 +65,7 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   "without-data": 2,
   "restarting-joiner": 3,
   "unequal-fleet": 3,
+  "watched-deployment": 3,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

@@ -110,6 +110,8 @@ export const FAULT_KINDS = [
   "unequal-fleet",
   // Scripts publish numbered messages.
   "publishing",
+  // After the storm: programs watch while all machines are replaced, and the shards split and merge.
+  "watched-deployment",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -1,4 +1,5 @@
 /** Plays the episodes that a seed has enabled. They come last in a run, because they discard writes and found further clusters. */
+
 import type { FaultKind } from "../fault-kind.ts";
 import type { Episode } from "./episode.ts";
 import { playJoiningPrograms } from "./joining-programs.ts";
@@ -8,10 +9,12 @@ import { playRestartingJoiner } from "./restarting-joiner.ts";
 import { playSlowMember } from "./slow-member.ts";
 import { playTurnover } from "./turnover.ts";
 import { playUnequalFleet } from "./unequal-fleet.ts";
+import { playWatchedDeployment } from "./watched-deployment.ts";
 
 const EPISODES = [
   ["slow-member", playSlowMember],
   ["restarting-joiner", playRestartingJoiner],
+  ["watched-deployment", playWatchedDeployment],
   ["turnover", playTurnover],
   ["unequal-fleet", playUnequalFleet],
   ["recoveries", playRecoveries],

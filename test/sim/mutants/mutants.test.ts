@@ -22,6 +22,7 @@ const OTHER_FINDERS = [
   "slow-member",
   "fault-tolerance",
   "room",
+  "lasting-watches",
   "linearizability",
   "liveness",
   "local-reads",

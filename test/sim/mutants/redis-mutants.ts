@@ -124,6 +124,24 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "near-caches",
   ),
   mutant(
+    "quiet-watch-makes-no-progress",
+    "The position of a watch advances only with changes under its prefix.",
+    "watched-deployment",
+    { file: "src/changes/served-watches.ts", find: "watched.revision = change.revision;", replace: "" },
+    "lasting-watches",
+  ),
+  mutant(
+    "live-map-keeps-deleted-keys",
+    "A live map ignores deletions.",
+    "watched-deployment",
+    {
+      file: "src/api/live-map.ts",
+      find: "else this.#set(key, bytes ?",
+      replace: "else if (bytes) this.#set(key, bytes ?",
+    },
+    "lasting-watches",
+  ),
+  mutant(
     "watch-skips-when-behind",
     "A watcher that is behind misses changes without an error.",
     "watches",

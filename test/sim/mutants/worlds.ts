@@ -482,6 +482,8 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "restarting-joiner": { patience: 1, options: { ...EPISODE, shards: 8, faults: ["restarting-joiner"] } },
   /** After a short calm, six equal machines fill up, join and go. */
   "equal-fleet": { patience: 1, options: { ...EPISODE, nodes: 6, shards: 1, faults: ["unequal-fleet"] } },
+  /** After a short calm, all machines are replaced while programs watch. */
+  "watched-deployment": { patience: 1, options: { ...EPISODE, shards: 1, faults: ["watched-deployment"] } },
   /** After a short calm, programs join each other and leave. */
   "joining-programs": { patience: 1, options: { ...EPISODE, nodes: 1, faults: ["joining-programs"] } },
   /** Nodes live at their limits, and leaders change. Machines come, so that nodes hold different shares. */

@@ -22,6 +22,7 @@ import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
 import { NearCaches } from "./api/near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
 import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
+import { decodeText } from "./api/typed-watch.ts";
 import { withCallerStack } from "./base/caller-stack.ts";
 import type { Changes } from "./changes/stream/changes.ts";
 import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
@@ -35,7 +36,6 @@ import {
 } from "./contracts/call-options.ts";
 import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
 import type { Tracer } from "./contracts/tracing.ts";
-import { binaryFromBytes, textFromBinary } from "./wire/binary-text.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {
@@ -205,8 +205,7 @@ export abstract class CremaCache {
    * loads them again by itself. Each load scans the keys of the whole cluster.
    */
   liveMap(prefix: string, options?: LiveMapOptions): Promise<LiveMap<string>> {
-    const decode = (_key: string, bytes: Uint8Array): string => textFromBinary(binaryFromBytes(bytes));
-    return LiveMap.open({ source: this.#source, prefix, hiddenLength: 0, decode }, options);
+    return LiveMap.open({ source: this.#source, prefix, hiddenLength: 0, decode: decodeText }, options);
   }
 
   /**

@@ -2,8 +2,8 @@
  * The `cacheHandler` of Next.js: pages, responses of routes and fetched data, shared by all servers of a site.
  */
 
+import { types } from "node:util";
 import type { Namespace } from "../api/namespace.ts";
-import { isBytes } from "../base/arguments.ts";
 import type { CremaCache } from "../crema-cache.ts";
 import { type BuiltPages, buildIdOf, builtPagesOf, type NextServerContext } from "./next-build.ts";
 import { type Connect, type NextCacheOptions, NextSite, type SiteConnection } from "./next-site.ts";
@@ -181,7 +181,7 @@ function asStale(found: Found, context: NextContext): Found {
 
 /** Turns bytes back into the buffers that Next.js stored. */
 function withBuffers<Value>(value: Value): Value {
-  if (isBytes(value)) return Buffer.from(value) as unknown as Value;
+  if (types.isUint8Array(value)) return Buffer.from(value) as unknown as Value;
   if (value instanceof Map)
     return new Map([...value].map(([key, each]) => [key, withBuffers(each)])) as unknown as Value;
   if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype)

@@ -5,12 +5,13 @@
  * which identifies the changes that a read has already seen. If the watch fails, the map keeps its contents, starts again in the same way,
  * and reports the differences as changes.
  */
-import { Buffer } from "node:buffer";
+
 import { type AbortSignalLike, addAbortListener } from "../base/abort-signal.ts";
 import { CremaError } from "../base/errors.ts";
 import type { WatchChange } from "../changes/watch-feed.ts";
 import type { Watch } from "../changes/watch-reader.ts";
 import { CALL_OPTIONS, checkOptions } from "../contracts/call-options.ts";
+import { binaryFromBytes } from "../wire/binary-text.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
 import { type DataSource, openWatch, sleep } from "./data-source.ts";
 import { keysUnder } from "./key-walk.ts";
@@ -263,7 +264,12 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     const before = this.#stored.get(fullKey);
     if (stored === null) this.#stored.delete(fullKey);
     else this.#stored.set(fullKey, stored);
-    if (before !== undefined && stored !== null && Buffer.compare(before.bytes, stored.bytes) === 0) return;
+    if (
+      before !== undefined &&
+      stored !== null &&
+      binaryFromBytes(before.bytes) === binaryFromBytes(stored.bytes)
+    )
+      return;
     const key = fullKey.slice(this.#deps.hiddenLength);
     const previous = this.#values.get(key);
     const value = stored === null ? undefined : this.#decode(fullKey, stored.bytes);

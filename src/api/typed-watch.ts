@@ -1,7 +1,9 @@
 /** The watch of a namespace: changes with keys relative to the namespace, and with decoded values. */
+
 import { CremaError } from "../base/errors.ts";
 import type { WatchChange } from "../changes/watch-feed.ts";
 import type { Watch } from "../changes/watch-reader.ts";
+import { binaryFromBytes, textFromBinary } from "../wire/binary-text.ts";
 
 /** A change reported by {@link Namespace.watch}. The key lacks the prefix of the namespace, and is empty for `clear`. */
 export type TypedChange<Value> = Pick<WatchChange, "shard" | "revision" | "key"> &
@@ -17,6 +19,9 @@ export type TypedChange<Value> = Pick<WatchChange, "shard" | "revision" | "key">
 
 /** Decodes the value of a full key. Throws CREMA_WRONG_TYPE. */
 export type Decode<Value> = (key: string, bytes: Uint8Array) => Value;
+
+/** Decodes a value as UTF-8 text, as `get` does. */
+export const decodeText: Decode<string> = (_key, bytes) => textFromBinary(binaryFromBytes(bytes));
 
 export function typedWatch<Value>(
   watch: Watch,

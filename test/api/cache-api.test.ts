@@ -295,7 +295,7 @@ describe("watching", () => {
     await watch.return?.();
   });
 
-  test("goes on through another replica when the one it listens to dies", async () => {
+  test("goes on through another replica when the one it listens to dies, however often other keys have changed", async () => {
     const key = "survives";
     const { outsider } = rolesFor(key);
     const seen: (string | null)[] = [];
@@ -305,6 +305,8 @@ describe("watching", () => {
     })();
     await cluster.run(200);
     await cluster.settle(outsider.node.cache.put(key, "1"));
+    for (let turn = 0; turn < 1_100; turn++) void outsider.node.cache.put(`{${key}}busy`, String(turn));
+    await cluster.run(1_000);
     const shard = outsider.node.router.shardOf(key);
     const [replica] = outsider.node.control.map?.shards[shard]?.wanted ?? [];
     const victim = members.find(({ node }) => node.nodeId === replica) as VirtualMember;

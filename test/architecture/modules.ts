@@ -95,7 +95,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
      shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
      ${SHARD_MESSAGES} placement/shard-map.ts base`,
   ),
-  "crema-cache": deterministic("api changes contracts"),
+  "crema-cache": deterministic("api changes contracts base"),
   "read-replica": deterministic(
     "client changes replica contracts cluster scheduler ports scripts commands/command-table.ts wire shard store placement base",
     "node:buffer",

@@ -26,6 +26,7 @@ function withNode(text: string): string {
 
 /** The Redis port in the documents. Here it stands for that of `server`. */
 const DOCUMENTED_URL = "redis://127.0.0.1:6380";
+const DOCUMENTED_NODE = "127.0.0.1:7946";
 
 let folder: string;
 let server: NodeProcess;
@@ -44,7 +45,10 @@ afterAll(async () => {
 it("the TypeScript of the documents compiles against the types of the package", async () => {
   const url = `redis://127.0.0.1:${server.respPort}`;
   for (const { name, text } of programs)
-    writeFileSync(join(folder, `${name}.ts`), text.replaceAll(DOCUMENTED_URL, url));
+    writeFileSync(
+      join(folder, `${name}.ts`),
+      text.replaceAll(DOCUMENTED_URL, url).replaceAll(DOCUMENTED_NODE, server.ready.cluster),
+    );
   const compilerOptions = {
     strict: true,
     noUncheckedIndexedAccess: true,

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { readEventual } from "../../src/backup/eventual-pages.ts";
 import { findMember } from "../../src/cluster/cluster-map.ts";
 import { failingTexts } from "../../src/contracts/problems.ts";
+import { NodeSupervisor } from "../../src/node/lifecycle/node-supervisor.ts";
 import { keyspacesOf } from "../../src/node/node-keyspaces.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
@@ -72,4 +73,31 @@ test("a backup through a member of weight 0 has the eventual keyspaces, wherever
   };
   expect(await cluster.settle(read())).toHaveLength(40);
   expect(node.eventual.replica.keys).toBe(0);
+});
+
+test("a member that was removed while it was cut off continues its watches without a gap, and its subscriptions", async () => {
+  const cluster = new VirtualCluster(6);
+  const holder = cluster.start(1, [], { shards: 2 }).node;
+  for (const machine of [4, 5]) cluster.start(machine, [1]);
+  const member = cluster.start(2, [1], { weight: 0 });
+  const supervisor = new NodeSupervisor(member.node, {
+    mayGoOn: () => true,
+    open: () =>
+      holder.cache.put("flag:a", "meanwhile").then(() => cluster.create(3, [1], { weight: 0 }).node),
+    ...Object.fromEntries(["ending", "putAside", "begins", "failed", "log"].map((name) => [name, () => {}])),
+  });
+  await cluster.until(() => cluster.ready, 10_000);
+  const [watch, news] = [member.node.watches.watch("flag:"), member.node.messageApi.subscribe("news", {})];
+  await cluster.settle(Promise.all([watch.started, news.started]));
+
+  for (const machine of [1, 4, 5]) cluster.network.partition(member.address, cluster.address(machine));
+  expect(
+    await cluster.until(() => findMember(holder.control.map, member.node.nodeId) === null, 120_000),
+  ).toBe(true);
+  cluster.network.heal();
+  expect((await cluster.settle(watch.next())).value.value).toBe("meanwhile");
+  expect(supervisor.node).not.toBe(member.node);
+  await cluster.run(2_000);
+  await holder.messageApi.publish("news", "afterwards");
+  expect((await cluster.settle(news.next())).value.message).toBe("afterwards");
 });

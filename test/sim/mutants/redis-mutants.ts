@@ -123,13 +123,20 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
     "near-caches",
   ),
-  mutant(
-    "quiet-watch-makes-no-progress",
-    "The position of a watch advances only with changes under its prefix.",
-    "watched-deployment",
-    { file: "src/changes/served-watches.ts", find: "watched.revision = change.revision;", replace: "" },
-    "lasting-watches",
-  ),
+  {
+    name: "quiet-watch-makes-no-progress",
+    what: "The position of a watch advances only with changes under its prefix.",
+    edits: [
+      { file: "src/changes/served-watches.ts", find: "watched.revision = change.revision;", replace: "" },
+      {
+        file: "src/changes/served-watches.ts",
+        find: "if (missed.length > 0 && (",
+        replace: "if (false && (",
+      },
+    ],
+    world: "watched-deployment",
+    caughtBy: ["lasting-watches"],
+  },
   mutant(
     "live-map-keeps-deleted-keys",
     "A live map ignores deletions.",

@@ -3,8 +3,9 @@
  * strings, dates, `Uint8Array`, and arrays and plain objects of these. A `Map` or `Set` arrives as an object
  * or array. Input is checked before anything is built from it, because it may come from a stranger.
  */
+import { Buffer } from "node:buffer";
 // The package itself also loads an addon for long texts, for which it asks the system more than a start takes otherwise.
-import { Packr } from "msgpackr/pack";
+import { addExtension, Packr } from "msgpackr/pack";
 import type { ByteWriter } from "./byte-writer.ts";
 import { checkMessagePack } from "./messagepack-check.ts";
 import { keepingByteOrderMarks } from "./messagepack-exact.ts";
@@ -19,6 +20,14 @@ const packr = new Packr({
   copyBuffers: true,
   useBigIntExtension: true,
 });
+
+// Under jsdom, the global `Uint8Array` belongs to another realm than Node.js' own byte arrays, and msgpackr would encode those as objects.
+const NodeByteArray: unknown = Object.getPrototypeOf(Buffer);
+if (NodeByteArray !== Uint8Array)
+  addExtension({
+    Class: NodeByteArray as typeof Uint8Array,
+    write: (bytes: Uint8Array) => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length),
+  });
 
 /** Thrown by {@link writeValue}: the value cannot travel, for the reason in the message. */
 export class UnsendableValueError extends TypeError {

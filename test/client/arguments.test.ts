@@ -2,6 +2,8 @@
  * Sends arguments of the wrong type to every public method of nodes, clients, namespaces and the embedded store. Each must be read as the
  * caller meant it, or be refused. A method that is missing in the tables fails the last test.
  */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { runInNewContext } from "node:vm";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
@@ -227,4 +229,16 @@ test("a near cache invalidates a numeric key", async () => {
     await namespace.put(5, value);
     expect([await namespace.get(5), await namespace.get(5)]).toEqual([value, value]);
   }
+});
+
+test("nodes and clients work where the global Uint8Array belongs to another realm, as under jsdom", async () => {
+  const program = `
+    globalThis.Uint8Array = (await import("node:vm")).runInNewContext("Uint8Array");
+    const node = await (await import("crema-node")).CremaNode.open({ port: 0, shards: 1 });
+    const nodes = ["127.0.0.1:" + node.clusterAddress.port];
+    const client = await (await import("crema-node/client")).CremaClient.connect({ nodes });
+    await client.put("key", Buffer.from("bytes"), { timeoutMs: 60_000 });
+    process.stdout.write(await client.consistentGet("key"), () => process.exit());`;
+  const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
+  expect(stdout).toBe("bytes");
 });

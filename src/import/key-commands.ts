@@ -20,7 +20,7 @@ export function* keyCommands(
   storedTime: (atMs: number) => number,
 ): Generator<Command, void> {
   const expiry = expiresAtMs === null ? null : `${storedTime(expiresAtMs)}`;
-  if (part.type === "string") {
+  if (part.type === "string" && isFirst && isLast) {
     yield expiry === null ? ["SET", name, part.value] : ["SET", name, part.value, "PXAT", expiry];
     return;
   }
@@ -29,7 +29,8 @@ export function* keyCommands(
     return;
   }
   if (isFirst) yield ["DEL", name];
-  if (part.type !== "stream") yield* memberCommands(name, part.type, part.members, storedTime);
+  if (part.type === "string") yield ["APPEND", name, part.value];
+  else if (part.type !== "stream") yield* memberCommands(name, part.type, part.members, storedTime);
   else {
     const dump = part.value.bytes <= RESTORED_STREAM_BYTES_MAX ? dumpOf(part.value) : null;
     if (dump !== null && dump.length <= 4 * RESTORED_STREAM_BYTES_MAX)

@@ -3,6 +3,8 @@
  * that the source has already checked are dropped, and long commands are split. The number of results depends only on the
  * command, because a checkpoint may count them. Commands that are not listed here pass unchanged.
  */
+
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
 import { dumpRecords, EXPIRY_MS_MAX } from "../rdb/rdb-records.ts";
 import { quoted, UnreadableInput } from "./failures.ts";
 import { held } from "./held-expiry.ts";
@@ -17,6 +19,10 @@ type Translator = (args: Command, nowMs: number) => Iterable<Command>;
 /** Members or keys of one command. A transaction refuses a command with more than 10,000 keys. */
 const ITEMS_MAX = 5_000;
 const COMMAND_BYTES_ENOUGH = 4 * 1024 * 1024;
+/** Where the string is in the translated commands that write one. */
+const VALUE_POSITIONS: ReadonlyMap<string, number> = new Map(
+  Object.entries({ SET: 2, SETNX: 2, GETSET: 2, APPEND: 2, SETRANGE: 3 }),
+);
 const ZADD_OPTION = /^(nx|xx|gt|lt|ch|incr)$/i;
 const EXPIRY_UNIT = /^(ex|px|exat|pxat)$/i;
 
@@ -87,7 +93,31 @@ const TRANSLATORS: ReadonlyMap<string, Translator> = new Map(
  * Throws {@link UnsupportedWrite}, `UnreadableInput` and `UnreadableRdb`, possibly after some results.
  */
 export function translated(args: Command, nowMs: number): Iterable<Command> {
-  return TRANSLATORS.get(args[0] ?? "")?.(args, nowMs) ?? [args];
+  const commands = TRANSLATORS.get(args[0] ?? "")?.(args, nowMs) ?? [args];
+  return args.some(isLong) ? inPieces(commands) : commands;
+}
+
+function isLong({ length }: string): boolean {
+  return length > VALUE_BYTES_MAX;
+}
+
+/** Writes long strings piece by piece, so that each transaction of the import stays small. */
+function* inPieces(commands: Iterable<Command>): Generator<Command, void> {
+  for (const args of commands) {
+    const [name = "", key = ""] = args;
+    const valueAt = VALUE_POSITIONS.get(name) ?? 0;
+    const value = args[valueAt] ?? "";
+    if (name === "MSET" && args.some(isLong))
+      for (let at = 1; at < args.length; at += 2) yield* inPieces([["SET", ...args.slice(at, at + 2)]]);
+    else if (valueAt === 0 || !isLong(value)) yield args;
+    else
+      for (let at = 0; at < value.length; at += COMMAND_BYTES_ENOUGH) {
+        const piece = value.slice(at, at + COMMAND_BYTES_ENOUGH);
+        if (name === "SETRANGE") yield [name, key, `${Number(args[2]) + at}`, piece];
+        else
+          yield at > 0 || name === "APPEND" ? ["APPEND", key, piece] : ["SET", key, piece, ...args.slice(3)];
+      }
+  }
 }
 
 function verbatimScript(): never {

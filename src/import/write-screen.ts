@@ -4,7 +4,7 @@
  * and they stay left out until the source replaces or deletes them.
  */
 import { DATABASES } from "../base/databases.ts";
-import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { TOO_LARGE } from "../rdb/value-parts.ts";
 import type { Write } from "./batch.ts";
 import { ImportFailed } from "./failures.ts";
@@ -168,14 +168,14 @@ function removalFromSource([name = "", key = "", , side = ""]: Command): Command
 /** Crema would apply the rest of a transaction in spite of some of these writes, so they are never sent. */
 function isTooLarge(args: Command): boolean {
   const [name, , offset, value = ""] = args;
-  if (name === "SETBIT") return Number(offset) >= 8 * VALUE_BYTES_MAX;
-  if (name === "SETRANGE") return Number(offset) + value.length > VALUE_BYTES_MAX;
+  if (name === "SETBIT") return Number(offset) >= 8 * STRING_BYTES_MAX;
+  if (name === "SETRANGE") return Number(offset) + value.length > STRING_BYTES_MAX;
   if (name !== "BITFIELD") return args.some(({ length }) => length > VALUE_BYTES_MAX);
   return args.some((type, at) => {
     if (at < 3 || !/^[iu]\d+$/i.test(type)) return false;
     const [bits, start = ""] = [Number(type.slice(1)), args[at + 1]];
     return (
-      (start.startsWith("#") ? Number(start.slice(1)) * bits : Number(start)) + bits > 8 * VALUE_BYTES_MAX
+      (start.startsWith("#") ? Number(start.slice(1)) * bits : Number(start)) + bits > 8 * STRING_BYTES_MAX
     );
   });
 }

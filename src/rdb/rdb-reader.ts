@@ -136,10 +136,14 @@ export class RdbReader {
   }
 
   /** Reads only the header of a string: its length, and how many bytes follow. Integers count with their stored length. */
-  stringHeader(): { readonly length: number; readonly storedBytes: number } {
+  stringHeader(): { readonly length: number; readonly storedBytes: number; readonly isPacked: boolean } {
     const isPlain = this.#text.charCodeAt(this.#at) >>> 6 !== SPECIAL;
     const kind = isPlain ? null : this.byte() & 63;
     const storedBytes = kind === null || kind === PACKED ? Number(this.whole()) : 2 ** kind;
-    return { length: kind === PACKED ? Number(this.whole()) : storedBytes, storedBytes };
+    return {
+      length: kind === PACKED ? Number(this.whole()) : storedBytes,
+      storedBytes,
+      isPacked: kind === PACKED,
+    };
   }
 }

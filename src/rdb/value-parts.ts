@@ -1,5 +1,5 @@
 /** Reads one value of an RDB file in parts of bounded size. Values that Crema cannot store are skipped and named. */
-import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { Stream } from "../store/collections/stream.ts";
 import {
   type CollectionLayout,
@@ -13,8 +13,9 @@ import { DamagedDump, type RdbReader } from "./rdb-reader.ts";
 import { STRING_TYPE, streamForm } from "./read-value.ts";
 import { addEntries, readStreamState } from "./stream-dump.ts";
 import { readEntries } from "./stream-entries.ts";
+import { stringPieces } from "./string-pieces.ts";
 
-/** A stream is one part, because its groups follow its entries and may refer to deleted ones. */
+/** A string of more than 16 MiB has several parts. A stream is one part, because its groups follow its entries and may refer to deleted ones. */
 export type ValuePart =
   | { readonly type: "string"; readonly value: string }
   | { readonly type: "stream"; readonly value: Stream }
@@ -28,7 +29,10 @@ const ARRAY_TYPE = 28;
 const PART_MEMBERS_MAX = 1_000;
 const PART_BYTES_MAX = 512 * 1024;
 /** Stands for a value of a supported type that exceeds a limit. */
-export const TOO_LARGE = { type: "unsupported", reason: "a string or member of more than 16 MiB" } as const;
+export const TOO_LARGE = {
+  type: "unsupported",
+  reason: "a string of more than 512 MiB or a member of more than 16 MiB",
+} as const;
 const MODULE_NAME_DIGITS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 /**
@@ -49,12 +53,23 @@ function* skipModuleValue(input: RdbInput): Parsing<ValuePart> {
   return { type: "unsupported", reason: `module type ${yield* skipModuleData(input)}` };
 }
 
-function* readString(input: RdbInput): Parsing<ValuePart> {
+function* readString(input: RdbInput): Parsing<ValuePart, ValuePart> {
   const { length, storedBytes } = yield* input.peek((reader) => reader.stringHeader());
   if (length <= VALUE_BYTES_MAX && storedBytes <= 2 * VALUE_BYTES_MAX)
     return { type: "string", value: yield* input.read((reader) => reader.string()) };
-  yield* skipString(input);
-  return TOO_LARGE;
+  if (length > STRING_BYTES_MAX) {
+    yield* skipString(input);
+    return TOO_LARGE;
+  }
+  let value = "";
+  for (const piece of stringPieces(input)) {
+    if (piece === null) yield null;
+    else {
+      if (value !== "") yield { type: "string", value };
+      value = piece;
+    }
+  }
+  return { type: "string", value };
 }
 
 function* readCollection(input: RdbInput, { type, open }: CollectionLayout): Parsing<ValuePart, ValuePart> {

@@ -45,11 +45,30 @@ it("stops before the transaction of a refused write, and --skip-unsupported leav
   await redis
     .pipeline()
     .setbit("full", 1, 1)
-    .setbit("bits", LAST_BIT + 1, 1)
-    .set("bits", "small")
+    .rpush("list", "x".repeat(2 ** 24 + 1))
+    .set("list", "small")
     .exec();
   expect(await runImport(node, source.url, "--finish", "--skip-unsupported")).toEqual(success("left out: 2"));
-  expect(await crema.mget("n", "full", "bits")).toEqual(["4", null, "small"]);
+  expect(await crema.mget("n", "full", "list")).toEqual(["4", null, "small"]);
+});
+
+it("copies and follows strings of more than 16 MiB", async () => {
+  const { source, redis, crema, follow, caughtUp } = await start();
+  const value = "0123456789abc".repeat(1_300_000);
+  await redis.set("copied", value, "EX", 1_000);
+  const importer = await follow();
+  await redis
+    .pipeline()
+    .set("followed", value)
+    .setbit("copied", LAST_BIT + 1, 1)
+    .exec();
+  await caughtUp(importer);
+  await importer.kill();
+  expect(await runImport(node, source.url, "--finish", "--verify")).toEqual(VERIFIED);
+  expect([await crema.strlen("copied"), await crema.strlen("followed")]).toEqual([
+    value.length,
+    value.length,
+  ]);
 });
 
 it("continues an import of release 0.3.0, and --resync gets past the write at which it stops", async (context) => {

@@ -48,3 +48,16 @@ it("releasing undoes holding, and changes nothing a second time", () => {
   }
   expect(new Date(released(held(Date.UTC(3100, 0)))).getUTCFullYear()).toBe(3084);
 });
+
+it.each([
+  ["SETEX k 2 LONG", `SET k 4194304 PXAT ${held(NOW_MS + 2_000)}`, "APPEND k 1"],
+  ["MSET a v k LONG", "SET a v", "APPEND k 1"],
+  ["APPEND k LONG", "APPEND k 4194304", "APPEND k 1"],
+  ["SETRANGE k 1 LONG", "SETRANGE k 1 4194304", "SETRANGE k 16777217 1"],
+])("%s is written in pieces", (sent, first, last) => {
+  const args = sent.split(" ").map((arg) => (arg === "LONG" ? "x".repeat(2 ** 24 + 1) : arg));
+  const parts = [...translated(args, NOW_MS)].map((part) =>
+    part.map((arg) => (arg[0] === "x" ? arg.length : arg)).join(" "),
+  );
+  expect([parts[0], parts.at(-1)]).toEqual([first, last]);
+});

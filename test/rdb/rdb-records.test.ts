@@ -2,12 +2,14 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { Random } from "../../src/base/random.ts";
 import { sealed } from "../../src/rdb/dump-footer.ts";
 import { dumpOf, restoredFrom, restoringFrom } from "../../src/rdb/dump-payload.ts";
 import { lengthText, stringText } from "../../src/rdb/rdb-encoding.ts";
 import { type RdbRecord, readRdb, UnreadableRdb } from "../../src/rdb/rdb-records.ts";
 import { streamCommands } from "../../src/rdb/stream-commands.ts";
 import type { Hash } from "../../src/store/collections/hash.ts";
+import { packLzf } from "../../src/store/collections/lzf.ts";
 import type { Stream } from "../../src/store/collections/stream.ts";
 import { finish } from "../../src/store/work.ts";
 import { amount } from "../support/amount.ts";
@@ -104,14 +106,14 @@ it("what Crema cannot store is skipped with its reason, and the next key is read
   const moduleId = "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03";
   const file = [
     `REDIS0009\x07${stringText("json")}${moduleId}\x02\x07\x04${"d".repeat(8)}\x05${stringText("{}")}\x00`,
-    `\x00${stringText("huge")}${stringText("x".repeat(VALUE_BYTES_MAX + 1))}`,
+    `\x02${stringText("huge")}\x01${stringText("x".repeat(VALUE_BYTES_MAX + 1))}`,
     `\x00${stringText("")}${stringText("v")}`,
     `\xfd\x01\x00\x00\x00\x00${stringText("seconds")}${stringText("v")}`,
     `\xfe\x10\x00${stringText("k")}${stringText("v")}${NO_CHECKSUM}`,
   ].join("");
   expect(await keysOf(file)).toEqual({
     json: "module type ReJSON-RL",
-    huge: "a string or member of more than 16 MiB",
+    huge: "a string of more than 512 MiB or a member of more than 16 MiB",
     "": "v",
     "seconds@1000": "v",
     "16:k": "v",
@@ -183,5 +185,37 @@ describe("RESTORE", () => {
       expect(restoredFrom(payload).type).toBe("value");
       expect(finish(restoringFrom(payload, undefined, false)).type).toBe("unreadable");
     }
+  });
+});
+
+describe("a string of more than 16 MiB", () => {
+  const random = new Random(1);
+  // Words of a small vocabulary give matches at all distances, with literals between them.
+  const block = Array.from({ length: 50_000 }, () => random.nextBelow(3_000).toString(36).repeat(3)).join();
+  const repeats = Math.ceil(VALUE_BYTES_MAX / block.length) + 1;
+  const value = block.repeat(repeats);
+  const packed = packLzf(block).repeat(repeats);
+  const compressed = (bytes: string, length: number) =>
+    `\xc3${lengthText(bytes.length)}${lengthText(length)}${bytes}`;
+  const read = (stored: string) => recordsOf(`REDIS0009\x00${stringText("k")}${stored}${NO_CHECKSUM}`);
+
+  it.each([
+    ["plain", () => stringText(value)],
+    ["compressed", () => compressed(packed, value.length)],
+  ])("is read in parts if it is %s", async (_, stored) => {
+    const parts = (await read(stored())).flatMap((record) =>
+      record.type === "key" ? [record.part.value] : [],
+    );
+    expect(parts.length).toBeGreaterThan(16);
+    expect(parts.join("") === value).toBe(true);
+  });
+
+  it.each([
+    ["is shorter than it says", () => compressed("\x00a", value.length)],
+    ["is longer than it says", () => compressed(packed, value.length - 1)],
+    ["ends inside an item", () => compressed("\x05a", value.length)],
+    ["refers to bytes before its start", () => compressed(`\x20\x00${packed}`, value.length + 3)],
+  ])("is damaged if it %s", async (_, stored) => {
+    await expect(read(stored())).rejects.toThrow("invalid compressed string");
   });
 });

@@ -50,10 +50,15 @@ export async function* readUntilConsistent(
 
 /** Rejects if the stream stalls or is closed. */
 export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Promise<StreamBatch> {
-  const timer = clock.setTimer(STALL_MS, () => {
+  const onStall = (): void => {
+    if (clock.nowMs() - stream.largeFrameAtMs < STALL_MS) {
+      timer = clock.setTimer(STALL_MS, onStall);
+      return;
+    }
     const reason = stream.lastFailure?.message ?? "a shard has no leader";
     stream.close(new CremaError("CREMA_TIMEOUT", `the backup made no progress: ${reason}`));
-  });
+  };
+  let timer = clock.setTimer(STALL_MS, onStall);
   const batch = await stream.next().finally(() => timer.cancel());
   if (batch === null) throw new CremaError("CREMA_CLOSED", "the backup was stopped");
   return batch;

@@ -168,3 +168,41 @@ it("a cold start is reported only if the location holds no backup", async () => 
   await logged(restored.lines, /restored the state/);
   expect(restored.lines).not.toContain("event: cold-start");
 });
+
+it("renaming keys that exceed the backlog leaves no hole in the history", async () => {
+  const folder = await testFolder();
+  const { redis, lines } = await start({ backupTo: folder, changeBacklogBytes: 4 * 2 ** 20 });
+  await logged(lines, /completed the full backup/);
+  const value = randomBytes(3_000_000);
+  // A string this long is also stored in parts. Its zeros cost nothing.
+  const offset = 48 * 2 ** 20;
+  await redis.setrange("string", offset, value.subarray(0, 1_500_000));
+  await redis.append("string", value.subarray(1_500_000));
+  await untilStored(folder, redis);
+  await redis.rpush("{a}list", value, "last");
+  await untilStored(folder, redis);
+  const moment = async (): Promise<string> => {
+    const atMs = Date.now() + 20;
+    await waitUntil("the moment has passed", 1_000, () => (Date.now() > atMs + 20 ? true : null));
+    return new Date(atMs).toISOString();
+  };
+  const before = await moment();
+  await redis
+    .multi()
+    .rename("string", "{string}moved")
+    .rename("{a}list", "{a}moved")
+    .rpush("{a}moved", "more")
+    .exec();
+  const after = await moment();
+  await redis.flushall();
+  await untilStored(folder, redis);
+  for (const [restoreAt, string, list, rest] of [
+    [before, "string", "{a}list", ["last"]],
+    [after, "{string}moved", "{a}moved", ["last", "more"]],
+  ]) {
+    const restored = (await start({ restoreFrom: folder, restoreAt })).redis;
+    expect(await restored.dbsize()).toBe(2);
+    expect(value.equals(await restored.getrangeBuffer(string, offset, -1))).toBe(true);
+    expect(await restored.lrange(list, 1, -1)).toEqual(rest);
+  }
+}, 60_000);

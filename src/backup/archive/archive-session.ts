@@ -126,8 +126,8 @@ export class ArchiveSession {
   }
 
   /** Whether changes arrive faster than the store takes them, so that a full backup would be up to date sooner. */
-  #isBehind({ isBusy, lagMs }: ChainWriter, fullMs = this.#deps.dataCost.ms): boolean {
-    return isBusy && lagMs > this.#deps.node.options.backupIntervalMs + BEHIND_MS + fullMs;
+  #isBehind({ isBusy, lagMs, excusedLagMs }: ChainWriter, fullMs = this.#deps.dataCost.ms): boolean {
+    return isBusy && lagMs > excusedLagMs + this.#deps.node.options.backupIntervalMs + BEHIND_MS + fullMs;
   }
 
   #keepRenewing(): void {

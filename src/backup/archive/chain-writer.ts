@@ -2,7 +2,9 @@
 
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../base/errors.ts";
+import { encodeLargeBatch, isLargeBatch } from "../../changes/stream/batch-codec.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
+import { LARGE_ENTRY_KEEP_MS } from "../../changes/stream/large-entry.ts";
 import type { Position } from "../../changes/stream/position.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { isNewer } from "../../crdt/lww-map.ts";
@@ -41,6 +43,8 @@ const IDLE_MS = 60_000;
 const BATCH_DELAY_MS = 100;
 /** The times of older segments are forgotten. */
 const TIMED_SEGMENTS_MAX = 4_096;
+/** Only a segment with a large value exceeds this. */
+const JOINED_PER_TURN_BYTES = 16 * 1024 * 1024;
 
 /** Times are on the monotonic clock. */
 export class ChainWriter {
@@ -130,6 +134,12 @@ export class ChainWriter {
   /** For how long the writer has not been up to date. */
   get lagMs(): number {
     return this.#node.clock.nowMs() - (this.asOfMs ?? this.#openedAtMs);
+  }
+
+  /** The lag that a recent large value explains. A full backup would have to copy that value too, and would leave a hole. */
+  get excusedLagMs(): number {
+    const sinceMs = this.#node.clock.nowMs() - (this.#stream?.largeFrameAtMs ?? Number.NEGATIVE_INFINITY);
+    return sinceMs < LARGE_ENTRY_KEEP_MS ? LARGE_ENTRY_KEEP_MS : 0;
   }
 
   /** After {@link complete}, what the full backup costs without the changes that were made during it. */
@@ -240,6 +250,7 @@ export class ChainWriter {
     this.#throwIfClosed();
     this.#stream = this.#node.changes.open({
       from,
+      takesLargeEntries: true,
       heartbeatMs: HEARTBEAT_MS,
       delayMs: BATCH_DELAY_MS,
       bytesMax: SEGMENT_BYTES_MIN,
@@ -265,7 +276,10 @@ export class ChainWriter {
   }
 
   async #storeUpTo(batch: StreamBatch, asOfMs: number): Promise<void> {
-    this.#append({ type: "batch", batch });
+    this.#append(
+      { type: "batch", batch },
+      isLargeBatch(batch) ? await encodeLargeBatch(batch, this.#pause) : undefined,
+    );
     await this.#endSegment();
     await this.#uploadSpool();
     await this.#confirm();
@@ -292,18 +306,37 @@ export class ChainWriter {
   }
 
   async #add(item: HistoryItem): Promise<void> {
-    this.#append(item);
+    const isLarge = item.type === "batch" && isLargeBatch(item.batch);
+    this.#append(item, isLarge ? await encodeLargeBatch(item.batch, this.#pause) : undefined);
     this.#hasNews = true;
     if (this.#bytes >= this.#uploads.segmentBytes) await this.#endSegment();
   }
 
-  #append(item: HistoryItem): void {
-    const frame = encodeItem(item);
+  readonly #pause = (): Promise<void> => new Promise((resolve) => this.#node.clock.defer(resolve));
+
+  /** As `Buffer.concat`, with pauses. */
+  async #join(pieces: readonly Uint8Array[]): Promise<Buffer> {
+    const joined = Buffer.allocUnsafe(pieces.reduce((sum, { length }) => sum + length, 0));
+    let [copied, pausedAt] = [0, 0];
+    for (const piece of pieces) {
+      joined.set(piece, copied);
+      copied += piece.length;
+      if (copied - pausedAt < JOINED_PER_TURN_BYTES) continue;
+      pausedAt = copied;
+      await this.#pause();
+    }
+    this.#throwIfClosed();
+    return joined;
+  }
+
+  /** `pieces` together are the frame of `item`. */
+  #append(item: HistoryItem, pieces: readonly Uint8Array[] = [encodeItem(item)]): void {
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
     const { dataMs, changesMs } = costOf(item);
-    this.#frames.push(frame);
-    this.#bytes += frame.length;
+    this.#frames.push(...pieces);
+    this.#bytes += bytes;
     this.#framesCostMs += dataMs + changesMs;
-    this.#read.bytes += frame.length;
+    this.#read.bytes += bytes;
     this.#read.dataMs += dataMs;
     this.#read.changesMs += changesMs;
     if (item.type === "batch") this.timeline = timelineAfter(this.timeline, item.batch);
@@ -338,7 +371,7 @@ export class ChainWriter {
     const name = `${folderOf(this.chain)}/${segment.name}`;
     const progress: ChainProgress = { timeline, costMs: Math.round(this.#storedCostMs + costMs) };
     const note = this.hasProgress ? { note: JSON.stringify(progress) } : {};
-    const bytes = Buffer.concat([...frames, encodeItem({ type: "end", name, ...note })]);
+    const bytes = await this.#join([...frames, encodeItem({ type: "end", name, ...note })]);
     this.isBusy = bytes.length >= LARGE_BYTES;
     this.#sentCostMs = costMs;
     const transferMs = await this.#uploads.put(name, bytes);

@@ -39,6 +39,7 @@ export function resolveChangeOptions(given: ChangeOptions): StreamOptions {
     prefixes: prefixesOf(given.prefix ?? ""),
     onGap,
     slowsWriters: slowWriters,
+    takesLargeEntries: false,
     recordsMax: integer("batchRecords", DEFAULTS.recordsMax, 1, 100_000),
     bytesMax: integer("batchBytes", DEFAULTS.bytesMax, 1, 16 * 1024 * 1024),
     delayMs: integer("batchDelayMs", DEFAULTS.delayMs, 0, 60_000),

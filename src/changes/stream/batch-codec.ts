@@ -1,12 +1,21 @@
 /** A batch as one checksummed frame, optionally compressed, for files and buckets. @see docs/reference/change-format.md */
+
 import { readList } from "../../base/field-codec.ts";
 import type { ChangeRecord } from "../../shard/changes/change-record.ts";
-import { readRecords, writeRecords } from "../../shard/changes/record-codec.ts";
+import {
+  END_OF_RECORDS,
+  readRecords,
+  recordParts,
+  writeRecord,
+  writeRecords,
+} from "../../shard/changes/record-codec.ts";
 import { readShard } from "../../shard/transactions/transaction-id.ts";
+import { plainBytesOf } from "../../store/value-table.ts";
 import type { ByteReader } from "../../wire/byte-reader.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import {
   beginFrame,
+  collectFrame,
   compressFrame,
   endFrame,
   FRAME_KINDS,
@@ -17,17 +26,65 @@ import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 
 const EVENT_TYPES = ["commit", "snapshot-begin", "snapshot", "snapshot-end", "gap"] as const;
 const GAP_REASONS = ["start", "compacted", "forked"] as const;
+/** The compressor works in one turn, and never frees the WebAssembly memory that its largest input needed. */
+const COMPRESSED_BYTES_MAX = 40 * 1024 * 1024;
+const PIECE_BYTES = 1024 * 1024;
 
-export function encodeBatch({ events, position, cut, asOfMs }: StreamBatch, compresses = false): Uint8Array {
+export function encodeBatch(batch: StreamBatch, compresses = false): Uint8Array {
   const writer = new ByteWriter();
+  const start = beginBatch(writer, batch);
+  for (const event of batch.events) {
+    writeEventHead(writer, event);
+    if ("records" in event) writeRuns(writer, event.records);
+  }
+  endFrame(writer, start);
+  return compresses && writer.length <= COMPRESSED_BYTES_MAX ? compressFrame(writer.view()) : writer.take();
+}
+
+/** Whether the values of `batch` are too large to be encoded in one turn. */
+export function isLargeBatch({ events }: StreamBatch): boolean {
+  let bytes = 0;
+  for (const event of events)
+    if (event.type === "commit")
+      for (const record of event.records) if (record.type === "set") bytes += plainBytesOf(record.value);
+  return bytes > COMPRESSED_BYTES_MAX;
+}
+
+/** As {@link encodeBatch}, uncompressed and in pieces. Large values are continued by `more` records, as in a snapshot. */
+export function encodeLargeBatch(batch: StreamBatch, pause: () => Promise<void>): Promise<Uint8Array[]> {
+  return collectFrame(piecesOf(batch), pause);
+}
+
+function* piecesOf(batch: StreamBatch): Generator<Uint8Array, void> {
+  const writer = new ByteWriter();
+  beginBatch(writer, batch);
+  for (const event of batch.events) {
+    writeEventHead(writer, event);
+    if (!("records" in event)) continue;
+    // Each record is a run of its own.
+    writer.varint(event.records.length);
+    for (const record of event.records) {
+      writer.varint(record.shard);
+      writer.varint(record.sequence);
+      for (const part of recordParts(record, PIECE_BYTES)) {
+        writeRecord(writer, part);
+        if (writer.length < PIECE_BYTES) continue;
+        yield writer.copy();
+        writer.reset();
+      }
+      writer.u8(END_OF_RECORDS);
+    }
+  }
+  yield writer.copy();
+}
+
+function beginBatch(writer: ByteWriter, { events, position, cut, asOfMs }: StreamBatch): number {
   const start = beginFrame(writer, FRAME_KINDS.batch);
   writer.latin1(formatPosition(position));
   writer.varint(cut);
   writer.f64(asOfMs);
   writer.varint(events.length);
-  for (const event of events) writeEvent(writer, event);
-  endFrame(writer, start);
-  return compresses ? compressFrame(writer.view()) : writer.take();
+  return start;
 }
 
 /** `frame` is one whole frame, as `FrameSplitter` cuts them. Throws `WireError` if it is damaged. */
@@ -42,13 +99,12 @@ export function decodeBatch(frame: Uint8Array): StreamBatch {
   return { events, position, cut, asOfMs };
 }
 
-function writeEvent(writer: ByteWriter, event: StreamEvent): void {
+function writeEventHead(writer: ByteWriter, event: StreamEvent): void {
   writer.u8(EVENT_TYPES.indexOf(event.type));
   if (event.type === "commit") writer.latin1(event.transaction ?? "");
   else writer.varint(event.shard);
   if ("timeMs" in event) writer.varint(event.timeMs);
   if ("reason" in event) writer.u8(GAP_REASONS.indexOf(event.reason));
-  if ("records" in event) writeRuns(writer, event.records);
 }
 
 function readEvent(reader: ByteReader): StreamEvent {

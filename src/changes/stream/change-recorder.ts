@@ -2,7 +2,8 @@
  * Encodes the changes of each log entry that a replica applies. It only reads, and every replica produces the same records.
  *
  * Nothing can be missed: the shard names every key whose value or expiry changes, and a key that no command accounts for is
- * recorded with its whole value. An entry whose records are too large has no frame, and consumers then take a snapshot.
+ * recorded with its whole value. An entry whose records are too large has no frame, and consumers then take a snapshot. Only the
+ * automatic backup can read values that do not fit. @see large-entry.ts
  */
 import { databaseOf } from "../../base/databases.ts";
 import type { ShardId } from "../../base/ids.ts";
@@ -24,10 +25,11 @@ import type { ShardState } from "../../shard/shard-state.ts";
 import type { TransactionId } from "../../shard/transactions/transaction-id.ts";
 import { NO_MOMENT } from "../../store/clock-marks.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { plainBytesOf, portable } from "../../store/value-table.ts";
+import { kindOf, plainBytesOf, portable } from "../../store/value-table.ts";
 import { ByteWriter } from "../../wire/byte-writer.ts";
 import { type TransactionTag, writeGroupTag } from "../../wire/changes/entry-frame.ts";
 import { commandsByKey, type KeyCommands } from "./key-commands.ts";
+import type { DeferredRecord } from "./large-entry.ts";
 
 /** Keys that one command may change, such as SWAPDB. */
 const CHANGED_KEYS_MAX = 250_000;
@@ -35,6 +37,10 @@ const CHANGED_KEYS_MAX = 250_000;
 export const CLEARED_KEYS_MAX = 10_000;
 /** A string up to this length is recorded whole, whichever command changed it. */
 const WHOLE_STRING_BYTES_MAX = 1_024;
+/** What a deferred record takes besides its key and value. */
+const RECORD_BYTES = 256;
+/** Values are deferred beyond this share of the limit. The rest is left for keys, and for the overhead of the encoding. */
+const INLINE_SHARE = 0.9;
 const WRITER_BYTES = 1_024;
 const WRITER_BYTES_KEPT = 256 * 1024;
 
@@ -46,6 +52,8 @@ const CREATED = 2;
 export interface RecorderSettings {
   readonly shard: ShardId;
   readonly entryBytesMax: number;
+  /** The size of further values that an entry may keep without encoding them. Default: none. */
+  readonly deferredBytesMax?: number;
   /** Converts machine time to milliseconds since 1970. */
   readonly wallMsOf: (machineMs: number) => number;
 }
@@ -57,6 +65,7 @@ export class ChangeRecorder implements ShardObserver {
   /** The keys that the current command has changed. */
   #changed = new Map<string, number>();
   #writer = new ByteWriter(WRITER_BYTES);
+  readonly #deferred: DeferredRecord[] = [];
   #isInGroup = false;
   #isTooLarge = false;
   /** The commands that the current command declares do not describe all its changes. */
@@ -83,6 +92,11 @@ export class ChangeRecorder implements ShardObserver {
     if (this.#writer.roomBytes > WRITER_BYTES_KEPT) this.#writer = new ByteWriter(WRITER_BYTES);
     else this.#writer.reset();
     return groups;
+  }
+
+  /** The values that the last result of {@link takeGroups} lacks, or null if it is complete. Call it after each entry. */
+  takeDeferred(): readonly DeferredRecord[] | null {
+    return this.#deferred.length === 0 ? null : this.#deferred.splice(0);
   }
 
   changed({ key, type, event }: Change): void {
@@ -151,7 +165,9 @@ export class ChangeRecorder implements ShardObserver {
   savepoint(): () => void {
     const changed = this.#changed.size === 0 ? null : new Map(this.#changed);
     const [length, isInGroup, isTooLarge] = [this.#writer.length, this.#isInGroup, this.#isTooLarge];
+    const deferredCount = this.#deferred.length;
     return () => {
+      this.#deferred.length = deferredCount;
       this.#changed = changed ?? new Map();
       this.#writer.reset(length);
       this.#isInGroup = isInGroup;
@@ -241,9 +257,26 @@ export class ChangeRecorder implements ShardObserver {
   }
 
   #write(record: RecordBody): void {
-    if (!this.#hasRoom(record.type === "set" ? plainBytesOf(record.value) : 0)) return;
+    const bytes = record.type === "set" ? plainBytesOf(record.value) : 0;
+    if (this.#defers(record, bytes) || !this.#hasRoom(bytes)) return;
     this.#openGroup(null);
     writeRecord(this.#writer, record);
+  }
+
+  /** Keeps the value of a `set` for later if its size of `bytes` does not fit, or an earlier one did not. Returns whether it did. */
+  #defers(record: RecordBody, bytes: number): boolean {
+    const { entryBytesMax, deferredBytesMax = 0 } = this.#settings;
+    if (record.type !== "set" || this.#isTooLarge) return false;
+    const recordBytes = RECORD_BYTES + record.key.length + bytes;
+    if (this.#deferred.length === 0 && this.#writer.length + recordBytes <= entryBytesMax * INLINE_SHARE)
+      return false;
+    const totalBytes = (this.#deferred.at(-1)?.totalBytes ?? 0) + recordBytes;
+    if (totalBytes > deferredBytesMax) return false;
+    this.#openGroup(null);
+    const value = kindOf(record.value).freeze(record.value);
+    this.#deferred.push({ record: { ...record, value }, totalBytes });
+    writeRecord(this.#writer, { ...record, value: "" });
+    return true;
   }
 
   #hasRoom(bytes: number): boolean {

@@ -40,7 +40,7 @@ const SNAPSHOT_RESPONSE_MS = 250;
 const SNAPSHOT_STEP = Object.freeze({ ms: 1, slicesMax: 8 });
 
 export interface ChangeServerDeps extends Pick<Member, "clock" | "leaderOf"> {
-  readonly options: Pick<Member["options"], "changeBacklogBytes" | "changeRetentionMs">;
+  readonly options: Pick<Member["options"], "backupTo" | "changeBacklogBytes" | "changeRetentionMs">;
   readonly shards: ShardService;
   readonly background: Background;
   readonly bulk: Pick<Bulk, "reserve">;
@@ -58,7 +58,7 @@ export class ChangeServer {
 
   constructor(deps: ChangeServerDeps) {
     this.#deps = deps;
-    this.memory = new BacklogMemory(deps.options.changeBacklogBytes);
+    this.memory = new BacklogMemory(deps.options.changeBacklogBytes, deps.clock);
     this.consumers = new ServedConsumers(deps.clock, (shard) => this.#brake.update(shard));
     this.#brake = new WriterBrake({
       consumers: this.consumers,
@@ -78,6 +78,7 @@ export class ChangeServer {
       machine,
       clock,
       memory: this.memory,
+      keepsLargeEntries: this.#deps.options.backupTo !== "",
       termAt: (index) => shards.group(shard)?.raft.termAt(index) ?? 0,
       isHalted: () => shards.machine(shard) !== machine,
       onAdvance: () => {
@@ -227,7 +228,7 @@ export class ChangeServer {
         !consumer.knowsMerges && read.sequence < (this.#taps.get(read.shard)?.mergeSequence ?? 0);
       const response: ShardResponse = meetsMerge
         ? { shard: read.shard, status: "forked" }
-        : this.#readShard(read, Math.max(1, request.bytesMax), room, filter);
+        : this.#readShard(read, request, room, filter);
       if (response.status === "frames") room -= response.bytes.length;
       responses.push(response);
     }
@@ -242,18 +243,31 @@ export class ChangeServer {
     return this.#deps.shards.group(shard)?.isLeader === true;
   }
 
-  #readShard(read: ShardRead, bytesMax: number, room: number, filter: RecordFilter | null): ShardResponse {
+  #readShard(
+    read: ShardRead,
+    request: ReadRequest,
+    room: number,
+    filter: RecordFilter | null,
+  ): ShardResponse {
     const { shard, sequence, skipBytes, witness } = read;
     const log = this.#logOf(shard);
     if (log === null) return this.#elsewhere(shard);
-    let status = log.statusOf(read);
-    if (status === "held" && witness !== null) status = log.statusOf(witness);
+    // A large entry is sent unfiltered.
+    const takesLargeEntries = request.takesLargeEntries === true && filter === null;
+    let status = log.statusOf(read, takesLargeEntries);
+    if (status === "held" && witness !== null) status = log.statusOf(witness, takesLargeEntries);
     if (status === "compacted" || status === "forked") {
       this.counters.misses++;
       return { shard, status };
     }
     if (status === "ahead" || sequence === log.head.sequence) return this.#elsewhere(shard);
-    const runs = log.framesAfter(sequence, Math.min(bytesMax, room));
+    const large = log.largeAfter(sequence);
+    if (large !== undefined) {
+      const bytes = large.read(skipBytes, room);
+      // A redirection makes the consumer begin the entry again.
+      return bytes === null ? this.#elsewhere(shard) : { shard, status: "frames", bytes };
+    }
+    const runs = log.framesAfter(sequence, Math.min(Math.max(1, request.bytesMax), room));
     const [first, ...others] = filter === null ? runs : runs.map((run) => filterFrames(run, filter));
     const pieces = [(first as Uint8Array).subarray(skipBytes), ...others];
     const length = pieces.reduce((sum, piece) => sum + piece.length, 0);

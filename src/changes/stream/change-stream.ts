@@ -98,6 +98,11 @@ export class ChangeStream implements AsyncIterable<StreamBatch> {
       : this.#session.source.clock.nowMs() - this.#cutAtMs;
   }
 
+  /** When a part of a very large entry last arrived, on the monotonic clock. No batch shows that progress until the entry is complete. */
+  get largeFrameAtMs(): number {
+    return this.#session.largeFrameAtMs;
+  }
+
   /** Why the latest failed request failed, for reporting a stream that makes no progress. */
   get lastFailure(): Error | null {
     return this.#session.lastFailure;

@@ -28,6 +28,8 @@ export interface ReadRequest {
   readonly prefixes: readonly string[] | null;
   /** Writes to these shards wait while the consumer is far behind. */
   readonly slowsWriters: boolean;
+  /** Releases before 0.6.0 ignore it. @see StreamOptions.takesLargeEntries */
+  readonly takesLargeEntries?: true;
 }
 
 export type RequestBody =

@@ -1,8 +1,9 @@
 /** Reads the entries of all shards into the merger, with one request at a time for each node. */
 import type { NodeId, ShardId } from "../../base/ids.ts";
 import { FrameSplitter } from "../../wire/changes/change-frame.ts";
-import { type Mark, readEntryFrame } from "../../wire/changes/entry-frame.ts";
+import type { Mark } from "../../wire/changes/entry-frame.ts";
 import { WireError } from "../../wire/wire-error.ts";
+import { EntryAssembler } from "./large-entry.ts";
 import type { Merger } from "./merger.ts";
 import { readResponses, type ShardResponse } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";
@@ -20,6 +21,7 @@ export interface ReaderDeps {
   readonly merger: Merger;
   readonly prefixes: readonly string[] | null;
   readonly slowsWriters: boolean;
+  readonly takesLargeEntries: boolean;
   /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
   readonly intervalMs: number;
   onEntries(): void;
@@ -35,6 +37,7 @@ interface Cursor {
   /** The node that was asked last, and the incomplete frame that it has sent. */
   node: NodeId | null;
   frames: FrameSplitter;
+  entries: EntryAssembler;
   /** The request in flight. */
   request: Request | null;
   /** Replicas to try in turn, because the leader's backlog begins too late; null: ask the leader. */
@@ -65,6 +68,7 @@ export class ShardReaders {
       witness,
       node: null,
       frames,
+      entries: new EntryAssembler(),
       request: null,
       fallbacks: null,
       isResting: false,
@@ -120,20 +124,27 @@ export class ShardReaders {
   }
 
   async #read(node: NodeId, cursors: readonly Cursor[]): Promise<void> {
-    const { session, prefixes, slowsWriters } = this.#deps;
+    const { session, prefixes, slowsWriters, takesLargeEntries } = this.#deps;
     const bytesMax = this.#queueBytesMax;
     const { clock } = session.source;
     const nextAtMs = clock.nowMs() + this.#deps.intervalMs;
     const request = { isWoken: false };
     this.#requests.set(node, request);
     const shards = cursors.map((cursor) => {
-      if (cursor.node !== node) cursor.frames = new FrameSplitter();
+      if (cursor.node !== node) discardPartial(cursor);
       cursor.node = node;
       cursor.request = request;
-      const { shard, mark, witness, frames } = cursor;
-      return { shard, sequence: mark.sequence, check: mark.check, skipBytes: frames.pendingBytes, witness };
+      const { shard, mark, witness } = cursor;
+      return { shard, sequence: mark.sequence, check: mark.check, skipBytes: partialBytes(cursor), witness };
     });
-    const result = await session.ask(node, { type: "read", shards, bytesMax, prefixes, slowsWriters });
+    const result = await session.ask(node, {
+      type: "read",
+      shards,
+      bytesMax,
+      prefixes,
+      slowsWriters,
+      ...(takesLargeEntries ? { takesLargeEntries } : {}),
+    });
     const responses = new Map(
       result === FAILED ? [] : readResponses(result).map((each) => [each.shard, each]),
     );
@@ -164,9 +175,10 @@ export class ShardReaders {
     const { shard } = cursor;
     if (response.status === "frames") {
       this.#takeFrames(cursor, response.bytes);
+      if (cursor.entries.bytes > 0) session.largeFrameAtMs = session.source.clock.nowMs();
       return true;
     }
-    cursor.frames = new FrameSplitter();
+    discardPartial(cursor);
     if (response.status === "elsewhere" && cursor.fallbacks === null) {
       session.routes.refused(shard, node, response.leader);
       return false;
@@ -184,7 +196,8 @@ export class ShardReaders {
 
   #takeFrames(cursor: Cursor, bytes: Uint8Array): void {
     for (const frame of cursor.frames.push(bytes)) {
-      const entry = readEntryFrame(frame);
+      const entry = cursor.entries.take(frame);
+      if (entry === null) continue;
       if (entry.shard !== cursor.shard || entry.sequence <= cursor.mark.sequence)
         throw new WireError(`entry ${entry.sequence} of shard ${entry.shard} is out of order`, 0);
       cursor.mark = { sequence: entry.sequence, check: entry.check };
@@ -192,11 +205,11 @@ export class ShardReaders {
       for (const child of this.#deps.merger.addEntry(entry)) this.follow(child, cursor.mark, null);
       // Later entries may split off a child with the number of the one that is still being read.
       if (entry.groups.at(-1)?.records[0]?.type !== "merge") continue;
-      cursor.frames = new FrameSplitter();
+      discardPartial(cursor);
       break;
     }
     // The leader's backlog may begin early enough by now.
-    if (cursor.frames.pendingBytes === 0) cursor.fallbacks = null;
+    if (partialBytes(cursor) === 0) cursor.fallbacks = null;
     this.#cursors.delete(cursor.shard);
     this.#cursors.set(cursor.shard, cursor);
   }
@@ -207,4 +220,14 @@ export class ShardReaders {
     for (const cursor of cursors) cursor.isResting = false;
     this.dispatch();
   }
+}
+
+function discardPartial(cursor: Cursor): void {
+  cursor.frames = new FrameSplitter();
+  cursor.entries = new EntryAssembler();
+}
+
+/** The bytes of the next entry that have arrived. */
+function partialBytes({ frames, entries }: Cursor): number {
+  return entries.bytes + frames.pendingBytes;
 }

@@ -8,9 +8,12 @@ import { endFrame, FRAME_KINDS } from "../../wire/changes/change-frame.ts";
 import { beginEntryFrame, type EntryHead } from "../../wire/changes/entry-frame.ts";
 import { type BacklogMemory, ChangeLog } from "./change-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
+import { LargeEntry } from "./large-entry.ts";
 
 /** The records of one entry are encoded within its turn. The largest command fits. */
 const ENTRY_BYTES_MAX = 32 * 1024 * 1024;
+/** The longest string fits, and its batch in a backup stays below `CHANGE_FRAME_BYTES_MAX`. */
+const DEFERRED_BYTES_MAX = 768 * 1024 * 1024;
 const WRITER_BYTES_KEPT = 256 * 1024;
 
 export interface TapDeps {
@@ -18,6 +21,8 @@ export interface TapDeps {
   readonly machine: ShardMachine;
   readonly memory: BacklogMemory;
   readonly clock: Pick<Clock, "wallMs">;
+  /** Whether entries that exceed the backlog are kept for the automatic backup. */
+  readonly keepsLargeEntries?: boolean;
   /** The term of an applied entry. */
   readonly termAt: (index: number) => number;
   /** A halted machine may hold a salvaged state, which no consumer has. */
@@ -78,7 +83,7 @@ export class ShardTap implements EntryTap {
   afterEntry(): void {
     if (this.#deps.machine.cache.recordsUntilMs === 0) this.stop();
     else if (this.#recording === null) this.#start();
-    else this.#append(this.#recording.log, this.#recording.recorder.takeGroups());
+    else this.#append(this.#recording.log, this.#recording.recorder);
     this.#deps.onAdvance();
   }
 
@@ -94,7 +99,13 @@ export class ShardTap implements EntryTap {
   #start(): void {
     const { shard, machine, memory } = this.#deps;
     const entryBytesMax = Math.min(ENTRY_BYTES_MAX, memory.bytesMax / 2);
-    const settings = { shard, entryBytesMax, wallMsOf: (machineMs: number) => this.wallMsOf(machineMs) };
+    const deferredBytesMax = this.#deps.keepsLargeEntries === true ? DEFERRED_BYTES_MAX : 0;
+    const settings = {
+      shard,
+      entryBytesMax,
+      deferredBytesMax,
+      wallMsOf: (machineMs: number) => this.wallMsOf(machineMs),
+    };
     const log = new ChangeLog(memory, this.head());
     this.#halvings = machine.cache.merger.state.halvings;
     machine.cache.recordChanges((state) => {
@@ -103,7 +114,9 @@ export class ShardTap implements EntryTap {
     });
   }
 
-  #append(log: ChangeLog, groups: Uint8Array | null): void {
+  #append(log: ChangeLog, recorder: ChangeRecorder): void {
+    const groups = recorder.takeGroups();
+    const deferred = recorder.takeDeferred();
     const head = this.head();
     const { halvings } = this.#deps.machine.cache.merger.state;
     if (halvings !== this.#halvings) this.mergeSequence = head.sequence;
@@ -115,7 +128,8 @@ export class ShardTap implements EntryTap {
     const start = beginEntryFrame(frames, FRAME_KINDS.entry, head);
     frames.raw(groups);
     endFrame(frames, start);
-    log.append(head, frames.view());
+    if (deferred === null) log.append(head, frames.view());
+    else log.appendLarge(head, new LargeEntry(head, frames.view(), deferred));
     if (frames.roomBytes > WRITER_BYTES_KEPT) frames = new ByteWriter();
     else frames.reset();
   }

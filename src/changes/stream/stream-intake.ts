@@ -50,6 +50,7 @@ export class StreamIntake {
       merger,
       prefixes,
       slowsWriters,
+      takesLargeEntries: options.takesLargeEntries,
       intervalMs: Math.min(READ_INTERVAL_MS.max, Math.max(READ_INTERVAL_MS.min, options.delayMs / 2)),
       onEntries: () => {
         this.#checkMerges();

@@ -10,6 +10,8 @@ export interface StreamOptions {
   readonly onGap: "snapshot" | "skip" | "fail";
   /** Whether writes wait while this consumer is about to fall out of the backlog. */
   readonly slowsWriters: boolean;
+  /** Whether an entry that exceeds the backlog is received whole, in place of a gap. @see large-entry.ts */
+  readonly takesLargeEntries: boolean;
   /** A batch ends with the event that reaches one of these limits. An event is never split. */
   readonly recordsMax: number;
   readonly bytesMax: number;
@@ -24,6 +26,7 @@ export const DEFAULT_STREAM_OPTIONS: StreamOptions = Object.freeze({
   prefixes: null,
   onGap: "snapshot",
   slowsWriters: false,
+  takesLargeEntries: false,
   recordsMax: 1_000,
   bytesMax: 1024 * 1024,
   delayMs: 0,

@@ -19,6 +19,8 @@ export class StreamSession {
   readonly founding: number;
   /** Why the latest failed request failed. */
   lastFailure: Error | null = null;
+  /** When a part of a large entry last arrived. */
+  largeFrameAtMs = Number.NEGATIVE_INFINITY;
   isClosed = false;
   readonly #name: string;
   readonly #onFatal: (error: Error) => void;

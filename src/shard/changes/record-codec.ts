@@ -5,7 +5,13 @@ import { NAME_BYTES_MAX } from "../../base/databases.ts";
 import { type FieldReader, type FieldWriter, readDatabase, readList } from "../../base/field-codec.ts";
 import { SHARDS_MAX, type ShardId } from "../../base/ids.ts";
 import { isDoubled } from "../../placement/shard-tree.ts";
-import { kindOf, kindOfTag, type StoredValue } from "../../store/value-table.ts";
+import {
+  collectionKindOf,
+  kindOf,
+  kindOfTag,
+  plainBytesOf,
+  type StoredValue,
+} from "../../store/value-table.ts";
 import type { SetSpans } from "../observers/shard-observer.ts";
 import { readPlacement, writePlacement } from "../placement/shard-placement.ts";
 import { type ChangeRecord, DELETE_REASONS } from "./change-record.ts";
@@ -204,4 +210,17 @@ function writeStrings(writer: FieldWriter, strings: readonly string[]): void {
 
 function readStrings(reader: FieldReader): string[] {
   return readList(reader, 1, () => reader.latin1());
+}
+
+/** `record`, or for a larger value a `set` and the `more` records that continue it, each of about `bytesMax`. */
+export function* recordParts(record: RecordBody, bytesMax: number): Generator<RecordBody, void> {
+  if (record.type !== "set" || typeof record.value === "string" || plainBytesOf(record.value) <= bytesMax) {
+    yield record;
+    return;
+  }
+  let isFirst = true;
+  for (const value of collectionKindOf(record.value).split(record.value, bytesMax, true)) {
+    yield isFirst ? { ...record, value } : { type: "more", key: record.key, value };
+    isFirst = false;
+  }
 }

@@ -39,6 +39,32 @@ export function endFrame(writer: ByteWriter, start: number): void {
   writer.patchU32(start + 4, crc32(writer.view(start + PREFIX_BYTES)));
 }
 
+/** The kind that a frame claims to have. It is not checked. */
+export function kindOfFrame(frame: Uint8Array): number | undefined {
+  return frame[PREFIX_BYTES + 1];
+}
+
+/** As {@link endFrame} for a frame that is written in `pieces`, with a `pause` after each. Rejects if no reader would accept its size. */
+export async function collectFrame(
+  pieces: Iterable<Uint8Array>,
+  pause: () => Promise<void>,
+): Promise<Uint8Array[]> {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  const all: Uint8Array[] = [prefix];
+  let [length, checksum] = [0, 0];
+  for (const piece of pieces) {
+    const body = all.length === 1 ? piece.subarray(PREFIX_BYTES) : piece;
+    all.push(body);
+    length += body.length;
+    if (PREFIX_BYTES + length > CHANGE_FRAME_BYTES_MAX) throw new WireError("change frame is too large", 0);
+    if (body.length > 0) checksum = crc32(body, 0, checksum);
+    await pause();
+  }
+  prefix.writeUInt32BE(length, 0);
+  prefix.writeUInt32BE(checksum, 4);
+  return all;
+}
+
 /** Wraps a whole frame in a compressed one. */
 export function compressFrame(frame: Uint8Array): Uint8Array {
   const writer = new ByteWriter();

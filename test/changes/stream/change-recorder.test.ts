@@ -34,7 +34,7 @@ function recordedMachine(isWatched: boolean) {
   const tap = new ShardTap({
     shard: shardId(0),
     machine,
-    memory: new BacklogMemory(64 * 2 ** 20),
+    memory: new BacklogMemory(64 * 2 ** 20, { setTimer: () => ({ cancel: () => {} }) }),
     clock: { wallMs: () => EPOCH_MS },
     termAt: () => 1,
     isHalted: () => false,

@@ -25,8 +25,8 @@ export const CHANGE_MUTANTS: readonly Mutant[] = Object.freeze([
     "backlog-hides-a-gap",
     "A position that has left the backlog continues with the oldest frame that is left: changes are missed without notice.",
     "change-log.ts",
-    'if (sequence < this.base.sequence) return "compacted";',
-    'if (sequence < this.base.sequence) return "held";',
+    'if (sequence < base.sequence) return "compacted";',
+    'if (sequence < base.sequence) return "held";',
   ),
   mutant(
     "consistent-after-snapshots",

@@ -22,6 +22,7 @@ import type {
   UpgradePlan,
 } from "../../src/index.ts";
 import type { ServerTrust } from "../../src/net/server-trust.ts";
+import { extraTimeMs } from "../../src/shard/transactions/extra-time.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
@@ -175,9 +176,8 @@ export class ClusterHttp {
   async set(key: string, value: Uint8Array | string, ttlMs: number | null): Promise<void> {
     const path = keyPath(key, ttlMs === null ? "" : `?ttlMs=${ttlMs}`);
     const contentType = "application/octet-stream";
-    accepted(
-      await this.#exchange({ method: "PUT", path, body: value, contentType, timeoutMs: KEY_TIMEOUT_MS }),
-    );
+    const timeoutMs = KEY_TIMEOUT_MS + extraTimeMs(1, value.length);
+    accepted(await this.#exchange({ method: "PUT", path, body: value, contentType, timeoutMs }));
   }
 
   /** Whether the key existed. */

@@ -3,10 +3,12 @@
  */
 import { type IncomingMessage, request } from "node:http";
 import { request as requestSecurely } from "node:https";
-import { buffer } from "node:stream/consumers";
 import { TLSSocket } from "node:tls";
 import { urlToHttpOptions } from "node:url";
 import { type ServerTrust, verifying } from "../../src/net/server-trust.ts";
+
+/** The timeout starts again after this much of a response, so that a long value may take longer. */
+const RENEWAL_BYTES = 16 * 1024 * 1024;
 
 export interface HttpRequest {
   /** `host:port`. */
@@ -59,10 +61,16 @@ export class CertificateRejected extends Error {
 
 /** Sends `given` and reads the whole answer. Rejects with {@link ExchangeFailed}. */
 export function exchange(given: HttpRequest): Promise<HttpAnswer> {
-  return inTime(given, async (response) => ({
-    status: response.statusCode ?? 0,
-    body: await buffer(response),
-  }));
+  return inTime(given, async (response, renew) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    for await (const chunk of response as AsyncIterable<Buffer>) {
+      chunks.push(chunk);
+      bytes += chunk.length;
+      if (bytes % RENEWAL_BYTES < chunk.length) renew();
+    }
+    return { status: response.statusCode ?? 0, body: Buffer.concat(chunks) };
+  });
 }
 
 /** Sends `given` and hands over the answer as it comes. Rejects with {@link ExchangeFailed}. */
@@ -72,7 +80,7 @@ export function stream(given: HttpRequest): Promise<IncomingMessage> {
 
 async function inTime<Answer>(
   given: HttpRequest,
-  read: (response: IncomingMessage) => Promise<Answer>,
+  read: (response: IncomingMessage, renew: () => void) => Promise<Answer>,
 ): Promise<Answer> {
   const giveUp = new AbortController();
   const timer = setTimeout(() => giveUp.abort(), given.timeoutMs);
@@ -82,7 +90,7 @@ async function inTime<Answer>(
     mayHaveArrived = true;
   };
   try {
-    return await read(await openExchange(given, signal, onConnected));
+    return await read(await openExchange(given, signal, onConnected), () => timer.refresh());
   } catch (error) {
     throw new ExchangeFailed(error, { isLate: giveUp.signal.aborted, mayHaveArrived });
   } finally {

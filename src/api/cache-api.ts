@@ -32,7 +32,6 @@ import { binaryFromText } from "../wire/binary-text.ts";
 import { packValue, unpackValue } from "../wire/packed-values.ts";
 import {
   asSum,
-  binaryOf,
   bytesOrNull,
   type CacheValue,
   checkedStep,
@@ -41,6 +40,7 @@ import {
   putCommand,
   type StoredValue,
   storedOrNull,
+  stringValueOf,
   textOrNull,
   type Versioned,
   versionedOrNull,
@@ -240,7 +240,7 @@ export class CacheApi {
     const command: LogOp = {
       type: "set",
       key: binaryKey,
-      value: binaryOf(value),
+      value: stringValueOf(value),
       ttlMs,
       condition: "if-version",
       expectedVersion,

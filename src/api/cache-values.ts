@@ -3,12 +3,22 @@
  */
 
 import { isBytes, numberArgument } from "../base/arguments.ts";
+import { CremaError } from "../base/errors.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
 import { PUT_OPTIONS, type PutOptions, readOptions } from "../contracts/call-options.ts";
 import { faultError } from "../contracts/promised-reply.ts";
 import type { SetOp } from "../shard/ops/set.ts";
 import { FAULTS, type Reply } from "../shard/reply.ts";
 import { KEEP_TTL, NO_TTL } from "../shard/time-to-live.ts";
-import { binaryFromBytes, binaryFromText, bytesFromBinary, textFromBinary } from "../wire/binary-text.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
+import type { StringValue } from "../store/value-table.ts";
+import {
+  binaryFromBytes,
+  binaryFromText,
+  bytesFromBinary,
+  textFromBinary,
+  valueFromBytes,
+} from "../wire/binary-text.ts";
 
 /** Half of what an integer can hold exactly: added to any machine time it still is one. */
 const TTL_MS_MAX = Number.MAX_SAFE_INTEGER / 2;
@@ -36,7 +46,7 @@ export function putCommand(key: string, value: CacheValue, given: PutOptions, de
   return {
     type: "set",
     key,
-    value: binaryOf(value),
+    value: stringValueOf(value),
     ttlMs,
     condition,
     expectedVersion: 0,
@@ -61,6 +71,19 @@ export function binaryOf(value: CacheValue): string {
   throw new TypeError("a value must be a string or a Uint8Array");
 }
 
+/** As {@link binaryOf}, for the value of a key, which may be a long string. Throws CREMA_VALUE_TOO_LARGE. */
+export function stringValueOf(value: CacheValue): StringValue {
+  // A UTF-16 code unit takes at most three bytes.
+  const bytes =
+    typeof value === "string" && 3 * value.length > VALUE_BYTES_MAX ? new TextEncoder().encode(value) : value;
+  if (!isBytes(bytes)) return binaryOf(bytes);
+  if (bytes.length <= STRING_BYTES_MAX) return valueFromBytes(bytes);
+  throw new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `a value may have at most ${STRING_BYTES_MAX} bytes, got ${bytes.length}`,
+  );
+}
+
 export function checkedTtl(given: number): number {
   const ttlMs = numberArgument("ttlMs", given);
   if (!(ttlMs >= 0 && ttlMs <= TTL_MS_MAX))
@@ -69,11 +92,11 @@ export function checkedTtl(given: number): number {
 }
 
 export function textOrNull(reply: Reply): string | null {
-  return typeof reply === "string" ? textFromBinary(reply) : null;
+  return typeof reply === "string" || reply instanceof PagedString ? textFromBinary(reply) : null;
 }
 
 export function bytesOrNull(reply: Reply): Uint8Array | null {
-  return typeof reply === "string" ? bytesFromBinary(reply) : null;
+  return typeof reply === "string" || reply instanceof PagedString ? bytesFromBinary(reply) : null;
 }
 
 export function versionOrNull(reply: Reply): { version: number } | null {
@@ -99,14 +122,14 @@ export interface StoredValue {
 
 export function storedOrNull(reply: Reply): StoredValue | null {
   if (!Array.isArray(reply)) return null;
-  const [value, version, ttlMs] = reply as [string | null, number, number];
+  const [value, version, ttlMs] = reply as [StringValue | null, number, number];
   if (value === null) throw faultError(FAULTS["wrong-type"]);
   return { bytes: bytesFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
 }
 
 export function versionedOrNull(reply: Reply): Versioned | null {
   if (!Array.isArray(reply)) return null;
-  const [value, version, ttlMs] = reply as [string | null, number, number];
+  const [value, version, ttlMs] = reply as [StringValue | null, number, number];
   if (value === null) throw faultError(FAULTS["wrong-type"]);
   return { value: textFromBinary(value), version, ttlMs: ttlMs < 0 ? null : ttlMs };
 }

@@ -9,7 +9,7 @@
  * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; commands and scripts across shards; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery; changes of the replication factor; workers; shard splits |
  * | 4 | 0.4.0 | `AGGREGATE COUNT`; smaller accounted sizes; linearizable reads at any replica; relays; claims on backup locations; rollback at limits; larger scripts; chained scripts; server commands in scripts; the empty key; messages of clients; resumed stream reads; any UTF-8 text in ACL rules; refill and repair after a recovery |
  * | 5 | 0.5.0 | the order of requests behind a resent write that is refused; timelines; joins between running nodes; client ids across members; the shard mode; scaled limits; rollback at every limit; narrow key locks; splits during a restore; strings of up to 512 MiB; members without data |
- * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages |
+ * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; long strings in one request |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -203,6 +203,8 @@ export const SINCE = Object.freeze({
   activityReports: 6,
   /** The cluster setting `cluster-enabled`, which older members would not obey. */
   clusterEnabled: 6,
+  /** Strings of more than 16 MiB in requests and replies: staged values, references, and the queries `string-piece` and `get-versioned-range`. */
+  wholeLongStrings: 6,
   /** Eventual keyspaces: the question for the stamps that a member holds, and clocks and latest stamps in surveys. Used per connection. */
   stampInquiries: 6,
   /** The wall clock in the pongs of a link. Used per connection. */

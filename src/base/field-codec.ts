@@ -62,8 +62,11 @@ export function readKey(reader: FieldReader): string {
   return fitsKeyLimit(key) ? key : reader.fail(`a key of ${key.length} bytes`);
 }
 
-export function writeValue(writer: ValueWriter, value: string): void {
-  assert(value.length <= VALUE_BYTES_MAX, "a value fits its limit", { bytes: value.length });
+/** A paged string must have been detached from its operation before. */
+export function writeValue(writer: ValueWriter, value: string | { readonly length: number }): void {
+  assert(typeof value === "string" && value.length <= VALUE_BYTES_MAX, "a value fits its limit", {
+    bytes: value.length,
+  });
   writer.latin1(value);
 }
 

@@ -17,6 +17,8 @@ import { lockName } from "../shard/locks/key-leases.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply } from "../shard/reply.ts";
+import { EXTRA_MS_MAX } from "../shard/transactions/part-options.ts";
+import type { StageOp } from "../shard/transactions/stage-op.ts";
 import type { Part } from "../shard/transactions/transaction.ts";
 import type { AccessRules, UserRights } from "../transport/logins.ts";
 
@@ -63,6 +65,7 @@ export const USER_OPS: Rules<LogOp> = {
   transaction: denialOfPart,
   prepare: denialOfPart,
   commit: denialOfPart,
+  stage: denialOfPiece,
   wait: denialOfCall,
   "acquire-lock": (user, { name }) => denialOfLock(user, name),
   "open-session": ownState,
@@ -79,6 +82,7 @@ export const USER_OPS: Rules<LogOp> = {
 export const USER_QUERIES: Rules<Query> = {
   ...KEY_QUERIES,
   uncounted: (user, { query }) => denialBy(KEY_QUERIES, user, query),
+  "string-piece": (user, { key }) => needsKey(user, "get", key, "read"),
   "tag-age": (user, { key }) => needsKey(user, "get", key, "read"),
   scan: (user, { pattern }) => needsPrefix(user, "scan", literalPrefix(pattern ?? "*"), "read"),
   count: (user) => needsCommand(user, "dbsize"),
@@ -179,6 +183,14 @@ function denialOfPart(user: UserRights, { steps, conditions }: Part): Denial {
     if (denial !== null) return denial;
   }
   return null;
+}
+
+/** A client may stage long strings and discard them. It may stage no steps, because those would not be checked with their commit. */
+function denialOfPiece(user: UserRights, { steps, target, members, keepMs }: StageOp): Denial {
+  if (keepMs === 0 && steps.length === 0) return needsCommand(user, "set");
+  if (target === undefined || members === "" || steps.length > 0 || keepMs > 2 * EXTRA_MS_MAX)
+    return notAvailable("'stage'");
+  return needsKey(user, "set", target.key, "write");
 }
 
 /** A collection command needs the same rules as on the Redis port. */

@@ -161,6 +161,8 @@ export class UserRequests implements RequestTarget {
       case "end":
         return this.#denialOfShards([command.id.shard]);
       case "commit":
+        // Staged values need a commit even on a single shard.
+        if (command.participants.length === 0 && command.options?.staged != null) return null;
         return this.#denialOfShards(command.participants);
       default:
         return null;

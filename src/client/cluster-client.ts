@@ -42,6 +42,7 @@ import type { Clock } from "../ports/clock.ts";
 import type { Streams } from "../ports/network.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import { Forwarding } from "../routing/forwarding.ts";
+import { UploadOrder } from "../routing/long-strings/upload-order.ts";
 import { Router } from "../routing/router.ts";
 import { MeteredRequests } from "../traffic/metered-requests.ts";
 import type { Channel } from "../transport/channel.ts";
@@ -235,7 +236,10 @@ export class ClusterClient {
         members: () => this.#reportTargets(self.node),
       }),
     );
-    this.cache = new CacheApi(new MeteredRequests(this.router, this.#reporter, clock), settings);
+    this.cache = new CacheApi(
+      new MeteredRequests(new UploadOrder(this.router, clock), this.#reporter, clock),
+      settings,
+    );
     const keyspaces = remoteKeyspaces({
       calls: this.#calls,
       members: () => this.#livingMembers(),

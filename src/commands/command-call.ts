@@ -6,6 +6,7 @@ import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { ShardApi } from "../shard/shard-api.ts";
+import type { StringValue } from "../store/value-table.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import { valueTooLarge, wrongArguments } from "./replies/error-text.ts";
 import { okForm, type ReplyForm } from "./replies/reply-forms.ts";
@@ -23,6 +24,10 @@ export abstract class CommandCall {
   abstract refuse(text: string): void;
 
   arg(index: number): string {
+    return this.args[index] as string;
+  }
+
+  valueArg(index: number): StringValue {
     return this.args[index] as string;
   }
 
@@ -52,8 +57,9 @@ export abstract class CommandCall {
     this.refuse(wrongArguments(name));
   }
 
-  valueFits(value: string): boolean {
-    if (value.length <= VALUE_BYTES_MAX) return true;
+  valueFits(value: StringValue): boolean {
+    // A paged argument was checked when its request was admitted.
+    if (typeof value !== "string" || value.length <= VALUE_BYTES_MAX) return true;
     this.refuse(valueTooLarge(value.length));
     return false;
   }

@@ -9,6 +9,7 @@ import type { LogOp } from "../shard/log-op.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { Consistency, ReplySink, ShardApi } from "../shard/shard-api.ts";
+import type { StringValue } from "../store/value-table.ts";
 import type { CommandFacts } from "./command-facts.ts";
 import type { ReplyForm } from "./replies/reply-forms.ts";
 
@@ -76,5 +77,7 @@ export interface CommandContext extends ReplySink {
   /** Answers the wrong-arity error, naming the command, or `name` for a subcommand. */
   refuseArity(name?: string): void;
   /** Whether `value` may be stored; replies with an error otherwise. */
-  valueFits(value: string): boolean;
+  valueFits(value: StringValue): boolean;
+  /** An argument that may be a long string. @see CommandFacts.takesLongValue */
+  valueArg(index: number): StringValue;
 }

@@ -117,6 +117,7 @@ export function faultError(fault: ErrorReply): CremaError {
       return new CremaError("CREMA_WRONG_TYPE", `the result is out of range: ${fault.code}`);
     case "shard-full":
       return new CremaError("CREMA_BUSY", "the shard is full", { retryable: true });
+    case "long-string":
     case "value-too-large":
       return new CremaError("CREMA_VALUE_TOO_LARGE", "the resulting value would be too large");
     case "no-such-key":

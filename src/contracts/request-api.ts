@@ -61,6 +61,8 @@ export interface ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean;
+  /** For a read whose `reply` is a reference to a long string: answers `sink` with that string, or calls `repeat` if it is gone. */
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void;
   /** A local GET, if the replica on this node can answer it at once. */
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
 }

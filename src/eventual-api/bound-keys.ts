@@ -6,8 +6,10 @@ import { CremaError } from "../base/errors.ts";
 import { NO_SHARD, type ShardId } from "../base/ids.ts";
 import type { RequestApi } from "../contracts/request-api.ts";
 import type { ShardMap } from "../placement/shard-map.ts";
+import { valueError } from "../replica/request-limits.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import { type LogOp, NO_TTL } from "../shard/log-op.ts";
+import type { SetOp } from "../shard/ops/set.ts";
 import type { Query } from "../shard/query.ts";
 import { type Reply, refusal } from "../shard/reply.ts";
 import type {
@@ -114,12 +116,13 @@ export class BoundKeys implements RequestApi {
     if (command.type === "set") {
       const { key, value, ttlMs, condition, returnOld } = command;
       if (condition !== "always" || returnOld || ttlMs < NO_TTL) return REFUSED;
-      await this.#keyspaces.put(this.#nameOf(key), key, value, Math.max(0, ttlMs), wait);
+      await this.#keyspaces.put(this.#nameOf(key), key, flat(value), Math.max(0, ttlMs), wait);
       return 1;
     }
     if (command.type === "set-many" && !command.onlyIfAllAbsent) {
+      const pairs = command.pairs.map(([key, value]) => [key, flat(value)] as const);
       await allWrites(
-        command.pairs.map(([key, value]) => this.#keyspaces.put(this.#nameOf(key), key, value, 0, wait)),
+        pairs.map(([key, value]) => this.#keyspaces.put(this.#nameOf(key), key, value, 0, wait)),
       );
       return 1;
     }
@@ -147,6 +150,12 @@ export class BoundKeys implements RequestApi {
   #nameOf(key: string): string {
     return this.#keyspaceOf(key) ?? "";
   }
+}
+
+/** Throws for a long string, which eventual keyspaces do not take. */
+function flat(value: SetOp["value"]): string {
+  if (typeof value === "string") return value;
+  throw valueError(value);
 }
 
 function isBound({ shard }: { readonly shard: ShardId }): boolean {

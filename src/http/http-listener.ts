@@ -13,16 +13,19 @@ import {
 } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import type { Duplex } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyOf } from "../base/databases.ts";
 import { CremaError } from "../base/errors.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { Logger } from "../server/logger.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
 import { isFailure, type RequestMeter } from "../traffic/request-meter.ts";
 import type { HttpAccess } from "./http-access.ts";
 import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
 import { clientOf, decoded, HttpRequest, readBody } from "./http-request.ts";
 import type { FoundPath, HttpAnswer, Route, RouteTable } from "./http-route.ts";
 import { REQUEST_ID_HEADER, type RequestIds } from "./request-ids.ts";
+import { ResponseSink } from "./response-sink.ts";
 
 /** A connection may be idle for so long. More than proxies usually keep theirs, so that the proxy closes first. */
 const KEEP_ALIVE_MS = 72_000;
@@ -39,6 +42,8 @@ const CHALLENGE = 'Basic realm="crema", charset="UTF-8"';
 const HANDSHAKE_MS = 10_000;
 
 /** A certificate in PEM that is renewed while the server runs. */
+const PIECE_BYTES = 1024 * 1024;
+
 export interface RenewedCertificate {
   readonly current: { readonly cert: Buffer; readonly key: Buffer };
   /** Calls `listener` after each renewal, until the returned function is called. */
@@ -115,7 +120,11 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     const parameter = decoded(found.parameter);
     caller.check(route.right, parameter);
     checkType(route, message);
-    const body = await readBody(message, route.bodyBytesMax ?? Number.POSITIVE_INFINITY);
+    const body = await readBody(
+      message,
+      route.bodyBytesMax ?? Number.POSITIVE_INFINITY,
+      route.takesLongValue,
+    );
     // Users may have changed while the body arrived.
     if (!caller.isCurrent()) caller = await parts.access.callerOf(message, route.isForOtherPages);
     caller.check(route.right, parameter);
@@ -123,7 +132,8 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     const request = new HttpRequest({ id, message, response, parameter, query, body, caller });
     const answer = await run(parts, route, request);
     parts.turns.begins(method, route.path);
-    if (answer !== null) send(response, answer);
+    if (answer?.body instanceof PagedString) await sendInPieces(response, answer, answer.body);
+    else if (answer !== null) send(response, answer);
   } catch (error) {
     fail(parts, route, id, response, error);
   }
@@ -195,6 +205,27 @@ function send(response: ServerResponse, { status, headers = {}, body }: HttpAnsw
   // 204 and 304 have no body, and no length of one.
   if (bytes !== null) response.setHeader("content-length", bytes.length);
   response.end(bytes ?? undefined);
+}
+
+/** Copies a long string only as fast as the client reads it. */
+async function sendInPieces(
+  response: ServerResponse,
+  { status = 200, headers }: HttpAnswer,
+  value: PagedString,
+): Promise<void> {
+  const sink = new ResponseSink(response, () => {});
+  response.writeHead(status, {
+    ...headers,
+    "content-type": "application/octet-stream",
+    "content-length": value.length,
+  });
+  for (const piece of value.split(PIECE_BYTES)) {
+    if (response.destroyed) return;
+    await sink.write(piece.toBytes());
+    // A socket that takes a piece at once reports its drain within the same turn.
+    await nextTurn();
+  }
+  response.end();
 }
 
 function encoded(body: unknown): readonly [type: string | null, bytes: Buffer | null] {

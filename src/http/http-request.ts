@@ -4,6 +4,8 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { formatAddress } from "../base/address.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
 import type { Caller } from "./caller.ts";
 import { badRequest, HttpFailure } from "./http-failure.ts";
 
@@ -16,7 +18,7 @@ export interface HttpRequestDeps {
   readonly parameter: string;
   /** Still encoded. */
   readonly query: string;
-  readonly body: Buffer;
+  readonly body: Buffer | PagedString;
   readonly caller: Caller;
 }
 
@@ -28,6 +30,8 @@ export class HttpRequest {
   /** What stands in the path at the place of the route's parameter, decoded. */
   readonly parameter: string;
   readonly body: Buffer;
+  /** Set instead of `body`. @see Route.takesLongValue */
+  readonly longValue: PagedString | null;
   /** For routes that stream. */
   readonly response: ServerResponse;
   readonly caller: Caller;
@@ -39,7 +43,8 @@ export class HttpRequest {
     this.headers = message.headers;
     this.response = response;
     this.parameter = parameter;
-    this.body = body;
+    this.body = body instanceof PagedString ? Buffer.alloc(0) : body;
+    this.longValue = body instanceof PagedString ? body : null;
     this.#query = new URLSearchParams(query);
     this.caller = caller;
   }
@@ -65,24 +70,32 @@ export function clientOf({ remoteAddress, remotePort = 0 }: Socket): string {
 }
 
 /** Reads the whole body. Rejects with 413 once it has more than `bytesMax`; what still comes is then read and thrown away. */
-export async function readBody(message: IncomingMessage, bytesMax: number): Promise<Buffer> {
-  if (Number(message.headers["content-length"] ?? 0) > bytesMax) throw tooLarge(bytesMax);
+export async function readBody(
+  message: IncomingMessage,
+  bytesMax: number,
+  takesLongValue = false,
+): Promise<Buffer | PagedString> {
+  const announced = Number(message.headers["content-length"] ?? 0);
+  if (announced > bytesMax) throw tooLarge(bytesMax, `${announced}`);
+  const paged = new PagedString();
   const chunks: Buffer[] = [];
   let bytes = 0;
   await new Promise<void>((resolve, reject) => {
     message.on("data", (chunk: Buffer) => {
       bytes += chunk.length;
       if (bytes <= bytesMax) chunks.push(chunk);
-      else reject(tooLarge(bytesMax));
+      else reject(tooLarge(bytesMax, `at least ${bytes}`));
+      if (takesLongValue && bytes > VALUE_BYTES_MAX)
+        for (const each of chunks.splice(0)) paged.setBytes(paged.length, each);
     });
     message.on("end", resolve);
     message.on("error", reject);
   });
-  return Buffer.concat(chunks, bytes);
+  return paged.length > 0 ? paged : Buffer.concat(chunks, bytes);
 }
 
-function tooLarge(bytesMax: number): HttpFailure {
-  return new HttpFailure(413, "TOO_LARGE", `the request body exceeds ${bytesMax} bytes`);
+function tooLarge(bytesMax: number, size: string): HttpFailure {
+  return new HttpFailure(413, "TOO_LARGE", `the request body exceeds ${bytesMax} bytes: it has ${size}`);
 }
 
 /** The parameter of a path. */

@@ -17,7 +17,7 @@ type HttpMethod =
 export interface HttpAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Bytes and text are sent as they are, anything else as JSON. */
+  /** Bytes, text and paged strings are sent as they are, anything else as JSON. */
   readonly body?: unknown;
 }
 
@@ -33,6 +33,8 @@ interface RouteDeps {
   readonly path: string;
   /** Bytes that a request may carry; more is refused with 413. Default: none is read. */
   readonly bodyBytesMax?: number;
+  /** A body of more than 16 MiB is given to the route as `longValue`. */
+  readonly takesLongValue?: boolean;
   /** The route writes to the response itself, and answers null then. HEAD is not offered. */
   readonly streams?: boolean;
   /** Pages of other origins may ask, too, and the route itself decides what they learn. */

@@ -7,6 +7,7 @@ import type { Capacity } from "../replica/capacity/capacity.ts";
 import type { ShardClocks } from "../replica/clocks/shard-clocks.ts";
 import { ExpirySweep } from "../replica/expiry-sweep.ts";
 import { LockSweep } from "../replica/lock-sweep.ts";
+import { ShardMachine } from "../replica/shard-machine.ts";
 import type { ShardService } from "../replica/shard-service.ts";
 import { TagSweep } from "../replica/tag-sweep.ts";
 import type { AutoSplit } from "../reshard/auto-split.ts";
@@ -114,6 +115,8 @@ export class NodeSweep {
     this.#expiry.look();
     capacity.sweep();
     this.#left.look();
+    for (const { machine } of this.#node.groups.groups())
+      if (machine instanceof ShardMachine) machine.cache.pinned.sweep();
     this.#waits.look();
     this.#node.messages.logged?.sweep();
     this.#locks.look();

@@ -266,7 +266,8 @@ export class ReplicaRequests implements EmbeddedApi {
   }
 
   #answer(shard: ShardId, query: Query, nowMs: number): Reply {
-    return this.#deps.copy.shard(shard).queryAt(query, nowMs, null) as Reply;
+    const machine = this.#deps.copy.shard(shard);
+    return machine.pinned.resolve(machine.queryAt(query, nowMs, null) as Reply);
   }
 
   #admit(queries: readonly Query[]): CremaError | null {

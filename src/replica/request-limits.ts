@@ -11,6 +11,7 @@ import type { LogOp } from "../shard/log-op.ts";
 import { logOpSpec } from "../shard/log-op-table.ts";
 import type { Query } from "../shard/query.ts";
 import { querySpec } from "../shard/query-table.ts";
+import type { StringValue } from "../store/value-table.ts";
 
 /** Adds up what a request carries and remembers the first thing that is beyond a limit. One serves all: nothing waits in between. */
 const measure = {
@@ -28,7 +29,7 @@ const measure = {
     // A restore may carry a key of full length that SWAPDB has moved out of database 0.
     else this.error ??= keyError(key.length > KEY_BYTES_MAX ? keyOf(key) : key);
   },
-  value(value: string): void {
+  value(value: StringValue): void {
     this.bytes += value.length;
     this.error ??= valueError(value);
   },
@@ -101,7 +102,7 @@ export function keyError(key: string): CremaError | null {
 }
 
 /** Why `value` is too large; null when it is not. */
-export function valueError(value: string): CremaError | null {
+export function valueError(value: StringValue): CremaError | null {
   if (value.length <= VALUE_BYTES_MAX) return null;
   return new CremaError(
     "CREMA_VALUE_TOO_LARGE",

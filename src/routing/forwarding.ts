@@ -16,6 +16,7 @@ import type { Clock } from "../ports/clock.ts";
 import { commandBytes } from "../replica/request-limits.ts";
 import type { Replicas } from "../replica/shard-service.ts";
 import type { LogOp } from "../shard/log-op.ts";
+import { withoutReferences } from "../shard/long-strings/references.ts";
 import { type Reply, replyBytes } from "../shard/reply.ts";
 import { decodeReply, encodeReply } from "../shard/reply-codec.ts";
 import { readLayoutVersion } from "../shard/split/split-state.ts";
@@ -484,7 +485,11 @@ class RemoteAnswer implements AttemptSink, Answer {
       this.dropped("too-large");
       return;
     }
-    this.value = reply;
+    if (this.#channel.terms.protocol >= SINCE.wholeLongStrings) this.value = reply;
+    // A transaction has been applied, so only its step with the long string may fail.
+    else
+      this.value =
+        !this.isRead && Array.isArray(reply) ? reply.map(withoutReferences) : withoutReferences(reply);
     this.bytes = bytes;
     this.index = index;
     this.span?.ended(null);

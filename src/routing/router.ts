@@ -23,6 +23,8 @@ import { limitError, queryLimitError } from "../replica/request-limits.ts";
 import type { ShardCommands } from "../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
+import { hasLongValue } from "../shard/long-strings/op-values.ts";
+import { hasReference } from "../shard/long-strings/references.ts";
 import type { Query } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type {
@@ -40,6 +42,7 @@ import { BlockingCalls } from "./blocking/blocking-calls.ts";
 import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import { Lanes, SWEEP_MS } from "./lanes.ts";
 import { ProcessLocks } from "./locks/process-locks.ts";
+import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
 import {
   barredError,
   type CommandNumber,
@@ -75,7 +78,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly commands: ShardCommands;
   readonly #node: RouterDeps;
   readonly #clock: Clock;
-  readonly #random: Random;
+  readonly random: Random;
+  readonly #downloads: Downloads;
   readonly #layout: RoutingLayout;
   readonly #lanes: Lanes;
   /** Calls of clients that wait until somebody writes. */
@@ -110,7 +114,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.#node = node;
     this.commands = node.commands;
     this.#clock = clock;
-    this.#random = random;
+    this.random = random;
+    this.#downloads = new Downloads({
+      router: this,
+      clock,
+      pinsOf: (shard) => node.shards.machine(shard)?.cache.pinned,
+    });
     this.#layout = new RoutingLayout(
       () => node.layout(),
       node.hashModulo,
@@ -185,11 +194,17 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   randomU32(): number {
-    return this.#random.nextU32();
+    return this.random.nextU32();
   }
 
-  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
+  write(shard: ShardId, command: LogOp, timeoutMs: number, caller: ReplySink): void {
     let refused = this.#refusal() ?? limitError(command, this.commands, this);
+    if (refused !== null && hasLongValue(command) && this.allows(SINCE.wholeLongStrings)) {
+      const alone = spreadStep({ command: command as SingleOp, query: null }, caller, shard);
+      this.transact(alone.job.steps, [], timeoutMs, alone.sink);
+      return;
+    }
+    const sink = mayReturnLongString(command) ? this.#downloads.completing(caller, timeoutMs, null) : caller;
     if (shard === ANY_SHARD)
       refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
     if (refused !== null) sink.fail(refused);
@@ -234,6 +249,10 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void {
+    this.#downloads.complete(reply, timeoutMs, sink, repeat);
+  }
+
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
     if (!this.#promised.isEmpty || !this.#node.shards.readString(shard, args, this.floorOf(shard), to))
       return false;
@@ -242,7 +261,12 @@ export class Router implements EmbeddedApi, ByteRequests {
     return true;
   }
 
-  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, caller: ReplySink): void {
+    const sink = mayReturnLongString(query)
+      ? this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+          this.read(shard, query, consistency, leftMs, caller),
+        )
+      : caller;
     this.counters.reads++;
     let refused = this.#refusal() ?? queryLimitError(query);
     const isLocal = consistency === "local" && !this.#promised.concerns(shard, query);
@@ -261,8 +285,11 @@ export class Router implements EmbeddedApi, ByteRequests {
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],
     timeoutMs: number,
-    sink: ReplySink,
+    caller: ReplySink,
   ): void {
+    const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
+      ? this.#downloads.completing(caller, timeoutMs, null)
+      : caller;
     const job = { steps, conditions };
     let refused = this.#refusal();
     if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
@@ -310,7 +337,10 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.#lanes.dropEnded();
   }
 
-  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void {
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, caller: ReplySink): void {
+    const sink = this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+      this.readAcrossShards(questions, leftMs, caller),
+    );
     new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
   }
 
@@ -351,7 +381,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     this.counters.reads++;
     this.counters.localReads++;
     if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-    return reply;
+    return hasReference(reply) ? this.#node.shards.machine(shard)?.cache.pinned.resolve(reply) : reply;
   }
 
   /** Makes this node known to every shard that it may write to. To be called until it is, which it remembers. */

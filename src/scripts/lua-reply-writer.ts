@@ -1,5 +1,6 @@
 /** Turns the answer of a command into values of a script, as Redis does for RESP2 and RESP3. */
 
+import { InvariantError } from "../base/assert.ts";
 import { scoreDigits } from "../base/double-text.ts";
 import type { ReplyWriter } from "../commands/replies/reply-writer.ts";
 import { RECORD_BYTES } from "../lua/runtime/prices.ts";
@@ -49,6 +50,10 @@ export class LuaReplyWriter implements ReplyWriter {
 
   bulk(value: string): void {
     this.#put(value);
+  }
+
+  longBulk(): void {
+    throw new InvariantError("invariant broken: a script gets no long string");
   }
 
   bulks(values: readonly string[]): void {

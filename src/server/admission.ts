@@ -2,11 +2,16 @@
  * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
  */
 
-import type { VersionGate } from "../base/cluster-version.ts";
+import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { nameIn } from "../base/databases.ts";
 import { type CommandFacts, forEachKey, hasKeys, hasOneKey, keyListOf } from "../commands/command-facts.ts";
 import { refusalOfKey } from "../commands/database-arguments.ts";
-import { needsRelease, SHORT_OF_MEMORY, wrongArguments } from "../commands/replies/error-text.ts";
+import {
+  needsRelease,
+  SHORT_OF_MEMORY,
+  valueTooLarge,
+  wrongArguments,
+} from "../commands/replies/error-text.ts";
 import { findSubcommand } from "../commands/subcommands.ts";
 import type { AdminApi } from "../contracts/admin-api.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
@@ -32,7 +37,8 @@ export function admit(request: Request): void {
     return;
   }
   if (entry.usesData && client.services.meter.sampler.isDue()) sampleKeys(request, database);
-  if (transaction?.holdsBack(entry) === true) transaction.queue(request, entry, request.argumentBytes);
+  if (transaction?.holdsBack(entry) === true)
+    transaction.queue(request, entry, request.argumentBytes, request.longArguments);
   else {
     request.enter(database);
     client.tracking?.starts(request);
@@ -72,6 +78,8 @@ function refusalOf(request: Request, database: number): string | null {
   if (misplaced !== null) return misplaced;
   if (client.wantsDatabase && (hasKeys(spec) || spec.family === "keyspace")) return IN_DATABASE;
   if (!arityAllows(spec.arity, args.length)) return wrongArguments(spec.name);
+  const tooLong = request.longArguments === null ? null : refusalOfLongArguments(request);
+  if (tooLong !== null) return tooLong;
   const unavailable = client.services.admin.replica === undefined ? null : refusalOnReplica(spec, args);
   if (unavailable !== null) return unavailable;
   if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
@@ -99,6 +107,14 @@ function needsMemory({ flags, subcommands }: ServerCommand, args: readonly strin
     (flags.includes("denyoom") && !setsImportCheckpoint(args)) ||
     (subcommands !== undefined && findSubcommand(subcommands(), args[1] ?? "")?.needsMemory === true)
   );
+}
+
+/** No command may run with the stand-in of an argument, unless it reads the value behind it. */
+function refusalOfLongArguments({ client, spec, longArguments }: Request): string | null {
+  const isAllowed = client.services.shardApi.allows(SINCE.wholeLongStrings);
+  for (const [index, { length }] of longArguments ?? [])
+    if (!isAllowed || spec.takesLongValue?.(index) !== true) return valueTooLarge(length);
+  return null;
 }
 
 /** A node without a cluster does not know yet what the members run. */

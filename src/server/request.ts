@@ -14,11 +14,17 @@ import { arityAllows } from "../shard/execution/command-metadata.ts";
 import type { EncodingLimits, Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { CommandInvocation, CommandNumber, Consistency, ShardApi } from "../shard/shard-api.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
+import type { StringValue } from "../store/value-table.ts";
+import type { LongArguments } from "../wire/resp/long-arguments.ts";
 import type { Client } from "./client.ts";
 import { scanFilter } from "./cluster/served-slots.ts";
 import type { CommandEntry, ServerCommand } from "./command-table.ts";
 import { EXCLUSIVE, type Footprint, type Path } from "./pipeline/footprint.ts";
 import type { Outcome } from "./resp-stats.ts";
+
+/** What a long string in a reply counts as. That throttles a pipeline of such reads, whereas its full length would close the connection. */
+const LONG_STRING_BYTES = 1024 * 1024;
 
 export interface RequestOwner {
   settled(request: Request): void;
@@ -36,6 +42,8 @@ export class Request extends CommandCall implements CommandContext {
   readonly sent: readonly string[];
   /** The same, but once it runs its keys have the names that they have in its database. */
   args: readonly string[];
+  /** The values for which `args` has stand-ins. */
+  readonly longArguments: LongArguments | null;
   database = 0;
   /** Monotonic time of arrival, or of the end of the pause that has held it back. */
   startedMs: number;
@@ -84,8 +92,10 @@ export class Request extends CommandCall implements CommandContext {
     args: readonly string[],
     startedMs: number,
     owner: RequestOwner,
+    longArguments: LongArguments | null = null,
   ) {
     super();
+    this.longArguments = longArguments;
     this.client = client;
     this.entry = entry;
     this.writes = entry.name === "exec" || (entry.writes && !isQuery(entry, args));
@@ -95,7 +105,12 @@ export class Request extends CommandCall implements CommandContext {
     this.owner = owner;
     let bytes = 0;
     for (const arg of args) bytes += arg.length;
+    if (longArguments !== null) for (const { length } of longArguments.values()) bytes += length;
     this.argumentBytes = bytes;
+  }
+
+  override valueArg(index: number): StringValue {
+    return this.longArguments?.get(index) ?? this.arg(index);
   }
 
   get spec(): ServerCommand {
@@ -144,7 +159,7 @@ export class Request extends CommandCall implements CommandContext {
   get answerBytes(): number {
     const { value } = this;
     if (typeof value === "string") return value.length;
-    if (!Array.isArray(value)) return 0;
+    if (!Array.isArray(value)) return value instanceof PagedString ? LONG_STRING_BYTES : 0;
     if (this.#arrayBytes < 0) this.#arrayBytes = bytesOf(value);
     return this.#arrayBytes;
   }
@@ -295,6 +310,7 @@ function bytesOf(values: readonly Reply[]): number {
   for (const value of values) {
     if (typeof value === "string") bytes += value.length;
     else if (Array.isArray(value)) bytes += bytesOf(value);
+    else if (value instanceof PagedString) bytes += LONG_STRING_BYTES;
   }
   return bytes;
 }

@@ -10,6 +10,8 @@ import { shardOfCall } from "../commands/shared/scatter-gather.ts";
 import { fullName } from "../commands/subcommands.ts";
 import type { Timer } from "../ports/clock.ts";
 import { arityAllows } from "../shard/execution/command-metadata.ts";
+import type { StringValue } from "../store/value-table.ts";
+import type { LongArguments } from "../wire/resp/long-arguments.ts";
 import { RespRequestParser } from "../wire/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../wire/resp/resp-writer.ts";
 import { admit } from "./admission.ts";
@@ -68,7 +70,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
   /** Written, and not given to the socket, which copies what it gets. */
-  #unsent: string[] = [];
+  #unsent: StringValue[] = [];
   #unsentBytes = 0;
   /** What is written in part; nothing may be written behind it. */
   #longAnswer: LongAnswer | null = null;
@@ -94,6 +96,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       (args) => this.#take(args),
       owner.limits,
       (args) => (this.#finishing ? "declined" : this.#bytePath.take(args)),
+      { onLong: (args, long) => this.#take(args, long), onSkipped: (reason) => this.#refuseSkipped(reason) },
     );
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.client = new Client(id, owner.services, this);
@@ -356,7 +359,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     return this.#longAnswer !== null || this.#unsentBytes > 0;
   }
 
-  #send(pieces: readonly string[]): void {
+  #send(pieces: readonly StringValue[]): void {
     this.#unsent = [];
     this.#unsentBytes = 0;
     if (pieces.length === 0) return;
@@ -364,18 +367,22 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     stats.socketWrites++;
     if (pieces.length > 1) this.#socket.cork();
     let sent = 0;
+    // The pieces of a long string take no memory of their own until the socket has them, so they wait for its `drain`.
+    const isBackedUp = this.#socket.writableLength >= SENT_PER_TURN_MAX;
+    let awaitsDrain = false;
     for (const piece of pieces) {
-      if (sent >= SENT_PER_TURN_MAX) {
+      awaitsDrain ||= isBackedUp && typeof piece !== "string";
+      if (awaitsDrain || sent >= SENT_PER_TURN_MAX) {
         this.#unsent.push(piece);
         this.#unsentBytes += piece.length;
         continue;
       }
       sent += piece.length;
       stats.bytesWritten += piece.length;
-      this.#socket.write(piece, "latin1");
+      this.#socket.write(typeof piece === "string" ? piece : piece.slice(0, piece.length), "latin1");
     }
     if (pieces.length > 1) this.#socket.uncork();
-    if (this.#unsentBytes > 0) this.#owner.flushSoon(this);
+    if (this.#unsentBytes > 0 && !awaitsDrain) this.#owner.flushSoon(this);
   }
 
   /** Says goodbye. What the client still sends is read and dropped for a while, so that it gets to read its answers. */
@@ -439,7 +446,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   /** One request from the parser. */
-  #take(args: string[]): void {
+  #take(args: string[], long: LongArguments | null = null): void {
     if (this.#finishing) return;
     const name = args[0] as string;
     const entry = this.#owner.services.commands.find(name);
@@ -454,7 +461,12 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       this.destroy();
       return;
     }
-    this.#push(new Request(this.client, entry ?? UNKNOWN_COMMAND, args, this.#arrivedMs, this.#queue));
+    this.#push(new Request(this.client, entry ?? UNKNOWN_COMMAND, args, this.#arrivedMs, this.#queue, long));
+  }
+
+  #refuseSkipped(reason: string): void {
+    if (!this.#finishing)
+      this.#push(new Request(this.client, PROTOCOL_ERROR, [reason], this.#arrivedMs, this.#queue));
   }
 
   #push(request: Request): void {

@@ -6,7 +6,7 @@
 import { DATABASES } from "../base/databases.ts";
 import { EVICTION_POLICIES } from "../base/eviction-policy.ts";
 import type { FsyncPolicy } from "../base/fsync-policy.ts";
-import { SLOW_REQUESTS_KEPT_MAX, VALUE_BYTES_MAX } from "../base/limits.ts";
+import { SLOW_REQUESTS_KEPT_MAX, STRING_BYTES_MAX } from "../base/limits.ts";
 import { REDACTED } from "../commands/command-facts.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import type { RuntimeConfig } from "../contracts/admin-api.ts";
@@ -225,7 +225,7 @@ export class ServerSettings {
       ["daemonize", "no"],
       ["databases", String(DATABASES)],
       ["masterauth", ""],
-      ["proto-max-bulk-len", String(VALUE_BYTES_MAX)],
+      ["proto-max-bulk-len", String(STRING_BYTES_MAX)],
       ["save", ""],
       ["timeout", "0"],
     ]);

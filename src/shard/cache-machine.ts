@@ -293,7 +293,7 @@ export class CacheMachine {
 
   /** By how much `command` would make this shard grow if it were applied now. */
   growthOf(command: LogOp): Growth {
-    return logOpSpec(command).growth(this.#shard, command);
+    return logOpSpec(command).growth(this.#shard, this.#transactions.withValues(command));
   }
 
   /** The share of a log entry that `command` is expected to take. @see entryShareOf */
@@ -303,7 +303,7 @@ export class CacheMachine {
 
   /** @see amplifiedBytesOf */
   amplifiedBytesOf(command: LogOp): number {
-    return amplifiedBytesOf(this.#shard, command);
+    return amplifiedBytesOf(this.#shard, this.#transactions.withValues(command));
   }
 
   /** Weighted steps that the last entry was charged. */
@@ -380,7 +380,7 @@ export class CacheMachine {
     const shard = this.#shard;
     shard.beginEntry(unlimitedRules(CLUSTER_VERSION_MAX));
     try {
-      return shard.readAt(clockMs, () => runStep(this.#asked, step, 0));
+      return shard.pinned.resolve(shard.readAt(clockMs, () => runStep(this.#asked, step, 0)));
     } finally {
       shard.entry.end();
     }
@@ -394,6 +394,10 @@ export class CacheMachine {
   /** Revision of the last change; 0 before the first. */
   get revision(): number {
     return this.#shard.revision;
+  }
+
+  get pinned(): ShardState["pinned"] {
+    return this.#shard.pinned;
   }
 
   get locks(): LockTable {

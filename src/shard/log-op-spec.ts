@@ -4,6 +4,7 @@
  */
 
 import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
+import type { StringValue } from "../store/value-table.ts";
 import type { KeyEvent } from "./effects/key-events.ts";
 import type { OpReplication } from "./effects/replication.ts";
 import type { ShardCommands } from "./execution/command-table.ts";
@@ -15,7 +16,7 @@ import type { ShardState } from "./shard-state.ts";
 /** Receives the keys and values of a command or query. */
 export interface Payload {
   key(key: string): void;
-  value(value: string): void;
+  value(value: StringValue): void;
 }
 
 /** What every command declares. */

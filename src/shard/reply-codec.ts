@@ -4,6 +4,7 @@
  */
 import type { FieldReader, FieldWriter } from "../base/field-codec.ts";
 import { listFor } from "../base/short-list.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
 import { ERROR_REPLY_CODES, ErrorReply, FAULTS, type Reply } from "./reply.ts";
 
 const NULL = 0;
@@ -15,6 +16,8 @@ const BIG_INTEGER = 4;
 const TEXT = 5;
 const FAULT = 6;
 const LIST = 7;
+
+const WITH_TEXT: ReadonlySet<string> = new Set(["refused", "denied", "long-string"]);
 
 /** Lists within lists. */
 const DEPTH_MAX = 8;
@@ -33,7 +36,10 @@ export function encodeReply(writer: FieldWriter, reply: Reply): void {
   } else if (reply instanceof ErrorReply) {
     writer.u8(FAULT);
     writer.u8(ERROR_REPLY_CODES.indexOf(reply.code));
-    if (reply.code === "refused" || reply.code === "denied") writer.latin1(reply.text);
+    if (WITH_TEXT.has(reply.code)) writer.latin1(reply.text);
+  } else if (reply instanceof PagedString) {
+    // Only a request that a node has relayed for a client of an old release can have such a reply.
+    encodeReply(writer, FAULTS["value-too-large"]);
   } else {
     writer.u8(LIST);
     writer.varint(reply.length);
@@ -77,7 +83,7 @@ function decodeAt(reader: FieldReader, depth: number): Reply {
     case FAULT: {
       const code = ERROR_REPLY_CODES[reader.u8()];
       if (code === undefined) reader.fail("error reply with unknown code");
-      return code === "refused" || code === "denied" ? new ErrorReply(code, reader.latin1()) : FAULTS[code];
+      return WITH_TEXT.has(code) ? new ErrorReply(code, reader.latin1()) : FAULTS[code];
     }
     case LIST: {
       if (depth === DEPTH_MAX) reader.fail("lists nested too deep");

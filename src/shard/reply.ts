@@ -2,6 +2,7 @@
  * What a command or query answers. Strings are binary strings, as everywhere in the pure rooms.
  */
 import type { LateResult } from "../base/late-result.ts";
+import type { PagedString } from "../store/collections/paged-string.ts";
 
 export type ErrorReplyCode =
   | "not-an-integer"
@@ -18,7 +19,8 @@ export type ErrorReplyCode =
   | "refused"
   | "transaction-ended"
   | "queue-full"
-  | "denied";
+  | "denied"
+  | "long-string";
 
 /** All fault codes. Only extended at the end, because a code's position is its encoding. */
 export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
@@ -37,6 +39,7 @@ export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
   "transaction-ended",
   "queue-full",
   "denied",
+  "long-string",
 ] as const);
 
 /**
@@ -47,6 +50,7 @@ export const ERROR_REPLY_CODES: readonly ErrorReplyCode[] = Object.freeze([
  * all three cases this attempt applied nothing. `refused`: see {@link ErrorReply.text}. `transaction-ended`: the transaction was given up
  * before it was decided, and has changed nothing on any shard. `queue-full`: too much waits behind transactions already.
  * `denied` never comes from a shard: the node refused the request of a user before the log.
+ * `long-string` stands for a value that the router has yet to fetch, and reaches no caller. @see long-strings/references.ts
  */
 export class ErrorReply {
   readonly code: ErrorReplyCode;
@@ -99,7 +103,8 @@ export function isOutOfTurn(reply: Reply): boolean {
   return reply instanceof ErrorReply && reply.text === OUT_OF_TURN.text;
 }
 
-export type Reply = null | number | bigint | string | ErrorReply | readonly Reply[];
+/** A `PagedString` is a string of more than 16 MiB. It exists only on the node that has made the request. */
+export type Reply = null | number | bigint | string | PagedString | ErrorReply | readonly Reply[];
 
 /** Of a command that waits in the state machine: a later entry brings its reply. */
 export type LateReply = LateResult<Reply>;
@@ -121,12 +126,14 @@ export const FAULTS: Readonly<Record<ErrorReplyCode, ErrorReply>> = Object.freez
   "transaction-ended": new ErrorReply("transaction-ended"),
   "queue-full": new ErrorReply("queue-full"),
   denied: new ErrorReply("denied", "permission denied"),
+  "long-string": new ErrorReply("long-string"),
 });
 
 /** Bytes of the texts in `reply`, roughly: what it takes to send it. */
 export function replyBytes(reply: Reply): number {
   if (typeof reply === "string") return reply.length;
-  if (!Array.isArray(reply)) return 8;
+  if (!Array.isArray(reply))
+    return reply instanceof ErrorReply && reply.code === "long-string" ? reply.text.length : 8;
   let bytes = 0;
   for (const each of reply as readonly Reply[]) bytes += replyBytes(each);
   return bytes;

@@ -21,6 +21,7 @@ import { NO_COMMANDS, type ShardCommands } from "./execution/command-table.ts";
 import { NOTHING_PRECOMPUTED, type PrecomputedResults } from "./execution/precomputed-results.ts";
 import { settleFields } from "./field-expiry.ts";
 import { LockTable } from "./locks/lock-table.ts";
+import { PinnedStrings } from "./long-strings/pinned-strings.ts";
 import { type CopyProgress, type MergeState, NO_MERGES } from "./merge/merge-state.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
 import { ScriptCosts } from "./metering/script-costs.ts";
@@ -69,6 +70,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   readonly entry = new CurrentEntry();
   /** Limits the work and growth of the entry that is being applied. */
   readonly entryMeter: EntryMeter = new EntryMeter(this, this.entry);
+  readonly pinned: PinnedStrings = new PinnedStrings(this);
   readonly scriptCosts = new ScriptCosts();
   sessions: SessionTable;
   locks: LockTable = new LockTable(this);

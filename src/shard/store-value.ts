@@ -2,7 +2,7 @@
 
 import type { Entry } from "../store/keyspace.ts";
 import { OUTSIDE_HEAP_BYTES_MIN, overheadOf } from "../store/memory-cost.ts";
-import type { StoredValue } from "../store/value-table.ts";
+import type { StoredValue, StringValue } from "../store/value-table.ts";
 import { type ErrorReply, FAULTS } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 
@@ -19,7 +19,14 @@ export function refusalOfValue(
 }
 
 /** As {@link store}, for a string that the command carries. */
-export function storeCarried(shard: ShardState, key: string, entry: Entry | undefined, value: string): Entry {
+export function storeCarried(
+  shard: ShardState,
+  key: string,
+  entry: Entry | undefined,
+  value: StringValue,
+): Entry {
+  // A dry run and a trial apply the same operation again, so later edits must not reach its value.
+  if (typeof value !== "string") return store(shard, key, entry, value.copy());
   const stored = store(shard, key, entry, value);
   if (value.length >= OUTSIDE_HEAP_BYTES_MIN && !shard.entryMeter.isInScript)
     shard.keyspace.markOffHeap(stored);

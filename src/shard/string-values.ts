@@ -5,7 +5,9 @@ import { PagedString } from "../store/collections/paged-string.ts";
 import { flatConcat } from "../store/flat-string.ts";
 import type { Entry } from "../store/keyspace.ts";
 import type { StoredValue, StringValue } from "../store/value-table.ts";
+import { isReference, referenceTo, type StringRange } from "./long-strings/references.ts";
 import { TOO_LONG_TO_READ } from "./metering/entry-meter.ts";
+import { tooLongToRead } from "./metering/limit-replies.ts";
 import { type ErrorReply, FAULTS } from "./reply.ts";
 import type { ShardState } from "./shard-state.ts";
 import { store } from "./store-value.ts";
@@ -16,7 +18,7 @@ const ZEROS_PER_COPIED_BYTE = 512;
 /** New bytes for a part of a string. */
 export interface Patch {
   readonly offset: number;
-  readonly bytes: string;
+  readonly bytes: StringValue;
 }
 
 /** A change of a string: patches in ascending order that do not overlap, and the length afterwards, which is never less than before. */
@@ -25,11 +27,32 @@ export interface StringEdit {
   readonly length: number;
 }
 
-/** `value` as a binary string, or the error for a collection or for a string that no reply can carry. */
-export function wholeString(value: StoredValue): string | ErrorReply {
+/** `value` as a binary string, or the error for a collection or for a string that no reply can carry. @see tooLongToRead */
+export function wholeString(value: StoredValue, namesSize = false): string | ErrorReply {
   if (typeof value === "string") return value;
   if (!(value instanceof PagedString)) return FAULTS["wrong-type"];
-  return value.length > VALUE_BYTES_MAX ? TOO_LONG_TO_READ : value.toString();
+  return value.length > VALUE_BYTES_MAX ? tooLongToRead(value.length, namesSize) : value.toString();
+}
+
+/** As {@link wholeString}, for a value that is only returned to the caller. A long string becomes a reference. */
+export function stringReply(shard: ShardState, key: string, entry: Entry): string | ErrorReply {
+  const text = wholeString(entry.value);
+  if (text !== TOO_LONG_TO_READ) return text;
+  return longStringReply(shard, { key, version: entry.version, start: 0, length: entry.valueBytes });
+}
+
+/** Pins a string and returns the reference to `range` of it. A script gets an error, because it would need the bytes at once. */
+export function longStringReply(shard: ShardState, range: StringRange): ErrorReply {
+  const { entry, entryMeter, pinned } = shard;
+  const isAllowed = entry.allowsOption(SINCE.wholeLongStrings);
+  if (entryMeter.isInScript || !isAllowed) return tooLongToRead(range.length, isAllowed);
+  if (!entry.isReplaying) pinned.pin(range);
+  return referenceTo(range);
+}
+
+/** Whether {@link stringReply} has failed, so that the operation must change nothing. */
+export function isUnreadable(reply: string | ErrorReply | null): boolean {
+  return reply !== null && typeof reply !== "string" && !isReference(reply);
 }
 
 /** The length to which a write may extend a string. */
@@ -71,8 +94,11 @@ export function editString(
   const bytesBefore = old.length;
   if (entry !== undefined) shard.willChange(key, entry);
   const paged = entry === undefined ? new PagedString() : (entry.value as PagedString);
+  for (const { offset, bytes } of edit.patches) {
+    if (typeof bytes === "string") paged.set(offset, bytes);
+    else paged.setPaged(offset, bytes);
+  }
   paged.extend(edit.length);
-  for (const { offset, bytes } of edit.patches) paged.set(offset, bytes);
   if (entry === undefined) shard.insert(key, paged, event);
   else shard.changed(key, entry, bytesBefore, event);
 }

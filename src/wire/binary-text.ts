@@ -2,8 +2,12 @@
  * Converts between what callers use (text, bytes) and what the pure rooms use: binary strings with one code
  * unit per byte.
  */
-import { Buffer } from "node:buffer";
+import { Buffer, constants } from "node:buffer";
+import { CremaError } from "../base/errors.ts";
+import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { PagedString } from "../store/collections/paged-string.ts";
 import { unshared } from "../store/flat-string.ts";
+import type { StringValue } from "../store/value-table.ts";
 
 /** The UTF-8 bytes of `text` as a binary string. */
 export function binaryFromText(text: string): string {
@@ -19,12 +23,30 @@ export function binaryFromBytes(bytes: Uint8Array): string {
 }
 
 /** Reads `binary` as UTF-8; a malformed sequence becomes U+FFFD, as everywhere in Node.js. */
-export function textFromBinary(binary: string): string {
+export function textFromBinary(binary: StringValue): string {
+  if (typeof binary !== "string") return textFromPaged(binary);
   return isAscii(binary) ? unshared(binary) : Buffer.from(binary, "latin1").toString("utf8");
 }
 
-export function bytesFromBinary(binary: string): Uint8Array {
-  return new Uint8Array(Buffer.from(binary, "latin1"));
+export function bytesFromBinary(binary: StringValue): Uint8Array {
+  return typeof binary === "string" ? new Uint8Array(Buffer.from(binary, "latin1")) : binary.toBytes();
+}
+
+/** A copy of `bytes` as the value of a write, which is paged if it is long. */
+export function valueFromBytes(bytes: Uint8Array): StringValue {
+  if (bytes.length <= VALUE_BYTES_MAX) return binaryFromBytes(bytes);
+  const paged = new PagedString();
+  paged.setBytes(0, bytes);
+  return paged;
+}
+
+function textFromPaged(paged: PagedString): string {
+  if (paged.length <= constants.MAX_STRING_LENGTH)
+    return Buffer.from(paged.toBytes().buffer).toString("utf8");
+  throw new CremaError(
+    "CREMA_VALUE_TOO_LARGE",
+    `the value has ${paged.length} bytes, and a JavaScript string at most ${constants.MAX_STRING_LENGTH}; read it as bytes`,
+  );
 }
 
 /**

@@ -3,7 +3,7 @@
  * else begins with a byte that no text in UTF-8 contains, then says whether a `Map` or `Set` is in it, and is MessagePack from there on.
  */
 import { Buffer } from "node:buffer";
-import { VALUE_BYTES_MAX } from "../base/limits.ts";
+import { STRING_BYTES_MAX } from "../base/limits.ts";
 import { checkedText, storable } from "./storable-values.ts";
 import { untagCollections } from "./tagged-collections.ts";
 import { decodeValue, encodeValue } from "./value-codec.ts";
@@ -20,7 +20,7 @@ const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export function packValue(value: unknown): string | Uint8Array {
   if (typeof value === "string") return checkedText(value);
   const { data, isTagged } = storable(value);
-  const body = encodeValue(data, VALUE_BYTES_MAX - HEADER_BYTES);
+  const body = encodeValue(data, STRING_BYTES_MAX - HEADER_BYTES);
   return Buffer.concat([Uint8Array.of(PACKED, isTagged ? TAGGED : PLAIN), body]);
 }
 
@@ -34,7 +34,7 @@ export function unpackValue(bytes: Uint8Array): unknown {
   if (!isPacked(bytes)) return textOf(bytes);
   const kind = bytes[1];
   if (kind !== PLAIN && kind !== TAGGED) throw new WireError(`unknown packing format ${kind}`, 1);
-  const value = decodeValue(bytes.subarray(HEADER_BYTES), VALUE_BYTES_MAX);
+  const value = decodeValue(bytes.subarray(HEADER_BYTES), STRING_BYTES_MAX);
   return kind === PLAIN ? value : untagCollections(value);
 }
 

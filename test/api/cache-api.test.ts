@@ -131,7 +131,9 @@ describe("through the leader, a follower, and a node without a replica", () => {
     expect(await codeOf(cache.put("", "x"))).toBe("CREMA_KEY_INVALID");
     expect(await codeOf(cache.put("k".repeat(65_536), "x"))).toBe("CREMA_KEY_INVALID");
     expect(await codeOf(cache.put("k".repeat(65_535), "x"))).toBe("stored");
-    expect(await codeOf(cache.put("large", "v".repeat(16 * 1024 * 1024 + 1)))).toBe("CREMA_VALUE_TOO_LARGE");
+    expect(await codeOf(cache.put("large", new Uint8Array(512 * 1024 * 1024 + 1)))).toBe(
+      "CREMA_VALUE_TOO_LARGE",
+    );
     expect(await codeOf(cache.put("large", "v".repeat(16 * 1024 * 1024)))).toBe("stored");
     expect(await codeOf(cache.increment("large"))).toBe("CREMA_WRONG_TYPE");
   });

@@ -28,7 +28,9 @@ const deterministic = (imports: string, external = ""): Module => ({
 });
 const system = (imports: string, external = "node:*"): Module => ({ purity: "system", imports, external });
 
-const SHARD_MESSAGES = "shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts";
+/** Requests and replies carry strings of more than 16 MiB in pages. */
+const LONG_STRINGS = "store/collections/paged-string.ts store/value-table.ts";
+const SHARD_MESSAGES = `shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts shard/long-strings/references.ts ${LONG_STRINGS}`;
 const PUBLIC_TYPES = "crema-cache eventual-api api changes contracts config cluster eventual base";
 
 /** From top to bottom. A module is a folder of `src`, a file beside those folders, or one of `cli`, `web` and `examples`. */
@@ -45,7 +47,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     `contracts/status.ts status/health/status-problems.ts status/events/event-subject.ts status/machine-status.ts status/node-labels.ts status/activity/activity-tables.ts
      contracts/restore-api.ts index sim import rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
      run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
-     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts contracts/reshard-progress.ts base`,
+     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts shard/transactions/extra-time.ts contracts/reshard-progress.ts base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 
@@ -134,7 +136,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   api: deterministic(
-    "changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard placement/shard-map.ts placement/tag-indexes.ts base",
+    `changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard ${LONG_STRINGS} placement/shard-map.ts placement/tag-indexes.ts base`,
     "node:async_hooks lru-cache",
   ),
   changes: deterministic(
@@ -142,7 +144,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     "node:buffer",
   ),
   routing: deterministic(
-    "replica contracts cluster host transport ports wire shard raft swim placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
+    "replica contracts cluster host transport ports wire shard store/collections/paged-string.ts raft swim placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
   ),
   replica: deterministic(
     "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/planner.ts base",

@@ -117,17 +117,28 @@ describe("large values", () => {
     expect((await client.ask("GET", "k")) === value).toBe(true);
   });
 
-  test("one byte beyond are refused by name, and the connection goes on", async () => {
+  test("one byte beyond are refused as members, and the connection goes on", async () => {
     const client = await (await open()).connect();
-    expect(await client.ask("SET", "k", "x".repeat(VALUE_BYTES_MAX + 1))).toEqual(
+    expect(await client.ask("RPUSH", "k", "x".repeat(VALUE_BYTES_MAX + 1))).toEqual(
       new ErrorReply("ERR a value of 16777217 bytes is too large: at most 16777216 are allowed"),
     );
     expect(await client.ask("PING")).toEqual(new Status("PONG"));
   });
 
+  test("beyond the limit of an argument are skipped, and abort only their transaction", async () => {
+    const client = await (await open({ limits: { bulkBytesMax: 100 } })).connect();
+    await client.ask("MULTI");
+    await client.ask("SET", "other", "v");
+    expect(await client.ask("SET", "k", "x".repeat(100_000), "EX", "1")).toEqual(
+      new ErrorReply("ERR a value of 100000 bytes is too large: at most 100 are allowed"),
+    );
+    expect(JSON.stringify(await client.ask("EXEC"))).toContain("EXECABORT");
+    expect(await client.ask("EXISTS", "k", "other")).toBe(0);
+  });
+
   test("far beyond are a protocol error", async () => {
     const client = await (await open()).connect();
-    client.write("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$20000000\r\n");
+    client.write("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2000000000\r\n");
     expect(await client.untilClosed()).toBe("-ERR Protocol error: invalid bulk length\r\n");
   });
 

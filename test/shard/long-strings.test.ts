@@ -64,24 +64,26 @@ test("a script sets 20,000 bits of the largest bitmap, and a limit takes them al
   shard.run(setBit("key", STRING_BYTES_MAX, 0));
   const source = "for i = 0, 19999 do redis.call('setbit', 'key', i * 97, 1) end ";
   const count = () => shard.read(["bitcount", "key", "0", String(MIB)]);
-  expect(shard.run(script(`${source} redis.call('get', 'key')`))).toMatch(/GETRANGE.*rolled back/);
+  expect(shard.run(script(`${source} redis.call('get', 'key')`))).toMatch(
+    /it has 536870912 bytes.*rolled back/,
+  );
   expect(count()).toBe(0);
   shard.run(script(source));
   expect(count()).toBe(20_000);
 });
 
-test("what needs a whole string of more than 16 MiB fails and changes nothing", () => {
-  const shard = new MeteredShard();
+test("at cluster version 5, what needs a whole string of more than 16 MiB fails and changes nothing", () => {
+  const shard = new MeteredShard({ ...NEWEST_RULES, version: 5 });
   const key = "key";
   shard.run(setBit(key, VALUE_BYTES_MAX + 1));
   const set = { type: "set", key, value: "v", ttlMs: 0, condition: "always", expectedVersion: 0 } as const;
   const replies = [
-    ask(shard, { type: "get", key }),
-    ask(shard, { type: "get-many", keys: [key] }),
-    ask(shard, { type: "get-versioned", key }),
-    ask(shard, { type: "get-range", key, first: 0, last: -1 }),
+    shard.run({ type: "ask", query: { type: "get", key } }),
+    shard.run({ type: "ask", query: { type: "get-many", keys: [key] } }),
+    shard.run({ type: "ask", query: { type: "get-versioned", key } }),
+    shard.run({ type: "ask", query: { type: "get-range", key, first: 0, last: -1 } }),
     shard.read(["dump", key]),
-    shard.read(["digest", key]),
+    shard.run({ type: "ask", query: { type: "call", args: ["digest", key] } }),
     shard.run({ type: "get-delete", key }),
     shard.run({ type: "get-expire", key, ttlMs: 1 }),
     shard.run({ ...set, returnOld: true }),

@@ -66,7 +66,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     // These create certificates with openssl.
     ...entries(`
       changes/feed/change-reader client/user-limits client/user-logins client/same-rights client/call-rights client/withdrawn-rights
-      export/export net/secret/link-proof read-replica/reads
+      client/long-strings export/export net/secret/link-proof read-replica/reads
     `),
     // Too slow for the main tier.
     ...entries("local/kill local/threads server/split-pipelines"),

@@ -49,6 +49,7 @@ export function faultText({ code, text }: ErrorReply): string {
       return OVERFLOW;
     case "increment-nan":
       return "ERR increment would produce NaN or Infinity";
+    case "long-string":
     case "value-too-large":
       return STRING_TOO_LONG;
     case "no-such-key":

@@ -4,6 +4,7 @@
  */
 import { InvariantError } from "../../base/assert.ts";
 import type { Reply } from "../../shard/reply.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 
 /** Of the coordinates of a place. */
@@ -37,6 +38,7 @@ export const presenceForm: ReplyForm = (writer, value) => {
 export const bulkForm: ReplyForm = (writer, value) => {
   if (typeof value === "string") writer.bulk(value);
   else if (value === null) writer.null();
+  else if (value instanceof PagedString) writer.longBulk(value);
   else throw unexpected("a string", value);
 };
 
@@ -57,6 +59,7 @@ export const plainForm: ReplyForm = (writer, value) => {
   if (value === null) writer.null();
   else if (typeof value === "string") writer.bulk(value);
   else if (typeof value === "number" || typeof value === "bigint") writer.integer(value);
+  else if (value instanceof PagedString) writer.longBulk(value);
   else {
     const items = replyArray(value);
     writer.array(items.length);

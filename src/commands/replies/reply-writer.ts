@@ -1,3 +1,4 @@
+import type { PagedString } from "../../store/collections/paged-string.ts";
 /** What an answer is written with: bytes for a connection, or the values of another language. */
 export interface ReplyWriter {
   /** The protocol whose forms it writes. */
@@ -9,7 +10,9 @@ export interface ReplyWriter {
   integer(value: number | bigint): void;
   /** A string of bytes. */
   bulk(value: string): void;
-  /** Several of them, one after the other. */
+  /** A string of more than 16 MiB. */
+  longBulk(value: PagedString): void;
+  /** Several strings, one after the other. */
   bulks(values: readonly string[]): void;
   /** No value. */
   null(): void;

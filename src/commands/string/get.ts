@@ -57,6 +57,7 @@ export const GETDEL = defineCommand({
 
 export const GETSET = defineCommand({
   name: "getset",
+  takesLongValue: (index) => index === 2,
   executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
@@ -67,7 +68,7 @@ export const GETSET = defineCommand({
   syntax: "key value",
   summary: "Returns the previous string value of a key after setting it to a new value.",
   run(context) {
-    const value = context.arg(2);
+    const value = context.valueArg(2);
     if (!context.valueFits(value)) return;
     const key = context.arg(1);
     context.writeKey(

@@ -2,9 +2,10 @@
 
 import { ANY_SHARD } from "../../base/ids.ts";
 import { ErrorReply, type Reply, refusal } from "../../shard/reply.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
 import type { CommandContext } from "../command-context.ts";
 import { defineCommand } from "../define-command.ts";
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from "../replies/error-text.ts";
+import { NOT_AN_INTEGER, SYNTAX_ERROR, valueTooLarge } from "../replies/error-text.ts";
 import { bulkForm, integerForm, mapForm, replyArray } from "../replies/reply-forms.ts";
 import { transactOf } from "../shared/cross-shard.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
@@ -42,7 +43,7 @@ export const LCS = defineCommand({
         reply(replies) {
           const [left, right] = replyArray(replies);
           if (left instanceof ErrorReply || right instanceof ErrorReply) context.reply(NO_STRINGS);
-          else compare(context, String(left ?? ""), String(right ?? ""));
+          else compareReplies(context, left, right);
         },
         fail: (error) => context.fail(error),
       });
@@ -56,10 +57,16 @@ export const LCS = defineCommand({
           reply: (value) => sink.reply(value instanceof ErrorReply ? NO_STRINGS : value),
           fail: (error) => sink.fail(error),
         }),
-      ([left, right]) => compare(context, String(left ?? ""), String(right ?? "")),
+      ([left, right]) => compareReplies(context, left, right),
     );
   },
 });
+
+function compareReplies(context: CommandContext, left: Reply | undefined, right: Reply | undefined): void {
+  const long = [left, right].find((value) => value instanceof PagedString);
+  if (long !== undefined) context.refuse(valueTooLarge(long.length));
+  else compare(context, String(left ?? ""), String(right ?? ""));
+}
 
 interface Wanted {
   /** `text`: the common characters. `length`: how many. `ranges`: where they are. */

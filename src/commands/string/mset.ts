@@ -1,6 +1,7 @@
 /** MSET and MSETNX: several pairs at once. All are stored at one moment or none, wherever their keys are. */
 
 import { ErrorReply } from "../../shard/reply.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import type { CommandContext } from "../command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../command-facts.ts";
 import { defineCommand } from "../define-command.ts";
@@ -10,7 +11,7 @@ import { transactOf, writing } from "../shared/cross-shard.ts";
 import { MULTI_KEY_WRITE } from "../shared/differences.ts";
 import { gatherByKey, mergeUnlessRefused, targetShard } from "../shared/scatter-gather.ts";
 
-type Pair = readonly [key: string, value: string];
+type Pair = readonly [key: string, value: StringValue];
 
 const PAIRS = {
   arity: -3,
@@ -23,6 +24,7 @@ const PAIRS = {
 export const MSET = defineCommand({
   ...PAIRS,
   name: "mset",
+  takesLongValue: (index) => index % 2 === 0,
   executes: "node",
   keys: { first: 1, last: -1, step: 2, flags: "OW update" },
   syntax: "key value [key value ...]",
@@ -46,6 +48,7 @@ export const MSET = defineCommand({
 export const MSETNX = defineCommand({
   ...PAIRS,
   name: "msetnx",
+  takesLongValue: (index) => index % 2 === 0,
   executes: "node",
   keys: { first: 1, last: -1, step: 2, flags: "OW insert" },
   syntax: "key value [key value ...]",
@@ -91,7 +94,7 @@ function storeOnMany(context: CommandContext, pairs: readonly Pair[]): void {
 }
 
 function pairAt(context: CommandContext, position: number): Pair {
-  return [context.arg(1 + 2 * position), context.arg(2 + 2 * position)];
+  return [context.arg(1 + 2 * position), context.valueArg(2 + 2 * position)];
 }
 
 /** Whether each key has a value, and one that may be stored; refuses the request otherwise. */

@@ -16,6 +16,7 @@ import { parseSetOptions, ttlOf } from "./set-options.ts";
 
 export const MSETEX = defineCommand({
   name: "msetex",
+  takesLongValue: (index) => index > 1 && index % 2 === 1,
   executes: "node",
   arity: -4,
   flags: ["write", "denyoom"],
@@ -61,7 +62,7 @@ function parseOp(context: CommandContext): SetManyExpiringOp | string {
   const isOver = ttlMs <= 0 && options.unit !== null;
   return {
     type: "set-many-expiring",
-    pairs: keyPositions(args).map((at) => [context.arg(at), context.arg(at + 1)]),
+    pairs: keyPositions(args).map((at) => [context.arg(at), context.valueArg(at + 1)]),
     condition: options.condition,
     ttlMs: isOver ? NO_TTL : ttlMs,
     isOver,

@@ -11,6 +11,7 @@ import { okForm, presenceForm } from "../replies/reply-forms.ts";
 
 export const SETNX = defineCommand({
   name: "setnx",
+  takesLongValue: (index) => index === 2,
   executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
@@ -21,7 +22,7 @@ export const SETNX = defineCommand({
   syntax: "key value",
   summary: "Set the string value of a key only when the key doesn't exist.",
   run(context) {
-    const value = context.arg(2);
+    const value = context.valueArg(2);
     if (!context.valueFits(value)) return;
     const key = context.arg(1);
     const condition = "if-absent";
@@ -48,6 +49,7 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
     name,
     executes: "node",
     arity: 4,
+    takesLongValue: (index) => index === 3,
     flags: ["write", "denyoom"],
     keys: oneKey("OW update"),
     family: "write",
@@ -70,7 +72,7 @@ function expiringSet(name: string, unit: ExpiryUnit, unitName: string): CommandS
 function setExpiring(context: CommandContext, unit: ExpiryUnit): void {
   const key = context.arg(1);
   const time = context.arg(2);
-  const value = context.arg(3);
+  const value = context.valueArg(3);
   const invalid = invalidExpireTime(context.spec.name);
   const ttlMs = parseExpiry(time, unit, context.shardApi.wallMs(), invalid);
   if (typeof ttlMs === "string") {

@@ -16,6 +16,7 @@ import { parseSetOptions, type SetOptions, ttlOf } from "./set-options.ts";
 
 export const SET = defineCommand({
   name: "set",
+  takesLongValue: (index) => index === 2,
   executes: "node",
   arity: -3,
   flags: ["write", "denyoom"],
@@ -90,7 +91,7 @@ function sendSet(
 ): void {
   const form = returnOld ? oldValueForm : condition === "always" ? okForm : okOrNullForm;
   const key = context.arg(1);
-  const value = context.arg(2);
+  const value = context.valueArg(2);
   const command = { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld } as const;
   writeUntil(context, key, command, form, unit, time);
 }
@@ -108,7 +109,7 @@ function sendSetIf(
   const set = {
     type: "set",
     key,
-    value: context.arg(2),
+    value: context.valueArg(2),
     condition: "always",
     expectedVersion: 0,
     returnOld,

@@ -10,8 +10,6 @@ import { bulkForm, integerForm } from "../replies/reply-forms.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
 import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
-const ARGUMENT_LIMIT = "One call writes at most 16 MiB.";
-
 export const STRLEN = defineCommand({
   name: "strlen",
   executes: "node",
@@ -44,7 +42,6 @@ function rangeSpec(name: string, summary: string): CommandSpec {
     group: "string",
     syntax: "key start end",
     summary,
-    differences: "Returns at most 16 MiB.",
     run(context) {
       const first = parseInteger(context.arg(2));
       const last = parseInteger(context.arg(3));
@@ -60,6 +57,7 @@ function rangeSpec(name: string, summary: string): CommandSpec {
 
 export const SETRANGE = defineCommand({
   name: "setrange",
+  takesLongValue: (index) => index === 3,
   executes: "node",
   arity: 4,
   flags: ["write", "denyoom"],
@@ -70,10 +68,10 @@ export const SETRANGE = defineCommand({
   syntax: "key offset value",
   summary:
     "Overwrites a part of a string value with another by an offset. Creates the key if it doesn't exist.",
-  differences: `${ARGUMENT_LIMIT} ${STRING_LIMIT}`,
+  differences: STRING_LIMIT,
   run(context) {
     const key = context.arg(1);
-    const value = context.arg(3);
+    const value = context.valueArg(3);
     const given = parseInteger(context.arg(2));
     if (given === null) {
       context.refuse(NOT_AN_INTEGER);
@@ -84,7 +82,10 @@ export const SETRANGE = defineCommand({
     if (offset < 0) context.refuse(OFFSET_OUT_OF_RANGE);
     else if (value === "")
       context.readKey(key, uncounted(context.shardApi, { type: "length", key }), integerForm);
-    else if (offset + value.length > bytesMax || value.length > VALUE_BYTES_MAX)
+    else if (
+      offset + value.length > bytesMax ||
+      (typeof value === "string" && value.length > VALUE_BYTES_MAX)
+    )
       context.refuse(STRING_TOO_LONG);
     else context.writeKey(key, { type: "set-range", key, offset, value }, integerForm);
   },
@@ -92,6 +93,7 @@ export const SETRANGE = defineCommand({
 
 export const APPEND = defineCommand({
   name: "append",
+  takesLongValue: (index) => index === 2,
   executes: "node",
   arity: 3,
   flags: ["write", "denyoom", "fast"],
@@ -101,9 +103,9 @@ export const APPEND = defineCommand({
   group: "string",
   syntax: "key value",
   summary: "Appends a string to the value of a key. Creates the key if it doesn't exist.",
-  differences: `${ARGUMENT_LIMIT} ${STRING_LIMIT}`,
+  differences: STRING_LIMIT,
   run(context) {
-    const value = context.arg(2);
+    const value = context.valueArg(2);
     if (!context.valueFits(value)) return;
     const key = context.arg(1);
     context.writeKey(key, { type: "append", key, value }, integerForm);

@@ -3,14 +3,17 @@
  */
 
 import { Buffer } from "node:buffer";
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
+import { KEY_BYTES_MAX, STRING_BYTES_MAX } from "../../base/limits.ts";
 import { replyArray } from "../../commands/replies/reply-forms.ts";
 import { knownShard } from "../../commands/shared/scatter-gather.ts";
 import { NO_TTL } from "../../shard/log-op.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency } from "../../shard/shard-api.ts";
+import { isString } from "../../store/value-table.ts";
 import { binaryFromText } from "../../wire/binary-text.ts";
+import { type ByteRange, EMPTY_RANGE, parseRange, resolveRange } from "../byte-range.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { HttpAnswer, Route } from "../http-route.ts";
@@ -33,7 +36,8 @@ export function keyRoutes(services: HttpServices): readonly Route[] {
       ...route,
       method: "PUT",
       right: "set",
-      bodyBytesMax: VALUE_BYTES_MAX,
+      bodyBytesMax: STRING_BYTES_MAX,
+      takesLongValue: true,
       run: (request) => values.put(request),
     },
     { ...route, method: "DELETE", right: "del", run: (request) => values.delete(request) },
@@ -49,21 +53,65 @@ class Values {
     this.#keys = new KeyRequests(services);
   }
 
-  async get(request: HttpRequest): Promise<HttpAnswer> {
+  async get(request: HttpRequest, range = parseRange(request.headers.range)): Promise<HttpAnswer> {
     const key = keyOf(request);
     const conditions = new KeyConditions(request.headers);
     if (this.#services.admin.replica !== undefined) await awaitFreshness(this.#services, request);
-    const found = await this.#keys.read(key, { type: "get-versioned", key }, consistencyOf(request));
+    const isHead = request.method === "HEAD";
+    const found = await this.#read(key, isHead ? EMPTY_RANGE : range, consistencyOf(request));
     if (found === null) throw conditions.allow(null) ? keyNotFound() : preconditionFailed();
-    const [value, version, remainingMs] = replyArray(found);
-    if (value === null) throw new CremaError("CREMA_WRONG_TYPE", "the key holds a collection, not a string");
+    const [value, version, remainingMs, length] = found;
+    if (!isString(value))
+      throw new CremaError("CREMA_WRONG_TYPE", "the key holds a collection, not a string");
     const headers = {
+      "accept-ranges": "bytes",
       ...versionHeaders(Number(version)),
       ...(Number(remainingMs) >= 0 ? { [TTL_HEADER]: String(remainingMs) } : {}),
     };
     if (conditions.isKnown(Number(version))) return { status: 304, headers };
     if (!conditions.allow(Number(version))) throw preconditionFailed();
-    return { headers, body: Buffer.from(String(value), "latin1") };
+    if (isHead)
+      return {
+        status: 200,
+        headers: { ...headers, "content-type": "application/octet-stream", "content-length": String(length) },
+      };
+    const body = typeof value === "string" ? Buffer.from(value, "latin1") : value;
+    if (range === null) return { headers, body };
+    // The client's other parts are of another version, so it needs the whole value.
+    const tag = entityTag(Number(version));
+    if ((request.headers["if-range"] ?? tag) !== tag) return this.get(request, null);
+    const part = resolveRange(range, Number(length));
+    if (part !== null)
+      return {
+        status: 206,
+        headers: { ...headers, "content-range": `bytes ${part.first}-${part.last}/${length}` },
+        body,
+      };
+    request.response.setHeader("content-range", `bytes */${length}`);
+    throw new HttpFailure(
+      416,
+      "RANGE_NOT_SATISFIABLE",
+      `the range lies outside the value, which has ${length} bytes`,
+    );
+  }
+
+  /** The reply of `get-versioned-range`, or that of `get-versioned` if `range` is null. */
+  async #read(
+    key: string,
+    range: ByteRange | null,
+    consistency: Consistency,
+  ): Promise<readonly Reply[] | null> {
+    const isCutByShard = range !== null && this.#services.shardApi.allows(SINCE.wholeLongStrings);
+    const found = await this.#keys.read(
+      key,
+      isCutByShard ? { type: "get-versioned-range", key, ...range } : { type: "get-versioned", key },
+      consistency,
+    );
+    if (found === null) return null;
+    const [value, ...state] = replyArray(found);
+    if (range === null || isCutByShard || !isString(value)) return replyArray(found);
+    const { first, last } = resolveRange(range, value.length) ?? EMPTY_RANGE;
+    return [value.slice(first, last + 1), ...state, value.length];
   }
 
   async put(request: HttpRequest): Promise<HttpAnswer> {
@@ -71,7 +119,7 @@ class Values {
     if (request.headers["content-range"] !== undefined)
       throw badRequest("partial writes are not supported: send the whole value without Content-Range");
     const ttlMs = ttlOf(request);
-    const value = request.body.toString("latin1");
+    const value = request.longValue ?? request.body.toString("latin1");
     const conditions = new KeyConditions(request.headers);
     const set = { type: "set", key, value, ttlMs, expectedVersion: 0, returnOld: false } as const;
     const deadlineMs = performance.now() + this.#services.requestTimeoutMs;

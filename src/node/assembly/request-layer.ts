@@ -28,6 +28,7 @@ import { Backups } from "../../replica/backups.ts";
 import { CrossShardExecutor } from "../../routing/cross-shard/executor.ts";
 import { Forwarding } from "../../routing/forwarding.ts";
 import { quorumLoss } from "../../routing/group-quorum.ts";
+import { UploadOrder } from "../../routing/long-strings/upload-order.ts";
 import { Router } from "../../routing/router.ts";
 import { ServiceRegistry } from "../../services/service-registry.ts";
 import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
@@ -189,7 +190,11 @@ export function createRequestLayer({
   bulk.onIncoming = (header, from) => backups.incoming(header, from) ?? snapshots(header, from);
 
   const meter = ports.meter ?? new RequestMeter(clock, node.options);
-  const requests = new MeteredRequests(router, meter.recorder("embedded", OWN_PROGRAM), clock);
+  const requests = new MeteredRequests(
+    new UploadOrder(router, clock),
+    meter.recorder("embedded", OWN_PROGRAM),
+    clock,
+  );
   const cache = new CacheApi(requests, node.options);
   const services = ports.services ?? new ServiceRegistry(clock);
   return {

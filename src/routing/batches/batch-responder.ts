@@ -3,6 +3,7 @@
  * response to a single request, under that request's number.
  */
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
+import { hasReference } from "../../shard/long-strings/references.ts";
 import { type Reply, replyBytes } from "../../shard/reply.ts";
 
 /** Replies in one frame. A larger reply is subject to the backpressure of single responses. */
@@ -33,7 +34,7 @@ export class BatchResponder implements BatchSink {
 
   answered(reply: Reply, index: number): void {
     const bytes = replyBytes(reply);
-    if (bytes > FRAME_BYTES_MAX) {
+    if (bytes > FRAME_BYTES_MAX || hasReference(reply)) {
       this.split().answered(reply, index);
       return;
     }

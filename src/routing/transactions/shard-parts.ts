@@ -14,6 +14,8 @@ export interface ShardPart extends Part {
   readonly conditions: Condition[];
   /** Set if the shard already has all steps but a `hold`. */
   readonly staged?: StagedRef;
+  /** Set if the shard already has the long strings, which the steps lack. */
+  readonly stagedValues?: StagedRef;
 }
 
 /** The parts by ascending shards. */

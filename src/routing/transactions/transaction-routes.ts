@@ -1,30 +1,28 @@
 /** Chooses how a transaction is committed: as one log entry, by two-phase commit, or by cross-shard execution. */
 import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
-import { ANY_SHARD } from "../../base/ids.ts";
-import { COMMAND_BYTES_MAX } from "../../base/limits.ts";
+import { ANY_SHARD, type ShardId } from "../../base/ids.ts";
+import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { RequestApi } from "../../contracts/request-api.ts";
 import { commandBytes, limitError } from "../../replica/request-limits.ts";
 import type { Job } from "../../shard/cross-shard/trial.ts";
-import type { ShardCommands } from "../../shard/execution/command-table.ts";
+import { detachValues, hasLongValue } from "../../shard/long-strings/op-values.ts";
 import { needsOtherShards } from "../../shard/reply.ts";
 import type { ReplySink, TransactionStep } from "../../shard/shard-api.ts";
 import { extraTimeMs } from "../../shard/transactions/extra-time.ts";
 import { isBounded } from "../../shard/transactions/journaling.ts";
-import type { PartOptions } from "../../shard/transactions/part-options.ts";
+import { EXTRA_MS_MAX, type PartOptions } from "../../shard/transactions/part-options.ts";
 import { isScript, keysOfSteps, type Step } from "../../shard/transactions/step.ts";
 import type { CrossShardPrefixes } from "../cross-shard-prefixes.ts";
+import { type UploadDeps, upload } from "../long-strings/upload.ts";
 import { needsUpgrade } from "../pending-request.ts";
 import type { Handover } from "../splits/handover.ts";
 import { replanJob } from "../splits/replan.ts";
 import type { CrossShardApi } from "./cross-shard-api.ts";
-import { partsOf, wholeOf } from "./shard-parts.ts";
-import type { ShardWrites } from "./shard-writes.ts";
+import { partsOf, type ShardPart, wholeOf } from "./shard-parts.ts";
 import { TwoPhaseCoordinator } from "./two-phase-coordinator.ts";
 
-export interface RouteDeps extends Pick<RequestApi, "allows" | "write"> {
-  readonly commands: ShardCommands;
-  readonly writes: ShardWrites;
+export interface RouteDeps extends Pick<RequestApi, "allows" | "write">, UploadDeps {
   readonly handover: Pick<Handover, "readdress">;
   readonly crossShard: CrossShardApi | null;
   readonly prefixes: CrossShardPrefixes;
@@ -50,8 +48,24 @@ export function startTransaction(
   const parts = partsOf(isConfined ? steps.map(confineScript) : steps, conditions);
   const [first, second] = parts;
   const sizes = parts.map((part) => commandBytes(wholeOf(part)));
+  const hasLongValues =
+    sizes.some((bytes) => bytes > VALUE_BYTES_MAX) && steps.some(({ command }) => hasLongValue(command));
+  if (hasLongValues) {
+    const refused = firstLimitError(
+      router,
+      router.allows(SINCE.wholeLongStrings) ? parts.map(withoutLongValues) : parts,
+    );
+    if (refused === null && !mayLeave) {
+      const { extraMs = 0, ...options } = optionsOf(steps, sizes);
+      const deadlineMs = router.writes.nowMs + Math.min(EXTRA_MS_MAX, timeoutMs + extraMs);
+      const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
+      upload(router, { ...job, parts, options, timeoutMs, deadlineMs }).then(retrying.reply, retrying.fail);
+      return null;
+    }
+    if (!router.allows(SINCE.wholeLongStrings)) return refused;
+  }
   const needsStaging =
-    sizes.some((bytes) => bytes > COMMAND_BYTES_MAX) &&
+    (hasLongValues || sizes.some((bytes) => bytes > COMMAND_BYTES_MAX)) &&
     router.allows(SINCE.largeTransactions) &&
     // A trial does not know the versions that its writes will get.
     steps.every(({ command, ignoresVersion }) => command === null || ignoresVersion === true) &&
@@ -79,10 +93,8 @@ export function startTransaction(
   } else if (mayLeave) {
     return execute(router, job, false, timeoutMs, sink);
   } else {
-    for (const part of parts) {
-      const refused = limitError(wholeOf(part), router.commands, router);
-      if (refused !== null) return refused;
-    }
+    const refused = firstLimitError(router, parts);
+    if (refused !== null) return refused;
     router.prefixes.note(keysOfSteps(steps, router.commands) ?? []);
     const deadlineMs = router.writes.nowMs + timeoutMs;
     const retrying = overSplits(router, job, deadlineMs, sink, isExclusive);
@@ -90,6 +102,16 @@ export function startTransaction(
     new TwoPhaseCoordinator(router.writes, steps, parts, deadlineMs, retrying, null, options).begin();
   }
   return null;
+}
+
+function firstLimitError(router: RouteDeps, parts: readonly ShardPart[]): CremaError | null {
+  let refused: CremaError | null = null;
+  for (const part of parts) refused ??= limitError(wholeOf(part), router.commands, router);
+  return refused;
+}
+
+function withoutLongValues(part: ShardPart): ShardPart {
+  return { ...part, steps: detachValues(part.steps).steps };
 }
 
 function confineScript(step: TransactionStep): TransactionStep {
@@ -155,10 +177,14 @@ function overSplits(
   };
 }
 
-/** One command or query for `ANY_SHARD` as a job, and the sink for that job. */
-export function spreadStep(step: Step, sink: ReplySink): { readonly job: Job; readonly sink: ReplySink } {
+/** One command or query as a job, and the sink for that job. */
+export function spreadStep(
+  step: Step,
+  sink: ReplySink,
+  shard: ShardId = ANY_SHARD,
+): { readonly job: Job; readonly sink: ReplySink } {
   return {
-    job: { steps: [{ ...step, shard: ANY_SHARD }], conditions: [] },
+    job: { steps: [{ ...step, shard }], conditions: [] },
     sink: {
       reply: (replies) => sink.reply(Array.isArray(replies) ? (replies[0] ?? null) : replies),
       fail: (error) => sink.fail(error),

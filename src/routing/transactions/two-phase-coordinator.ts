@@ -91,6 +91,7 @@ export class TwoPhaseCoordinator {
     for (const shard of tried?.held ?? []) this.#prepared.add(shard);
     this.#predicts =
       tried === null &&
+      parts.every(({ stagedValues }) => stagedValues === undefined) &&
       steps.length <= PREDICTED_STEPS_MAX &&
       steps.every(({ command, ignoresVersion }) => command?.type !== "set" || ignoresVersion === true);
   }
@@ -177,9 +178,18 @@ export class TwoPhaseCoordinator {
     });
   }
 
-  #fieldsOf({ steps, conditions, staged }: ShardPart): Pick<PrepareOp, "steps" | "conditions" | "options"> {
+  #fieldsOf({
+    steps,
+    conditions,
+    staged,
+    stagedValues,
+  }: ShardPart): Pick<PrepareOp, "steps" | "conditions" | "options"> {
     const sent = staged === undefined ? steps : steps.filter(({ command }) => command?.type === "hold");
-    return { steps: sent, conditions, ...optionsField({ ...this.#options, staged: staged ?? null }) };
+    return {
+      steps: sent,
+      conditions,
+      ...optionsField({ ...this.#options, staged: staged ?? stagedValues ?? null }),
+    };
   }
 
   #prepare(part: ShardPart, waits: boolean, voted: (vote: Vote) => void): void {

@@ -7,6 +7,8 @@
  */
 import type { CremaError } from "../../base/errors.ts";
 import { plainForm, type ReplyForm } from "../../commands/replies/reply-forms.ts";
+import type { ByteRequests } from "../../contracts/request-api.ts";
+import { isReference } from "../../shard/long-strings/references.ts";
 import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import type { CommandEntry } from "../command-table.ts";
@@ -49,6 +51,7 @@ export class RingSlot implements ReplySink {
   reply(value: Reply): void {
     if (this.request === null && !isSmallValue(value)) this.#ring.handOver();
     if (this.request === null) this.#ring.settle(this, value);
+    else if (isReference(value)) fetchLongString(this.request, value);
     else this.request.reply(value);
   }
 
@@ -144,6 +147,11 @@ export class RequestRing {
     );
     this.#head = 0;
   }
+}
+
+function fetchLongString(request: Request, reference: Reply): void {
+  const requests = request.client.services.shardApi.byBytes as ByteRequests;
+  requests.complete(reference, request.timeoutMs, request, () => request.repeat());
 }
 
 function isSmallValue(value: Reply): boolean {

@@ -14,9 +14,18 @@ import { EXCLUSIVE, type Footprint, NO_FOOTPRINT } from "./footprint.ts";
 const TRANSACTION_BYTES_MAX = 64 * 1024;
 
 /** Valid only when all earlier requests of the connection have started, and no exclusive one is running. */
-export function footprintOf({ client, entry, sent, writes, precedesWrite }: Request): Footprint {
+export function footprintOf({
+  client,
+  entry,
+  sent,
+  writes,
+  precedesWrite,
+  longArguments,
+}: Request): Footprint {
   const { transaction } = client;
   if (transaction !== null && entry.spec.skipsMultiQueue !== true) return NO_FOOTPRINT;
+  // A long value is staged first, so later requests would overtake its write.
+  if (longArguments !== null) return EXCLUSIVE;
   const footprint =
     transaction !== null && entry.name === "exec"
       ? transactionFootprint(client, transaction)

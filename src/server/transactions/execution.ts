@@ -37,8 +37,8 @@ export class Execution implements RequestOwner, ReplySink {
     const steps = new RecordedSteps(exec.shardApi);
     this.#steps = steps;
     const nowMs = exec.client.services.clock.nowMs();
-    this.#requests = commands.map(({ entry, args, database }) => {
-      const request = new Request(exec.client, entry, args, nowMs, this);
+    this.#requests = commands.map(({ entry, args, longArguments, database }) => {
+      const request = new Request(exec.client, entry, args, nowMs, this, longArguments);
       request.steps = steps;
       request.enter(database);
       if (entry.spec.group === "scripting")

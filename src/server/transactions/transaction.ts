@@ -1,10 +1,12 @@
 import { SINCE } from "../../base/cluster-version.ts";
+import { STRING_BYTES_MAX } from "../../base/limits.ts";
 import type { CommandContext } from "../../commands/command-context.ts";
 import { KEYS_AT_ONCE_MAX, keysOf } from "../../commands/command-facts.ts";
 import { NOT_AT_ONE_MOMENT } from "../../commands/replies/error-text.ts";
 import type { ReplyForm } from "../../commands/replies/reply-forms.ts";
 import { SELECT } from "../../commands/server/select.ts";
 import { refusalOfMember } from "../../commands/subcommands.ts";
+import type { LongArguments } from "../../wire/resp/long-arguments.ts";
 import type { CommandEntry, ServerCommand } from "../command-table.ts";
 
 /** The commands are held in memory, and started in one turn of the event loop. */
@@ -18,6 +20,7 @@ export const queuedForm: ReplyForm = (writer) => writer.simple("QUEUED");
 export interface QueuedCommand {
   readonly entry: CommandEntry;
   readonly args: readonly string[];
+  readonly longArguments: LongArguments | null;
   readonly database: number;
 }
 
@@ -29,6 +32,7 @@ export class Transaction {
   #commands: QueuedCommand[] = [];
   #arguments = 0;
   #bytes = 0;
+  #longBytes = 0;
   #isSpoilt: boolean;
 
   /** `refusal`: MULTI was refused with it, and the client may send on without looking. */
@@ -65,18 +69,24 @@ export class Transaction {
   }
 
   /** Keeps what `request` asks for, or refuses it. */
-  queue(request: CommandContext, entry: CommandEntry, argumentBytes: number): void {
+  queue(
+    request: CommandContext,
+    entry: CommandEntry,
+    argumentBytes: number,
+    longArguments: LongArguments | null,
+  ): void {
     const { args } = request;
     const { database } = this;
     this.#arguments += args.length;
     this.#bytes += argumentBytes;
+    if (longArguments !== null) for (const { length } of longArguments.values()) this.#longBytes += length;
     const refusal = this.#refusal ?? this.#limitOf(request) ?? refusalOfArguments(entry.spec, args);
     if (refusal !== null) {
       this.spoil();
       request.refuse(refusal);
       return;
     }
-    if (!this.#isSpoilt) this.#commands.push({ entry, args, database });
+    if (!this.#isSpoilt) this.#commands.push({ entry, args, longArguments, database });
     if (entry.spec.name === SELECT.name) this.database = Number(args[1]);
     request.answer(queuedForm, null);
   }
@@ -89,8 +99,9 @@ export class Transaction {
       return `ERR a transaction may have at most ${COMMANDS_MAX} commands`;
     if (this.#arguments > ARGUMENTS_MAX)
       return `ERR the commands of a transaction may have at most ${ARGUMENTS_MAX} arguments in total`;
-    if (this.#bytes > BYTES_MAX)
-      return `ERR the commands of a transaction may have at most ${BYTES_MAX} bytes in total`;
+    const bytesMax = BYTES_MAX + Math.min(this.#longBytes, STRING_BYTES_MAX);
+    if (this.#bytes > bytesMax)
+      return `ERR the commands of a transaction may have at most ${bytesMax} bytes in total`;
     return null;
   }
 }

@@ -2,10 +2,14 @@
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { packCollection } from "../../store/engine/packed-collection.ts";
 import { collectionKindOf, plainBytesOf } from "../../store/value-table.ts";
+import { type DetachedValue, detachValues, hasLongValue } from "../long-strings/op-values.ts";
 import type { StageOp } from "../transactions/stage-op.ts";
 import type { Step } from "../transactions/step.ts";
 import type { Part } from "../transactions/transaction.ts";
 import { plannedBytesOf } from "./workspace.ts";
+
+/** The content of one `stage` operation. */
+export type Piece = Pick<StageOp, "steps" | "members" | "target">;
 
 /** Whether the part has to be staged. */
 export function exceedsEntry({ steps, conditions }: Part, bytesMax: number): boolean {
@@ -14,6 +18,7 @@ export function exceedsEntry({ steps, conditions }: Part, bytesMax: number): boo
   const keyBytes = conditions.reduce((sum, { key }) => sum + key.length, 0);
   return (
     keyBytes + bytesOfSteps(steps) > bytesMax ||
+    steps.some(({ command }) => hasLongValue(command)) ||
     steps.some(
       ({ command }) => command?.type === "put-value" && plainBytesOf(command.value ?? "") > VALUE_BYTES_MAX,
     )
@@ -26,10 +31,9 @@ export function bytesOfSteps(steps: readonly Step[]): number {
 }
 
 /** Each piece has about `pieceBytes`, or one larger step or member. */
-export function* piecesOf(
-  all: readonly Step[],
-  pieceBytes: number,
-): Generator<Pick<StageOp, "steps" | "members">> {
+export function* piecesOf(whole: readonly Step[], pieceBytes: number): Generator<Piece> {
+  const { steps: all, values } = detachValues(whole);
+  yield* piecesOfValues(values, pieceBytes);
   let steps: Step[] = [];
   let bytes = 0;
   for (const step of all) {
@@ -55,4 +59,10 @@ export function* piecesOf(
     }
   }
   if (steps.length > 0) yield { steps, members: "" };
+}
+
+/** The pieces of long strings whose steps travel separately. */
+export function* piecesOfValues(values: readonly DetachedValue[], pieceBytes: number): Generator<Piece> {
+  for (const { slot, key, value } of values)
+    for (const members of value.slices(pieceBytes)) yield { steps: [], members, target: { slot, key } };
 }

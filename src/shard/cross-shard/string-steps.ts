@@ -24,9 +24,11 @@ export function partialCallOf({ command, query }: Step): CommandInvocation | nul
   const op = command ?? query;
   switch (op?.type) {
     case "append":
-      return { args: ["APPEND", op.key, op.value] };
+      return typeof op.value === "string" ? { args: ["APPEND", op.key, op.value] } : null;
     case "set-range":
-      return { args: ["SETRANGE", op.key, String(op.offset), op.value] };
+      return typeof op.value === "string"
+        ? { args: ["SETRANGE", op.key, String(op.offset), op.value] }
+        : null;
     case "set-bit":
       return { args: ["SETBIT", op.key, String(op.offset), String(op.bit)] };
     case "get-range":

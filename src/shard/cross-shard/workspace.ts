@@ -21,9 +21,10 @@ import { isLong, refusalInScript } from "../execution/effort.ts";
 import { Precomputations } from "../execution/precomputations.ts";
 import type { ShardCommand } from "../execution/shard-command.ts";
 import { type CommandInvocation, ShardContext } from "../execution/shard-context.ts";
+import { hasReference, isReference, rangeOf, referencesIn } from "../long-strings/references.ts";
 import { DeferredCharges } from "../metering/call-charges.ts";
-import { OUT_OF_MEMORY } from "../metering/entry-meter.ts";
-import { LimitExceeded } from "../metering/limit-replies.ts";
+import { OUT_OF_MEMORY, TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
+import { LimitExceeded, tooLongToRead } from "../metering/limit-replies.ts";
 import type { CallOp } from "../ops/call.ts";
 import { leaseTakenBy } from "../ops/set.ts";
 import { ScanCursors } from "../queries/scan-cursors.ts";
@@ -154,10 +155,16 @@ export class Workspace {
         continue;
       const call = partialCallOf(step);
       const reply = call === null ? undefined : yield* this.#tryRemotely(key, call, command);
-      if (reply !== undefined) return reply;
+      const isTooLong = reply instanceof ErrorReply && reply.text === TOO_LONG_TO_READ.text;
+      if (reply !== undefined && (isScripted || !isTooLong)) return reply;
       yield* this.copies.copyWhole(key);
     }
-    return this.#runOnCopies(step, this.#commonShard(keys));
+    const reply = this.#runOnCopies(step, this.#commonShard(keys));
+    const [long] = isScripted && hasReference(reply) ? referencesIn(reply) : [];
+    // The error is that of a limit, so it discards the trial with whatever the step has planned.
+    return long !== undefined
+      ? tooLongToRead(rangeOf(long).length, true)
+      : this.#scratch.pinned.resolve(reply);
   }
 
   *#call(call: CallOp, writes: boolean, isScripted: boolean): Task<Reply> {
@@ -274,7 +281,8 @@ export class Workspace {
     scratch.fixSeed(null);
     // Other operations may change an expiry or end a load guard, which takes no revision.
     const hasEffect =
-      scratch.revision !== revision || (command.type !== "call" && !(reply instanceof ErrorReply));
+      scratch.revision !== revision ||
+      (command.type !== "call" && (!(reply instanceof ErrorReply) || isReference(reply)));
     if (hasEffect) this.#plan(shard, command, seed, scratch.revision !== revision);
     return reply;
   }

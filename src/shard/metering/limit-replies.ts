@@ -31,6 +31,7 @@ const LIMIT_TEXTS: ReadonlySet<string> = new Set(
 
 /** The limits that roll back from `SINCE.completeRollback`, with `#` for each number. */
 const FURTHER_LIMIT_TEXTS: ReadonlySet<string> = new Set([
+  "ERR the string is too long to be read at once: it has # bytes, and this command or script may read #",
   "ERR a library of # bytes is too large: at most # are allowed",
   "ERR a script of # bytes is too large: at most # are allowed",
   "ERR Error registering functions: ERR FUNCTION LOAD timeout",
@@ -46,6 +47,14 @@ const FURTHER_LIMIT_TEXTS: ReadonlySet<string> = new Set([
   "ERR the values have more than # bytes, ask for fewer keys at a time",
   "ERR value is out of range: one command draws up to # members",
 ]);
+
+/** The error for a string of `bytes` that is needed whole inside a shard. Before `SINCE.wholeLongStrings` it must not name the size. */
+export function tooLongToRead(bytes: number, namesSize: boolean): ErrorReply {
+  if (!namesSize) return TOO_LONG_TO_READ;
+  return refusal(
+    `ERR the string is too long to be read at once: it has ${bytes} bytes, and this command or script may read ${VALUE_BYTES_MAX}`,
+  );
+}
 
 /** An error that a script raises itself cannot end like this, because its location follows it. */
 const ROLLED_BACK = " (rolled back: nothing was changed)";

@@ -1,5 +1,5 @@
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
-import { isString } from "../../store/value-table.ts";
+import { isString, type StringValue } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { growthOfValue, stringBytes, valueBytes } from "../growth.ts";
@@ -12,7 +12,7 @@ import { editString, rewrittenBytes, stringBytesMax } from "../string-values.ts"
 export interface AppendOp {
   readonly type: "append";
   readonly key: string;
-  readonly value: string;
+  readonly value: StringValue;
 }
 
 const APPEND = 12;
@@ -36,7 +36,7 @@ export const appendOp: LogOpSpec<AppendOp> = {
   price: (shard, { key }) => copySteps(rewrittenBytes(shard, key, stringBytes(shard, key))),
   isPredictable: () => true,
   notifies: events("string", "append"),
-  replicates: ({ key, value }) => [onKey("APPEND", key, value)],
+  replicates: ({ key, value }) => (typeof value === "string" ? [onKey("APPEND", key, value)] : null),
   apply(shard, { key, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;

@@ -6,7 +6,7 @@ import { events } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
-import { wholeString } from "../string-values.ts";
+import { isUnreadable, stringReply } from "../string-values.ts";
 
 /** Removes keys. Reply: how many existed. */
 export interface DeleteOp {
@@ -114,8 +114,8 @@ export const getDeleteOp: LogOpSpec<GetDeleteOp> = {
     shard.dropGuard(key);
     const entry = shard.live(key);
     if (entry === undefined) return null;
-    const value = wholeString(entry.value);
-    if (typeof value !== "string") return value;
+    const value = stringReply(shard, key, entry);
+    if (isUnreadable(value)) return value;
     shard.remove(key, entry);
     return value;
   },

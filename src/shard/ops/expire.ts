@@ -9,7 +9,7 @@ import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
 import { neverGrows } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
-import { wholeString } from "../string-values.ts";
+import { isUnreadable, stringReply } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Sets the expiry; `ttlMs` <= 0 removes the key. Reply: 1, or 0 when absent or the condition failed. */
@@ -160,8 +160,8 @@ export const getExpireOp: LogOpSpec<GetExpireOp> = withMoment<GetExpireOp>(GET_E
   apply(shard, { key, ttlMs, momentMs }) {
     const entry = shard.live(key);
     if (entry === undefined) return null;
-    const value = wholeString(entry.value);
-    if (typeof value !== "string") return value;
+    const value = stringReply(shard, key, entry);
+    if (isUnreadable(value)) return value;
     if (ttlMs === KEEP_TTL) return value;
     const had = shard.keyspace.expiryOf(entry) !== NEVER_MS;
     shard.setExpiry(key, entry, ttlMs > NO_TTL ? shard.machineTimeMs + ttlMs : NEVER_MS, momentMs);

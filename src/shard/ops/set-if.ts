@@ -1,3 +1,4 @@
+import { SINCE } from "../../base/cluster-version.ts";
 import { choiceAt, readValue, writeValue } from "../../base/field-codec.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
 import { wholeString } from "../string-values.ts";
@@ -47,7 +48,7 @@ export const setIfOp: LogOpSpec<SetIfOp> = {
   apply(shard, op, index) {
     const { key, returnOld } = op.set;
     const entry = shard.live(key);
-    const old = entry && wholeString(entry.value);
+    const old = entry && wholeString(entry.value, shard.entry.allows(SINCE.wholeLongStrings));
     if (old !== undefined && typeof old !== "string") return old;
     const holds = passes(op, old);
     if (typeof holds !== "boolean") return holds;

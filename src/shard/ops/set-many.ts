@@ -2,6 +2,7 @@ import { databaseOf, keyOf } from "../../base/databases.ts";
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import { events } from "../effects/key-events.ts";
 import { growthOfValue } from "../growth.ts";
 import type { LogOpSpec } from "../log-op-spec.ts";
@@ -11,7 +12,7 @@ import { storeCarried } from "../store-value.ts";
 /** Stores all pairs, clearing their expiries. Reply: 1, or 0 when `onlyIfAllAbsent` and one key exists (nothing stored then). */
 export interface SetManyOp {
   readonly type: "set-many";
-  readonly pairs: readonly (readonly [key: string, value: string])[];
+  readonly pairs: readonly (readonly [key: string, value: StringValue])[];
   readonly onlyIfAllAbsent: boolean;
 }
 
@@ -57,13 +58,15 @@ export const setManyOp: LogOpSpec<SetManyOp> = {
   notifies: events("string", "set"),
   replicates: ({ pairs }) => {
     const database = databaseOf(pairs[0]?.[0] ?? "");
-    if (pairs.some(([key]) => databaseOf(key) !== database)) return null;
-    return [{ database, args: ["MSET"].concat(pairs.flatMap(([key, value]) => [keyOf(key), value])) }];
+    if (pairs.some(([key, value]) => databaseOf(key) !== database || typeof value !== "string")) return null;
+    return [
+      { database, args: ["MSET"].concat(pairs.flatMap(([key, value]) => [keyOf(key), value as string])) },
+    ];
   },
   apply(shard, { pairs, onlyIfAllAbsent }) {
     let added = 0;
     for (const [key, value] of pairs) {
-      if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
+      if (typeof value === "string" && value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
       if (shard.live(key) === undefined) added++;
       else if (onlyIfAllAbsent) return 0;
     }

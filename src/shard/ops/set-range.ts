@@ -1,5 +1,5 @@
 import { readKey, readValue, writeKey, writeValue } from "../../base/field-codec.ts";
-import { isString } from "../../store/value-table.ts";
+import { isString, type StringValue } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { grownString, growthOfValue, stringBytes, valueBytes } from "../growth.ts";
@@ -14,7 +14,7 @@ export interface SetRangeOp {
   readonly type: "set-range";
   readonly key: string;
   readonly offset: number;
-  readonly value: string;
+  readonly value: StringValue;
 }
 
 const SET_RANGE = 13;
@@ -46,7 +46,8 @@ export const setRangeOp: LogOpSpec<SetRangeOp> = {
     ),
   makes: (shard, { key, offset, value }) => grownString(shard, key, offset + value.length),
   notifies: events("string", "setrange"),
-  replicates: ({ key, offset, value }) => [onKey("SETRANGE", key, String(offset), value)],
+  replicates: ({ key, offset, value }) =>
+    typeof value === "string" ? [onKey("SETRANGE", key, String(offset), value)] : null,
   apply(shard, { key, offset, value }) {
     const entry = shard.live(key);
     const old = entry === undefined ? "" : entry.value;

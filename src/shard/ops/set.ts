@@ -5,6 +5,7 @@ import { choiceAt, readKey, readValue, writeKey, writeValue } from "../../base/f
 import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
 import { NEVER_MS } from "../../store/keyspace.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import { onKey } from "../effects/effect.ts";
 import { events } from "../effects/key-events.ts";
 import { type WithMoment, withMoment } from "../expiry-moment.ts";
@@ -14,14 +15,15 @@ import type { LogOpSpec } from "../log-op-spec.ts";
 import { FAULTS } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import { storeCarried } from "../store-value.ts";
-import { wholeString } from "../string-values.ts";
+import { isUnreadable, stringReply } from "../string-values.ts";
 import { KEEP_TTL, NO_TTL } from "../time-to-live.ts";
 
 /** Stores `value`. Reply: the new version, or null when the condition failed; with `returnOld`: [that, old value or null]. */
 export interface SetOp extends WithMoment {
   readonly type: "set";
   readonly key: string;
-  readonly value: string;
+  /** Paged if it has more than 16 MiB. @see long-strings/op-values.ts */
+  readonly value: StringValue;
   /** Milliseconds from the entry's stamp, {@link NO_TTL} or {@link KEEP_TTL}. */
   readonly ttlMs: number;
   readonly condition: "always" | "if-absent" | "if-present" | "if-version";
@@ -79,13 +81,14 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   },
   isPredictable: ({ condition }) => condition !== "if-version",
   notifies: [...events("string", "set"), ...events("generic", "expire")],
-  replicates: ({ key, value, ttlMs }) => (ttlMs === KEEP_TTL ? [onKey("SET", key, value, "KEEPTTL")] : null),
+  replicates: ({ key, value, ttlMs }) =>
+    ttlMs === KEEP_TTL && typeof value === "string" ? [onKey("SET", key, value, "KEEPTTL")] : null,
   apply(shard, op) {
     const { key, value } = op;
-    if (value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
+    if (typeof value === "string" && value.length > VALUE_BYTES_MAX) return FAULTS["value-too-large"];
     const entry = shard.live(key);
-    const old = op.returnOld && entry !== undefined ? wholeString(entry.value) : null;
-    if (old !== null && typeof old !== "string") return old;
+    const old = op.returnOld && entry !== undefined ? stringReply(shard, key, entry) : null;
+    if (isUnreadable(old)) return old;
     if (!conditionHolds(op, entry)) return op.returnOld ? [null, old] : null;
     if (entry === undefined && shard.full) return FAULTS["shard-full"];
     const lock = shard.locks.isActive ? leaseTakenBy(op) : null;
@@ -121,7 +124,9 @@ export function encodeSet(
 
 /** The lock that a key-based client takes with `command`; null for any other write. */
 export function leaseTakenBy({ key, value, condition, ttlMs }: SetOp): string | null {
-  return condition === "if-absent" && ttlMs > NO_TTL ? leasedName(key, value) : null;
+  return condition === "if-absent" && ttlMs > NO_TTL && typeof value === "string"
+    ? leasedName(key, value)
+    : null;
 }
 
 function conditionHolds(op: SetOp, entry: Entry | undefined): boolean {

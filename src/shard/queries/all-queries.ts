@@ -13,7 +13,15 @@ export { objectQuery } from "./object.ts";
 export { ofDatabaseQuery } from "./of-database.ts";
 export { knownScriptsQuery, librariesQuery, scriptSourceQuery } from "./scripts.ts";
 export { sessionOwnerQuery } from "./session-owner.ts";
-export { getManyQuery, getQuery, getRangeQuery, getVersionedQuery, lengthQuery } from "./strings.ts";
+export { stringPieceQuery } from "./string-piece.ts";
+export {
+  getManyQuery,
+  getQuery,
+  getRangeQuery,
+  getVersionedQuery,
+  getVersionedRangeQuery,
+  lengthQuery,
+} from "./strings.ts";
 export { tagAgeQuery } from "./tag-age.ts";
 export { uncountedQuery } from "./uncounted.ts";
 export { versionsQuery } from "./versions.ts";

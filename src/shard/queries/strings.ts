@@ -3,13 +3,13 @@
 import { readKey, readKeys, writeKey, writeKeys } from "../../base/field-codec.ts";
 import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import type { Entry } from "../../store/keyspace.ts";
-import { isString, type StringValue } from "../../store/value-table.ts";
+import type { StringValue } from "../../store/value-table.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
-import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import type { QuerySpec } from "../query-spec.ts";
-import { ErrorReply, FAULTS } from "../reply.ts";
-import { wholeString } from "../string-values.ts";
+import { type ErrorReply, FAULTS } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { isUnreadable, longStringReply, stringReply } from "../string-values.ts";
 
 /** Reply: the value, null, or a fault when it is no string. */
 export interface GetQuery {
@@ -29,7 +29,7 @@ export const getQuery: QuerySpec<GetQuery> = {
     const entry = lookUp(shard, key, nowMs);
     if (entry === undefined) return null;
     if (entry instanceof ExpiredFirst) return entry;
-    return wholeString(entry.value);
+    return stringReply(shard, key, entry);
   },
 };
 
@@ -57,8 +57,10 @@ export const getManyQuery: QuerySpec<GetManyQuery> = {
       copiedBytes(entries) > COMMAND_COPIED_BYTES_MAX
     )
       return FAULTS["value-too-large"];
-    const values = entries.map((entry) => (entry?.isString === true ? wholeString(entry.value) : null));
-    return values.includes(TOO_LONG_TO_READ) ? TOO_LONG_TO_READ : values;
+    const values = entries.map((entry, at) =>
+      entry?.isString === true ? stringReply(shard, keys[at] as string, entry) : null,
+    );
+    return values.find(isUnreadable) ?? values;
   },
 };
 
@@ -86,8 +88,8 @@ export const getVersionedQuery: QuerySpec<GetVersionedQuery> = {
     const entry = lookUp(shard, key, nowMs);
     if (entry === undefined) return null;
     if (entry instanceof ExpiredFirst) return entry;
-    const value = entry.isString ? wholeString(entry.value) : null;
-    return value instanceof ErrorReply ? value : [value, entry.version, remainingMs(shard, entry, nowMs)];
+    const value = entry.isString ? stringReply(shard, key, entry) : null;
+    return isUnreadable(value) ? value : [value, entry.version, remainingMs(shard, entry, nowMs)];
   },
 };
 
@@ -113,21 +115,47 @@ export const getRangeQuery: QuerySpec<GetRangeQuery> = {
     return { type: "get-range", key: readKey(reader), first: reader.signed(), last: reader.signed() };
   },
   carry: ({ key }, payload) => payload.key(key),
-  answer({ shard }, { key, first, last }, nowMs) {
-    const entry = lookUp(shard, key, nowMs);
+  answer({ shard }, query, nowMs) {
+    const entry = lookUp(shard, query.key, nowMs);
     if (entry === undefined) return "";
     if (entry instanceof ExpiredFirst) return entry;
-    const { value } = entry;
-    return isString(value) ? byteRange(value, first, last) : FAULTS["wrong-type"];
+    return entry.isString ? byteRange(shard, entry, query) : FAULTS["wrong-type"];
+  },
+};
+
+/** Reply: as that of `get-versioned`, with a range for the value, and then the length of the whole string. Needs `SINCE.wholeLongStrings`. */
+export interface GetVersionedRangeQuery extends Omit<GetRangeQuery, "type"> {
+  readonly type: "get-versioned-range";
+}
+
+export const getVersionedRangeQuery: QuerySpec<GetVersionedRangeQuery> = {
+  type: "get-versioned-range",
+  tag: 197,
+  uses: true,
+  write: (writer, query) => getRangeQuery.write(writer, { ...query, type: "get-range" }),
+  read: (reader) => ({ ...getRangeQuery.read(reader), type: "get-versioned-range" }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, query, nowMs) {
+    const entry = lookUp(shard, query.key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    const [value, length] = entry.isString ? [byteRange(shard, entry, query), entry.valueBytes] : [null, 0];
+    return isUnreadable(value) ? value : [value, entry.version, remainingMs(shard, entry, nowMs), length];
   },
 };
 
 /** Redis GETRANGE: both ends included, negative ones count from the end. */
-function byteRange(value: StringValue, first: number, last: number): string | ErrorReply {
+function byteRange(
+  shard: ShardState,
+  entry: Entry,
+  { key, first, last }: Omit<GetRangeQuery, "type">,
+): string | ErrorReply {
+  const value = entry.value as StringValue;
   if (first < 0 && last < 0 && first > last) return "";
   const start = first < 0 ? Math.max(0, value.length + first) : first;
   const end = last < 0 ? Math.max(0, value.length + last) : Math.min(last, value.length - 1);
-  if (end - start >= VALUE_BYTES_MAX) return TOO_LONG_TO_READ;
+  if (end - start >= VALUE_BYTES_MAX)
+    return longStringReply(shard, { key, version: entry.version, start, length: end + 1 - start });
   return start > end ? "" : value.slice(start, end + 1);
 }
 

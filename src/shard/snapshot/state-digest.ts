@@ -125,7 +125,7 @@ function hashReply(hash: TextHash, reply: Reply): void {
   else if (reply instanceof ErrorReply) hash.text(`f${reply.code}${reply.text}`);
   else {
     hash.number(reply.length);
-    for (const part of reply) hashReply(hash, part);
+    for (const part of reply as readonly Reply[]) hashReply(hash, part);
   }
 }
 

@@ -1,4 +1,6 @@
 /** What a command concerns and carries. */
+
+import type { StringValue } from "../../store/value-table.ts";
 import { IGNORE_KEYS, type ShardCommands } from "../execution/command-table.ts";
 import type { LogOp } from "../log-op.ts";
 import { logOpSpec } from "../log-op-table.ts";
@@ -24,7 +26,7 @@ export function keysOf(command: LogOp, commands: ShardCommands): readonly string
 /** Bytes of the keys and values that `command` carries. */
 export function payloadBytes(command: LogOp): number {
   let bytes = 0;
-  const count = (text: string): void => {
+  const count = (text: StringValue): void => {
     bytes += text.length;
   };
   logOpSpec(command).carry(command, { key: count, value: count }, IGNORE_KEYS);

@@ -17,7 +17,7 @@ export interface PartOptions {
   readonly checksLimits: boolean;
   /** A full node admits the part within its reserve, because the transaction removes or moves data before it adds any. Needs `SINCE.removalsAtLimit`. */
   readonly usesReserve: boolean;
-  /** Steps that follow those of the part. Its conditions name all their keys. If they are incomplete, the conditions count as failed. */
+  /** Long strings, and steps that follow those of the part and whose keys its conditions name. If pieces are missing, the conditions count as failed. */
   readonly staged: StagedRef | null;
 }
 

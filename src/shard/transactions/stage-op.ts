@@ -1,4 +1,4 @@
-import { readList } from "../../base/field-codec.ts";
+import { readKey, readList, writeKey } from "../../base/field-codec.ts";
 import { FRAME_BYTES_MAX, VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { type Growth, NO_GROWTH } from "../growth.ts";
 import type { StagedLogOpSpec } from "../log-op-spec.ts";
@@ -21,22 +21,28 @@ export interface StageOp {
   readonly steps: readonly Step[];
   /** Unless empty: a packed part of a collection, which is added to the value of the last `put-value` step. */
   readonly members: string;
+  /** If set, `members` is instead the next bytes of the long string for this slot. Needs `SINCE.wholeLongStrings`. @see long-strings/op-values.ts */
+  readonly target?: { readonly slot: number; readonly key: string };
 }
 
 const STAGE = 172;
+const STAGE_VALUE = 196;
 
 export const stageOp: StagedLogOpSpec<StageOp> = {
   type: "stage",
-  tags: [STAGE],
+  tags: [STAGE, STAGE_VALUE],
   applied: "staged",
-  write(writer, { id, piece, keepMs, growth, steps, members }) {
-    writer.u8(STAGE);
+  write(writer, { id, piece, keepMs, growth, steps, members, target }) {
+    writer.u8(target === undefined ? STAGE : STAGE_VALUE);
     for (const number of [id, piece, keepMs, growth.bytes, growth.entries, steps.length])
       writer.varint(number);
     for (const step of steps) writeStep(writer, step);
     writer.latin1(members);
+    if (target === undefined) return;
+    writer.varint(target.slot);
+    writeKey(writer, target.key);
   },
-  read: (reader) => ({
+  read: (reader, tag) => ({
     type: "stage",
     id: reader.varint(),
     piece: reader.varint(),
@@ -44,6 +50,7 @@ export const stageOp: StagedLogOpSpec<StageOp> = {
     growth: { bytes: reader.varint(), entries: reader.varint() },
     steps: readList(reader, 2, readStep),
     members: reader.latin1(FRAME_BYTES_MAX),
+    ...(tag === STAGE_VALUE ? { target: { slot: reader.varint(), key: readKey(reader) } } : {}),
   }),
   carry({ steps, members }, payload, commands) {
     for (const step of steps) carryStep(step, payload, commands);

@@ -3,8 +3,12 @@
  * assembled as its pieces arrive, so that the commit only swaps it in.
  * @see docs/decisions/0033-transactions.md
  */
+
+import { STRING_BYTES_MAX } from "../../base/limits.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
 import { unpackCollection } from "../../store/engine/packed-collection.ts";
 import { collectionKindOf } from "../../store/value-table.ts";
+import { attachValues, type DetachedValue } from "../long-strings/op-values.ts";
 import { FAULTS, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { StagedRef } from "./part-options.ts";
@@ -16,6 +20,9 @@ interface StagedPart {
   /** Kept for snapshots, because a collection cannot be split before it is complete. */
   readonly pieces: StageOp[];
   readonly steps: Step[];
+  /** Long strings by slot, and their total length. */
+  readonly values: Map<number, DetachedValue>;
+  valueBytes: number;
   /** Machine time. */
   untilMs: number;
 }
@@ -46,9 +53,14 @@ export class StagedParts {
 
   /** Returns false if `op` does not continue its part. */
   add(op: StageOp, untilMs: number): boolean {
-    const part = this.#parts.get(op.id) ?? { pieces: [], steps: [], untilMs };
-    if (op.piece !== part.pieces.length || (op.members !== "" && !addMembers(part.steps, op.members)))
-      return false;
+    const part: StagedPart = this.#parts.get(op.id) ?? {
+      pieces: [],
+      steps: [],
+      values: new Map(),
+      valueBytes: 0,
+      untilMs,
+    };
+    if (op.piece !== part.pieces.length || !addContent(part, op)) return false;
     for (const step of op.steps) part.steps.push(step);
     part.pieces.push(op);
     part.untilMs = untilMs;
@@ -60,9 +72,16 @@ export class StagedParts {
     return this.#parts.get(id)?.pieces.length === pieces;
   }
 
-  /** Removes a part and returns its steps. */
-  take({ id }: StagedRef): readonly Step[] {
-    const steps = this.#parts.get(id)?.steps ?? [];
+  /** `steps` with the long strings that were staged for them. */
+  withValues({ id }: StagedRef, steps: readonly Step[]): readonly Step[] {
+    const part = this.#parts.get(id);
+    return part === undefined ? steps : attachValues(steps, part.values);
+  }
+
+  /** Removes a part. Returns the steps `before` it and its own, with their long strings. */
+  take(staged: StagedRef, before: readonly Step[] = []): readonly Step[] {
+    const { id } = staged;
+    const steps = this.withValues(staged, [...before, ...(this.#parts.get(id)?.steps ?? [])]);
     this.#parts.delete(id);
     return steps;
   }
@@ -79,6 +98,20 @@ export class StagedParts {
       pieces.map((command): StagedRecord => ({ type: "staged", command, untilMs })),
     );
   }
+}
+
+function addContent(part: StagedPart, op: StageOp): boolean {
+  const { target, members } = op;
+  if (target === undefined) return members === "" || addMembers(part.steps, members);
+  const staged = part.values.get(target.slot) ?? { ...target, value: new PagedString() };
+  const { key, value } = staged;
+  // Clients stage values too, so a part must keep to the size for which its first piece was admitted.
+  const isAdmitted = part.valueBytes + members.length <= (part.pieces[0] ?? op).growth.bytes;
+  if (!isAdmitted || key !== target.key || value.length + members.length > STRING_BYTES_MAX) return false;
+  value.set(value.length, members);
+  part.values.set(target.slot, staged);
+  part.valueBytes += members.length;
+  return true;
 }
 
 function addMembers(steps: Step[], packed: string): boolean {

@@ -124,6 +124,13 @@ export class TwoPhaseParticipant implements WaitingCalls {
     return this.#prepared.get(nameOfTransaction(command.id))?.command ?? command;
   }
 
+  /** `command` with the long strings that were staged for its steps. */
+  withValues<Op extends LogOp>(command: Op): Op {
+    if ((command.type !== "prepare" && command.type !== "commit") || command.options?.staged == null)
+      return command;
+    return { ...command, steps: this.#staged.withValues(command.options.staged, command.steps) };
+  }
+
   /** Transactions whose keys are held here since `machineMs` or longer: whoever leads them may be dead. */
   heldSince(machineMs: number, allowsExtraTime = false): PrepareOp[] {
     const held: PrepareOp[] = [];
@@ -299,7 +306,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
     const { staged, checksLimits } = command.options ?? NO_PART_OPTIONS;
     if (staged !== null && !this.#staged.isComplete(staged)) return VOTE.no;
     if (!conditionsHold(this.#shard, command)) return VOTE.no;
-    return exceededLimitOfPart(this.#shard, command.steps, checksLimits, index);
+    return exceededLimitOfPart(this.#shard, this.withValues(command).steps, checksLimits, index);
   }
 
   #end({ id, commits }: EndOp, index: number): Reply {
@@ -446,7 +453,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   #doPart(part: PrepareOp | CommitOp, index: number): Reply[] {
     this.#shard.widelyChangedIndex = index;
     const { staged, checksLimits } = part.options ?? NO_PART_OPTIONS;
-    const whole = staged === null ? part : { ...part, steps: [...part.steps, ...this.#staged.take(staged)] };
+    const whole = staged === null ? part : { ...part, steps: this.#staged.take(staged, part.steps) };
     const replies = runCommittedPart(this.#shard, whole, index, checksLimits);
     this.#shard.observers.partEnded();
     return replies;

@@ -114,6 +114,39 @@ export class PagedString {
     }
   }
 
+  /** As {@link set}, for bytes. */
+  setBytes(start: number, source: Uint8Array): void {
+    this.extend(start + source.length);
+    this.#flat = null;
+    for (let done = 0; done < source.length; ) {
+      const offset = (start + done) & OFFSET_MASK;
+      const count = Math.min(PAGE_BYTES - offset, source.length - done);
+      this.#writable((start + done) >>> PAGE_SHIFT, offset + count).set(
+        source.subarray(done, done + count),
+        offset,
+      );
+      done += count;
+    }
+  }
+
+  /** As {@link set}, for another paged string. Its pages are shared if they begin where those of this string end. */
+  setPaged(start: number, source: PagedString): void {
+    if (start === this.#length) {
+      this.append(source);
+      return;
+    }
+    for (let done = 0; done < source.length; done += PAGE_BYTES)
+      this.set(start + done, source.slice(done, done + PAGE_BYTES));
+  }
+
+  /** A copy of all bytes. */
+  toBytes(): Uint8Array {
+    const all = new Uint8Array(this.#length);
+    for (const [index, { bytes }] of this.#pages.items.entries())
+      all.set(bytes.subarray(0, this.#length - index * PAGE_BYTES), index * PAGE_BYTES);
+    return all;
+  }
+
   /** Takes constant time, amortized. */
   copy(): PagedString {
     const copy = new PagedString();

@@ -11,9 +11,12 @@
 import { Buffer } from "node:buffer";
 import { ArgumentBytes } from "../../base/argument-bytes.ts";
 import { readLatin1, readName } from "../../base/latin1.ts";
+import { VALUE_BYTES_MAX } from "../../base/limits.ts";
 import { listFor } from "../../base/short-list.ts";
+import { PagedString } from "../../store/collections/paged-string.ts";
 import { SpareBuffer } from "../spare-buffer.ts";
 import { splitInlineArguments } from "./inline-arguments.ts";
+import { type LongArguments, standInFor } from "./long-arguments.ts";
 import { allowsScan, scanRequest } from "./request-scan.ts";
 import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "./resp-limits.ts";
 
@@ -36,6 +39,18 @@ const BODY_BYTES_MIN = 4_096;
 const SPARE_BYTES_MIN = 256 * 1024;
 /** A length with more digits than this is too large in any case. */
 const DIGITS_MAX = 15;
+
+/** A longer argument or list is taken for garbage, and is not skipped. Redis closes a connection at these sizes too. */
+const SKIPPED_BYTES_MAX = 1024 * 1024 * 1024;
+const SKIPPED_ARGUMENTS_MAX = 2 ** 31 - 1;
+
+/** For a server. Without it, every argument is a flat string, and an exceeded limit is a protocol error. */
+export interface LargeRequestHandler {
+  /** Takes the place of `onRequest` for a request with arguments of more than 16 MiB. */
+  onLong(args: string[], long: LongArguments): void;
+  /** A request has exceeded a limit. It was read to its end and dropped. */
+  onSkipped(reason: string): void;
+}
 
 /** `declined`: the request is wanted as strings. `deferred`: it is offered again by the next `push`, and nothing behind it is parsed until then. */
 export type ByteVerdict = "taken" | "declined" | "deferred";
@@ -62,6 +77,12 @@ export class RespRequestParser {
   #body: Buffer | null = null;
   #bodyBytes = 0;
   readonly #spare = new SpareBuffer();
+  readonly #large: LargeRequestHandler | null;
+  /** The long arguments of this request, including one that is being read, and their announced bytes. */
+  #long: Map<number, PagedString> | null = null;
+  #longBytes = 0;
+  /** Why the rest of this request is dropped. */
+  #skipReason: string | null = null;
   #error: string | null = null;
 
   /**
@@ -71,7 +92,9 @@ export class RespRequestParser {
     onRequest: (args: string[]) => void,
     limits: RespParserLimits = DEFAULT_RESP_PARSER_LIMITS,
     onBytes: ((args: ArgumentBytes) => ByteVerdict) | null = null,
+    large: LargeRequestHandler | null = null,
   ) {
+    this.#large = large;
     this.#onBytes = allowsScan(limits) ? onBytes : null;
     this.#onRequest = onRequest;
     this.#limits = limits;
@@ -134,9 +157,13 @@ export class RespRequestParser {
     const end = this.#lineEnd(input, at, "too big mbulk count string");
     if (end < 0) return end;
     const count = input[end + 1] === LF ? lengthIn(input, at + 1, end) : Number.NaN;
-    if (!(count <= this.#limits.argumentsMax)) return this.#fail("invalid multibulk length");
+    const { argumentsMax } = this.#limits;
+    if (!(count <= (this.#large === null ? argumentsMax : SKIPPED_ARGUMENTS_MAX)))
+      return this.#fail("invalid multibulk length");
     if (count > 0) {
-      this.#args = listFor(count);
+      if (count <= argumentsMax) this.#args = listFor(count);
+      else this.#skip(`a request of ${count} arguments`, argumentsMax);
+      this.#longBytes = 0;
       this.#argsRead = 0;
       this.#argsLeft = count;
       this.#bulkBytes = -1;
@@ -151,15 +178,27 @@ export class RespRequestParser {
     const first = input[at] as number;
     if (first !== DOLLAR) return this.#fail(`expected '$', got '${String.fromCharCode(first)}'`);
     const bytes = input[end + 1] === LF ? lengthIn(input, at + 1, end) : Number.NaN;
-    if (!(bytes >= 0 && bytes <= this.#limits.bulkBytesMax)) return this.#fail("invalid bulk length");
+    const { bulkBytesMax, requestBytesMax } = this.#limits;
+    if (!(bytes >= 0 && bytes <= (this.#large === null ? bulkBytesMax : SKIPPED_BYTES_MAX)))
+      return this.#fail("invalid bulk length");
+    const isLong = bytes > VALUE_BYTES_MAX && this.#large !== null;
     this.#requestBytes += bytes;
-    if (this.#requestBytes > this.#limits.requestBytesMax) return this.#fail("too big request");
+    if (isLong) this.#longBytes += bytes;
+    const bytesMax = requestBytesMax + Math.min(this.#longBytes, bulkBytesMax);
+    if (bytes > bulkBytesMax) this.#skip(`a value of ${bytes} bytes`, bulkBytesMax);
+    else if (this.#requestBytes > bytesMax) {
+      if (this.#large === null) return this.#fail("too big request");
+      this.#skip(`a request of ${this.#requestBytes} bytes or more`, bytesMax);
+    } else if (isLong && this.#skipReason === null)
+      this.#long = (this.#long ?? new Map()).set(this.#argsRead, new PagedString());
     this.#bulkBytes = bytes;
     return end + 2;
   }
 
   #bulkBody(input: Buffer, at: number): number {
     const bytes = this.#bulkBytes;
+    const paged = this.#long?.get(this.#argsRead);
+    if (paged !== undefined || this.#skipReason !== null) return this.#stream(input, at, paged);
     if (this.#body === null) {
       const end = at + bytes;
       if (end + 2 <= input.length) {
@@ -168,6 +207,26 @@ export class RespRequestParser {
       }
     }
     return this.#gather(input, at, bytes + 2);
+  }
+
+  /** Adds to a long argument, or drops the bytes if `paged` is undefined. */
+  #stream(input: Buffer, at: number, paged: PagedString | undefined): number {
+    const take = Math.min(this.#bulkBytes - this.#bodyBytes, input.length - at);
+    if (take > 0) {
+      paged?.setBytes(this.#bodyBytes, input.subarray(at, at + take));
+      this.#bodyBytes += take;
+      return at + take;
+    }
+    if (at + 2 > input.length) return INCOMPLETE;
+    if (input[at] !== CR || input[at + 1] !== LF) return this.#fail("expected CRLF after bulk");
+    this.#bodyBytes = 0;
+    return this.#argument(paged === undefined ? "" : standInFor(paged), at + 2);
+  }
+
+  #skip(what: string, limit: number): void {
+    this.#skipReason ??= `${what} is too large: at most ${limit} are allowed`;
+    this.#args = [];
+    this.#long = null;
   }
 
   #text(input: Buffer, at: number, end: number): string {
@@ -198,10 +257,20 @@ export class RespRequestParser {
   }
 
   #argument(value: string, next: number): number {
-    this.#args[this.#argsRead++] = value;
+    if (this.#skipReason === null) this.#args[this.#argsRead++] = value;
     this.#bulkBytes = -1;
-    if (--this.#argsLeft === 0) this.#onRequest(this.#args);
+    if (--this.#argsLeft === 0) this.#endRequest();
     return next;
+  }
+
+  #endRequest(): void {
+    const long = this.#long;
+    const skipReason = this.#skipReason;
+    this.#long = null;
+    this.#skipReason = null;
+    if (skipReason !== null) this.#large?.onSkipped(skipReason);
+    else if (long !== null) this.#large?.onLong(this.#args, long);
+    else this.#onRequest(this.#args);
   }
 
   #inline(input: Buffer, at: number): number {
@@ -234,6 +303,7 @@ export class RespRequestParser {
     this.#error = `Protocol error: ${reason}`;
     this.#args = [];
     this.#body = null;
+    this.#long = null;
     return FAILED;
   }
 }

@@ -7,6 +7,8 @@
 import { Buffer } from "node:buffer";
 import { scoreDigits } from "../../base/double-text.ts";
 import { readLatin1, writeLatin1 } from "../../base/latin1.ts";
+import type { PagedString } from "../../store/collections/paged-string.ts";
+import type { StringValue } from "../../store/value-table.ts";
 
 /** The protocol a client speaks; 2 until it says HELLO 3. */
 export type RespVersion = 2 | 3;
@@ -28,7 +30,7 @@ const gathered = Buffer.allocUnsafeSlow(16 * 1024);
 export class RespWriter {
   /** May change between two replies, never within one. */
   version: RespVersion = 2;
-  #pieces: string[] = [];
+  #pieces: StringValue[] = [];
   #text = "";
   #piecesBytes = 0;
 
@@ -63,6 +65,15 @@ export class RespWriter {
     }
     this.#text += `$${value.length}\r\n${value}\r\n`;
     if (this.#text.length > PIECE_BYTES_MAX) this.#seal();
+  }
+
+  /** The pieces share the pages of `value`, so its bytes are copied only as the socket takes them. */
+  longBulk(value: PagedString): void {
+    this.#text += `$${value.length}\r\n`;
+    this.#seal();
+    for (const piece of value.split(PIECE_BYTES_MAX)) this.#pieces.push(piece);
+    this.#piecesBytes += value.length;
+    this.#text = "\r\n";
   }
 
   /** Strings of bytes, one after the other. Short ones become one flat text: joined, each would be four objects until it is sent. */
@@ -162,7 +173,7 @@ export class RespWriter {
   }
 
   /** Returns what was written, in order, and starts again. Empty if nothing was written. */
-  take(): string[] {
+  take(): StringValue[] {
     this.#seal();
     const taken = this.#pieces;
     this.#pieces = [];

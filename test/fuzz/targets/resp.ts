@@ -49,6 +49,18 @@ function parsed(input: string, chunks: readonly Buffer[], byBytes = false) {
   });
 }
 
+const SMALL_LIMITS = { argumentsMax: 15, bulkBytesMax: 1_000, lineBytesMax: 65_536, requestBytesMax: 200 };
+
+/** As a server parses, which skips a request beyond its limits. */
+function parsedWithSkips(input: string, chunks: readonly Buffer[]) {
+  return survives("RESP", input, null, () => {
+    const requests: unknown[] = [];
+    const take = (request: unknown) => requests.push(request);
+    const parser = new RespRequestParser(take, SMALL_LIMITS, null, { onLong: take, onSkipped: take });
+    return { requests, error: chunks.map((chunk) => parser.push(chunk)).at(-1) ?? null };
+  });
+}
+
 export const target: Target = {
   name: "resp",
   weight: 1,
@@ -69,8 +81,14 @@ export const target: Target = {
       .join("");
     deepStrictEqual(parsed(valid, dice.chunks(valid)), { requests, error: null });
     deepStrictEqual(parsed(valid, dice.chunks(valid), true), { requests, error: null });
+    deepStrictEqual(parsedWithSkips(valid, dice.chunks(valid)).requests.length, requests.length);
     for (let left = 50; left > 0; left--) {
       const input = dice.mutate(valid, WORDS);
+      deepStrictEqual(
+        parsedWithSkips(input, dice.chunks(input)),
+        parsedWithSkips(input, [bytesOf(input)]),
+        `cuts change the skipping of ${shown(input)}`,
+      );
       deepStrictEqual(
         parsed(input, dice.chunks(input), true),
         parsed(input, [bytesOf(input)]),

@@ -1,5 +1,8 @@
+import { once } from "node:events";
+import { request } from "node:http";
+import { json } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
+import { STRING_BYTES_MAX } from "../../../src/base/limits.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
@@ -120,13 +123,44 @@ test("the longest key fits, one byte more does not", async () => {
   expect((await put("k".repeat(65_536), "v")).status).toBe(400);
 });
 
-test("the largest value fits, one byte more does not", async () => {
-  expect((await put("k", new Uint8Array(VALUE_BYTES_MAX))).status).toBe(201);
-  const got = await fixture.fetch("/kv/k");
-  expect((await got.arrayBuffer()).byteLength).toBe(VALUE_BYTES_MAX);
-  const refused = await put("k", new Uint8Array(VALUE_BYTES_MAX + 1));
-  expect(refused.status).toBe(413);
-  expect(await refused.json()).toMatchObject({ code: "TOO_LARGE" });
+test("a body beyond the longest string is refused with its size", async () => {
+  const headers = { "content-length": STRING_BYTES_MAX + 1 };
+  const sent = request({
+    host: "127.0.0.1",
+    port: fixture.server.address.port,
+    method: "PUT",
+    path: "/kv/k",
+    headers,
+  });
+  sent.flushHeaders();
+  const [response] = await once(sent, "response");
+  expect([response.statusCode, await json(response)]).toMatchObject([
+    413,
+    { code: "TOO_LARGE", message: "the request body exceeds 536870912 bytes: it has 536870913" },
+  ]);
+  sent.destroy();
+});
+
+test.each([
+  ["bytes=2-4", 206, "bytes 2-4/10", "234"],
+  ["bytes=7-", 206, "bytes 7-9/10", "789"],
+  ["bytes=-2", 206, "bytes 8-9/10", "89"],
+  ["bytes=-20", 206, "bytes 0-9/10", "0123456789"],
+  [`bytes=9-${"9".repeat(400)}`, 206, "bytes 9-9/10", "9"],
+  ["bytes=10-", 416, "bytes */10", expect.stringContaining("RANGE_NOT_SATISFIABLE")],
+  ["bytes=-0", 416, "bytes */10", expect.stringContaining("RANGE_NOT_SATISFIABLE")],
+  ...["bytes=4-2", "bytes=-", "bytes=0-1,3-4", "lines=1-2"].map((range) => [range, 200, null, "0123456789"]),
+])("range %# is served as RFC 9110 says", async (range, ...expected) => {
+  await put("k", "0123456789");
+  const got = await fixture.fetch("/kv/k", { headers: { range } });
+  expect([got.status, got.headers.get("content-range"), await got.text()]).toEqual(expected);
+});
+
+test("If-Range returns the whole value once it has changed", async () => {
+  const headers = { range: "bytes=1-", "if-range": (await put("k", "old")).headers.get("etag") };
+  expect(await (await fixture.fetch("/kv/k", { headers })).text()).toBe("ld");
+  await put("k", "new");
+  expect(await (await fixture.fetch("/kv/k", { headers })).text()).toBe("new");
 });
 
 describe("a condition", () => {

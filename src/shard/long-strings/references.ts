@@ -1,0 +1,56 @@
+/**
+ * A string of more than 16 MiB fits into no frame, so a reply has a reference in its place. The reference names the key and its version, which
+ * identify the same bytes on every replica. The request therefore takes effect at its usual moment, however long the bytes take to follow.
+ * @see docs/decisions/0033-transactions.md
+ */
+
+import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
+import { ErrorReply, type Reply } from "../reply.ts";
+
+/** `length` bytes from `start` of the string that `key` has in `version`. */
+export interface StringRange {
+  readonly key: string;
+  readonly version: number;
+  readonly start: number;
+  readonly length: number;
+}
+
+/** A reference is an error reply, so code that cannot fetch the bytes fails instead of mistaking it for a value. */
+export function referenceTo({ key, version, start, length }: StringRange): ErrorReply {
+  return new ErrorReply("long-string", `${version} ${start} ${length} ${key}`);
+}
+
+/** The inverse of {@link referenceTo}. */
+export function rangeOf({ text }: ErrorReply): StringRange {
+  const numbers = text.split(" ", 3);
+  const [version = 0, start = 0, length = 0] = numbers.map(Number);
+  return { key: text.slice(numbers.join(" ").length + 1), version, start, length };
+}
+
+export function isReference(reply: Reply): reply is ErrorReply & { readonly code: "long-string" } {
+  return reply instanceof ErrorReply && reply.code === "long-string";
+}
+
+/** Whether `reply` is a reference or contains one. */
+export function hasReference(reply: Reply): boolean {
+  if (typeof reply !== "object") return false;
+  return Array.isArray(reply) ? reply.some(hasReference) : isReference(reply);
+}
+
+/** All references in `reply`, in their order. */
+export function referencesIn(reply: Reply): ErrorReply[] {
+  if (Array.isArray(reply)) return reply.flatMap(referencesIn);
+  return isReference(reply) ? [reply] : [];
+}
+
+/** A copy of `reply` that has the result of `resolve` in place of each reference. */
+export function replaceReferences(reply: Reply, resolve: (reference: ErrorReply) => Reply): Reply {
+  if (Array.isArray(reply)) return reply.map((each) => replaceReferences(each, resolve));
+  return isReference(reply) ? resolve(reply) : reply;
+}
+
+/** `reply` for a release that knows no references. A list of values with a long one fails as a whole, as it does in that release. */
+export function withoutReferences(reply: Reply): Reply {
+  if (!hasReference(reply)) return reply;
+  return Array.isArray(reply) && !reply.some(isReference) ? reply.map(withoutReferences) : TOO_LONG_TO_READ;
+}

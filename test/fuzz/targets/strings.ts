@@ -28,7 +28,7 @@ const RUN_ALL = `local replies, at = {}, 1
 /** Together they exceed a limit. */
 const FAILING = [
   ["SETBIT", "huge", String(2 ** 31), "1"],
-  ["DUMP", "huge"],
+  ["DELEX", "huge", "IFEQ", "v"],
 ];
 
 /** A command that succeeds on `model`. Most positions are near the end of a page or of the string, and below `reach`. */

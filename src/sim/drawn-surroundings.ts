@@ -7,7 +7,8 @@ import type { NetworkConditions } from "./virtual-network.ts";
 
 /** One data centre or several: a tenth of a millisecond one way, to twenty. */
 export function drawWays(random: Random): Pick<NetworkConditions, "delayMs" | "jitterMs"> {
-  const delayMs = 0.1 * 200 ** random.nextFloat();
+  // The operator `**` rounds differently in different versions of V8, which would give a seed different histories.
+  const delayMs = 0.1 * Math.exp(Math.log(200) * random.nextFloat());
   return { delayMs, jitterMs: delayMs * random.nextFloat() * 2 };
 }
 

@@ -52,9 +52,10 @@ const REFUSED_METHODS = words(`
   cluster.counts-replica cluster.exits cluster.founding cluster.history cluster.invite cluster.join cluster.join-state
   cluster.map-offer cluster.movesMax cluster.orphaned
   cluster.propose cluster.recovery-facts cluster.recovery-force cluster.recovery-vote cluster.report cluster.reports cluster.stops
-  keys-used make-room node.accept-loss node.backup node.backup-age node.backup-collections node.backup-records
+  keys-used make-room node.accept-loss node.active-clients node.backup node.backup-age node.backup-collections node.backup-records
   node.backup-shard node.client-command node.clocks node.cross-shard-prefixes node.delays
-  node.events node.eventual-ids node.eventual-page node.export-problems node.feed node.figures node.find-client node.growth node.health node.named-clients node.relayed-write node.sentinel node.set-expiring node.settings
+  node.events node.eventual-ids node.eventual-page node.export-problems node.feed node.figures node.find-client node.growth node.health
+  node.hot-keys node.locks node.named-clients node.relayed-write node.sentinel node.set-expiring node.settings node.settle-pause
   node.splits node.stop-step node.trouble node.usage node.who quarantine.copy quarantine.health quarantine.skip relay.echo relay.reaches service swim.exchange swim.ping
 `);
 

@@ -1,6 +1,6 @@
 /** Members of weight 0 in upgrades and recoveries. The simulator's scenarios cover their ordinary life. In virtual time. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { readEventual } from "../../src/backup/eventual-pages.ts";
 import { findMember } from "../../src/cluster/cluster-map.ts";
 import { failingTexts } from "../../src/contracts/problems.ts";
@@ -88,6 +88,8 @@ test("a member that was removed while it was cut off continues its watches witho
   });
   await cluster.until(() => cluster.ready, 10_000);
   const [watch, news] = [member.node.watches.watch("flag:"), member.node.messageApi.subscribe("news", {})];
+  const redisSubscriber = { hear: () => {}, missed: vi.fn() };
+  member.node.messages.listen({ kind: "channel", name: "orders" }, redisSubscriber);
   await cluster.settle(Promise.all([watch.started, news.started]));
 
   for (const machine of [1, 4, 5]) cluster.network.partition(member.address, cluster.address(machine));
@@ -97,6 +99,7 @@ test("a member that was removed while it was cut off continues its watches witho
   cluster.network.heal();
   expect((await cluster.settle(watch.next())).value.value).toBe("meanwhile");
   expect(supervisor.node).not.toBe(member.node);
+  expect(redisSubscriber.missed).toHaveBeenCalled();
   await cluster.run(2_000);
   await holder.messageApi.publish("news", "afterwards");
   expect((await cluster.settle(news.next())).value.message).toBe("afterwards");

@@ -19,6 +19,7 @@ import type { LogLevel, NodeEvent } from "../../contracts/node-events.ts";
 import type { Eventual } from "../../eventual/eventual.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
 import { VolatileNoteFile } from "../../ports/note-file.ts";
+import type { PubSub } from "../../pubsub/pubsub.ts";
 import type { Router } from "../../routing/router.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
@@ -43,6 +44,7 @@ export interface BelongingNode extends SeekingMember {
   readonly router: Router;
   readonly moves: ShardMoves;
   readonly eventual: Eventual;
+  readonly messages: PubSub;
   readonly outages: OutageWatch;
   readonly lifecycle: Lifecycle;
   readonly standing: NodeStanding;
@@ -286,6 +288,8 @@ export class Membership {
     node.standing.isRemoved = true;
     node.log("warn", "the cluster declared this node dead and removed it");
     node.outages.outcast();
+    // Redis connections outlive this node, but its positions in the logs do not.
+    node.messages.logged?.reportLoss("since this node was cut off");
     node.hooks.onRemoved(members);
   }
 

@@ -69,13 +69,7 @@ export class LoggedMessages {
         else sendFrame(announcer.linkTo(peer), OP_LOG_HURRY, (writer) => writer.varint(shard));
       },
       deliver: (message) => listeners.deliver(message),
-      missed: (shard) => {
-        if (!this.#isInUse) return;
-        node.warn(
-          `messages of scripts or transactions on shard ${shard} may be lost; disconnecting Redis subscribers`,
-        );
-        listeners.missed();
-      },
+      missed: (shard) => this.reportLoss(`on shard ${shard}`),
     });
     this.#ownReader = {
       wants: ({ kind, channel }) => listeners.receivers(kind, channel) > 0,
@@ -153,6 +147,16 @@ export class LoggedMessages {
       default:
         throw new WireError("unknown pub/sub operation", 0);
     }
+  }
+
+  /** Notifies the subscribers that messages may have been lost. `where` tells the log which ones. */
+  reportLoss(where: string): void {
+    const { listeners } = this.#subscriptions;
+    if (!this.#isInUse || listeners.isEmpty) return;
+    this.#node.warn(
+      `messages of scripts or transactions ${where} may be lost; disconnecting Redis subscribers`,
+    );
+    listeners.missed();
   }
 
   leaderChanged(shard: ShardId): void {

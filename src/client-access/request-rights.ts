@@ -66,7 +66,8 @@ export const USER_OPS: Rules<LogOp> = {
   prepare: denialOfPart,
   commit: denialOfPart,
   stage: denialOfPiece,
-  wait: denialOfCall,
+  wait: (user, op) =>
+    op.count === undefined ? denialOfCall(user, op) : notAvailable("a group of blocking calls"),
   "acquire-lock": (user, { name }) => denialOfLock(user, name),
   "open-session": ownState,
   "close-session": ownState,

@@ -327,6 +327,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** To be called when the cluster map has changed. */
   followLayout(): void {
     this.locks.followRecovery(this.#node.layout()?.version ?? 0);
+    this.#waits.flush();
     const formerCount = this.#closed ? null : this.#layout.adopt();
     if (formerCount !== null) {
       this.#isPrepared = false;

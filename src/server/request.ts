@@ -192,6 +192,7 @@ export class Request extends CommandCall implements CommandContext {
     };
     this.form = form;
     const waiting = shardApi.wait(shard, call, forMs, timeoutMs, {
+      runsAlone: true,
       reply: (value) => {
         const { unblockedWith } = client;
         ended(() =>

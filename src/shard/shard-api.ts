@@ -30,6 +30,8 @@ export interface ReplySink {
   readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
   /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
   onLateRead?(): void;
+  /** For a blocking call: its caller sends nothing else until the reply, so later requests of this process may overtake it. */
+  readonly runsAlone?: true;
 }
 
 /**

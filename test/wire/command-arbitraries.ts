@@ -116,6 +116,13 @@ const command: fc.Arbitrary<LogOp> = fc.oneof(
     text: value,
   }),
   fc.record({
+    type: fc.constant("wait" as const),
+    owner: fc.constant("00000000000000ab"),
+    ticket: fc.integer({ min: 1 }),
+    args: fc.array(value, { maxLength: 5 }),
+    count: fc.integer({ min: 2, max: 256 }),
+  }),
+  fc.record({
     type: fc.constant("take-tokens" as const),
     key,
     way: fc.constantFrom("bucket", "window" as const),

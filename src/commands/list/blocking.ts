@@ -39,6 +39,7 @@ export const BLMPOP = defineCommand({
     forMs: (args) => waitedMs(args[1]),
     ofKey: (args, key) => [...args.slice(0, 2), "1", key, ...args.slice(3 + countedKeys(args, 2).length)],
     isServed: hasList,
+    condition: () => "",
     undo(args, [key, texts]) {
       const end = endArgument(args[3 + countedKeys(args, 2).length] ?? "");
       return [end === "right" ? "rpush" : "lpush", key as string, ...[...(texts as string[])].reverse()];
@@ -82,6 +83,7 @@ function popping(name: string, end: ListEnd, which: string): CommandSpec {
       forMs: (args) => waitedMs(args.at(-1)),
       ofKey: (_, key) => [name, key, "0"],
       isServed: hasList,
+      condition: () => "",
       undo: (_, [key, text]) => [end === "right" ? "rpush" : "lpush", key as string, text as string],
     },
     run(context): Reply {
@@ -127,6 +129,7 @@ function moving(
       keys: () => [1],
       ofKey: (args) => args,
       isServed: hasList,
+      condition: () => "",
       moveBack(context, text) {
         const [from, to] = ends(context.args);
         if (from !== null && to !== null) moveBack(context, text, from, to);

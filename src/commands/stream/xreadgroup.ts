@@ -67,6 +67,10 @@ export const XREADGROUP = defineCommand({
   waits: {
     forMs: blockedMs,
     ofKey: argumentsOfStream,
+    condition(args) {
+      const options = readOptions(args);
+      return options instanceof ErrorReply ? "" : options.group;
+    },
     /** That the stream or the group is gone is an answer, too. */
     isServed(context, key) {
       const stream = context.find(key, streamKind);

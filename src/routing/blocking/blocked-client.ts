@@ -1,20 +1,18 @@
 /** One call of a client of this node that waits on a shard, from its beginning to its answer. */
 
 import { CremaError } from "../../base/errors.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Timer } from "../../ports/clock.ts";
 import { isRepeatable, isReversible, readsFromNow } from "../../shard/blocking/blocked-clients.ts";
 import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import type { Reply } from "../../shard/reply.ts";
 import { NO_WAIT, type ReplySink, type WaitingCall } from "../../shard/shard-api.ts";
 import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
-
-/** Longer times are waited for in parts: a timer cannot take them. */
-const TIMER_MS_MAX = 86_400_000;
+import type { Timeouts } from "./timeouts.ts";
 
 /** What the line of its shard does for it. */
 export interface WaitingLine {
-  readonly clock: Clock;
+  readonly timeouts: Timeouts;
   readonly commands: ShardCommands;
   /** Sends the call under a new ticket. */
   begin(client: BlockedClient): void;
@@ -42,9 +40,7 @@ export class BlockedClient implements WaitingCall, ReplySink {
   /** What has taken the call over, because a split has put its keys on several shards. */
   #across: WaitingCall | null = null;
   readonly #sink: ReplySink;
-  /** On the monotonic clock. */
-  readonly #untilMs: number;
-  #timer: Timer | null = null;
+  readonly #timer: Timer | null;
   #end: "none" | "time" | "left" | "answered" = "none";
 
   constructor(line: WaitingLine, call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink) {
@@ -53,8 +49,12 @@ export class BlockedClient implements WaitingCall, ReplySink {
     this.timeoutMs = timeoutMs;
     this.#sink = sink;
     this.mayWait = forMs !== NO_WAIT;
-    this.#untilMs = forMs > 0 ? line.clock.nowMs() + forMs : Number.POSITIVE_INFINITY;
-    if (forMs > 0) this.#arm();
+    this.#timer = forMs > 0 ? line.timeouts.set(forMs, () => this.stop()) : null;
+  }
+
+  /** @see ReplySink.runsAlone */
+  get mayBeHeld(): boolean {
+    return this.#sink.runsAlone === true && this.mayWait;
   }
 
   /** Neither its time is over nor its client gone. */
@@ -130,13 +130,6 @@ export class BlockedClient implements WaitingCall, ReplySink {
   #finish(): void {
     this.#end = "answered";
     this.#timer?.cancel();
-  }
-
-  #arm(): void {
-    const { clock } = this.line;
-    const leftMs = this.#untilMs - clock.nowMs();
-    if (leftMs <= 0) this.stop();
-    else this.#timer = clock.setTimer(Math.min(leftMs, TIMER_MS_MAX), () => this.#arm());
   }
 }
 

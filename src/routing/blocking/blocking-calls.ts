@@ -59,6 +59,11 @@ export class BlockingCalls implements WaitingLines {
     return true;
   }
 
+  /** Must be called before the router changes its layout. */
+  flush(): void {
+    for (const line of this.#lines.values()) line.flush();
+  }
+
   followLayout(): void {
     for (const line of [...this.#lines.values()]) line.followMerge();
   }

@@ -5,6 +5,7 @@
  * News is only a hint. A command in the session of this node ends the waiting and brings the answer, so that happens once, whatever becomes of leaders.
  */
 
+import { SINCE } from "../../base/cluster-version.ts";
 import { CremaError } from "../../base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../base/ids.ts";
 import { mayHaveChanged } from "../../base/partial-writes.ts";
@@ -24,6 +25,8 @@ import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 import type { ShardWrites } from "../transactions/shard-writes.ts";
 import { BlockedClient, type WaitingLine } from "./blocked-client.ts";
+import { RepeatedPolls } from "./repeated-polls.ts";
+import { Timeouts } from "./timeouts.ts";
 import { UndoQueue } from "./undo-queue.ts";
 
 /** After a question that nobody took. */
@@ -53,6 +56,10 @@ export interface WaitingLines {
 export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly clock: Clock;
   readonly commands: ShardCommands;
+  readonly timeouts: Timeouts;
+  readonly #polls: RepeatedPolls;
+  /** The calls that the current tick of {@link timeouts} ends; null between ticks. */
+  #timedOut: BlockedClient[] | null = null;
   readonly #shard: ShardId;
   readonly #node: Omit<LaneDeps, "batching" | "counters" | "finish">;
   readonly #writes: ShardWrites;
@@ -60,8 +67,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly #waiting = new Map<number, BlockedClient>();
   /** Tickets whose end is on its way. */
   readonly #ending = new Set<number>();
-  /** Calls for which a command is in flight that may bring an element. */
-  readonly #unanswered = new Set<BlockedClient>();
+  /** For each command in flight that may bring elements: its calls. */
+  readonly #unanswered = new Set<readonly BlockedClient[]>();
   readonly #lines: WaitingLines;
   readonly #putBacks: UndoQueue;
   /** When the current question was sent, and when the last one was that a leader answered. */
@@ -88,17 +95,22 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#writes = writes;
     this.clock = clock;
     this.#putBacks = new UndoQueue(shard, writes, clock);
+    this.timeouts = new Timeouts(clock, (fire) => this.#endTogether(fire));
+    this.#polls = new RepeatedPolls(clock, (equal) => {
+      if (node.version.allows(SINCE.groupedWaits)) this.#register(equal);
+      else for (const client of equal) this.#register([client]);
+    });
   }
 
   wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): BlockedClient {
     const client = new BlockedClient(this, call, forMs, timeoutMs, sink);
-    this.begin(client);
+    if (!this.#polls.take(client)) this.begin(client);
     return client;
   }
 
   /** Whether something may have been taken for a caller that is gone, and is not back yet. */
   get owesPutBack(): boolean {
-    return this.#putBacks.isBusy || [...this.#unanswered].some(({ isAwaited }) => !isAwaited);
+    return this.#putBacks.isBusy || [...this.#unanswered].flat().some(({ isAwaited }) => !isAwaited);
   }
 
   begin(client: BlockedClient): void {
@@ -112,31 +124,64 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
       });
       return;
     }
-    const ticket = this.#lines.nextTicket();
-    client.ticket = ticket;
+    this.#register([client]);
+  }
+
+  /** Sends calls with equal arguments as one operation, under consecutive tickets. */
+  #register(clients: readonly BlockedClient[]): void {
     if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
-    this.#waiting.set(ticket, client);
+    for (const client of clients) {
+      client.ticket = this.#lines.nextTicket();
+      this.#waiting.set(client.ticket, client);
+    }
+    const { ticket, call, timeoutMs } = clients[0] as BlockedClient;
     const giveUp = (error: CremaError): void => {
-      // The shard applies this after the call, so the call never stays registered.
-      if (this.#waiting.delete(ticket) && error.ambiguous) this.#giveBack([ticket]);
-      client.fail(error);
+      const tickets = clients.map((_, at) => ticket + at).filter((each) => this.#waiting.delete(each));
+      // The shard applies this after the calls, so they never stay registered.
+      if (tickets.length > 0 && error.ambiguous) this.#giveBack(tickets);
+      for (const client of clients) client.fail(error);
     };
-    const command = { type: "wait", owner: this.#node.boot, ticket, ...client.call } as const;
-    this.#send(command, [client], client.timeoutMs, {
+    const command = { type: "wait", owner: this.#node.boot, ticket, ...call } as const;
+    this.#send(clients.length === 1 ? command : { ...command, count: clients.length }, clients, timeoutMs, {
       reply: (value) => {
-        const isCurrent = this.#waiting.get(ticket) === client;
-        if (value !== null) this.#waiting.delete(ticket);
-        if (isShardSplit(value)) this.#lines.continueAcross(client);
-        else if (value !== null || isCurrent) client.reply(value);
-        // Its time was over before the shard said that it waits, and the shard may not have heard.
-        const mayMove = value === null && isCurrent && !this.#ending.has(ticket) && !this.#isMerged;
-        const isMoved = mayMove && this.#handOver(client);
-        if (value === null && isCurrent && !isMoved && !client.isAwaited) this.fetch(client);
+        for (let at = 0; at < clients.length; at++)
+          this.#registered(clients[at] as BlockedClient, ticket + at, value);
         this.#ask();
       },
       fail: giveUp,
       overdue: giveUp,
     });
+  }
+
+  #registered(client: BlockedClient, ticket: number, value: Reply): void {
+    const isCurrent = this.#waiting.get(ticket) === client;
+    if (value !== null) this.#waiting.delete(ticket);
+    if (isShardSplit(value)) this.#lines.continueAcross(client);
+    else if (value !== null || isCurrent) client.reply(value);
+    // Its time was over before the shard said that it waits, and the shard may not have heard.
+    const mayMove = value === null && isCurrent && !this.#ending.has(ticket) && !this.#isMerged;
+    const isMoved = mayMove && this.#handOver(client);
+    if (value === null && isCurrent && !isMoved && !client.isAwaited) this.fetch(client);
+  }
+
+  /** Ends all calls that time out during `fire` with one operation. */
+  #endTogether(fire: () => void): void {
+    const timedOut: BlockedClient[] = [];
+    this.#timedOut = timedOut;
+    fire();
+    this.#timedOut = null;
+    const clients = timedOut.filter(({ ticket }) => this.#isFetchable(ticket));
+    if (clients.length === 0) return;
+    if (this.timeouts.isCrowded) this.#polls.expect(clients.filter(({ mayBeHeld }) => mayBeHeld));
+    const timeoutMs = clients.reduce((longest, client) => Math.max(longest, client.timeoutMs), 0);
+    this.#fetch(
+      clients.map(({ ticket }) => ticket),
+      timeoutMs,
+    );
+  }
+
+  #isFetchable(ticket: number): boolean {
+    return this.#waiting.has(ticket) && !this.#ending.has(ticket);
   }
 
   /** Takes over a call that a split or a merge has moved to this shard under its ticket. If the shard does not know it, it begins again. */
@@ -148,6 +193,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     if (client.isOver) this.abandon(client);
     else if (!client.isAwaited) this.fetch(client);
     this.#ask();
+  }
+
+  /** Sends the calls that are being gathered, which are addressed by the present layout. */
+  flush(): void {
+    this.#polls.flush();
   }
 
   /** If a merge ends this shard, hands its calls to the line of the parent as soon as the parent knows them. */
@@ -176,11 +226,14 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     return isMoved;
   }
 
-  fetch({ ticket, timeoutMs }: BlockedClient): void {
-    if (this.#waiting.has(ticket) && !this.#ending.has(ticket)) this.#fetch([ticket], timeoutMs);
+  fetch(client: BlockedClient): void {
+    if (client.ticket === 0) this.#polls.flush();
+    if (this.#timedOut !== null) this.#timedOut.push(client);
+    else if (this.#isFetchable(client.ticket)) this.#fetch([client.ticket], client.timeoutMs);
   }
 
   abandon(client: BlockedClient): boolean {
+    if (client.ticket === 0) this.#polls.flush();
     const { ticket } = client;
     if (!this.#waiting.has(ticket) || this.#ending.has(ticket)) return false;
     this.#waiting.delete(ticket);
@@ -201,9 +254,9 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     sink: Required<Pick<ReplySink, "reply" | "fail" | "overdue">>,
   ): void {
     const settle = (): void => {
-      for (const client of clients) this.#unanswered.delete(client);
+      this.#unanswered.delete(clients);
     };
-    for (const client of clients) this.#unanswered.add(client);
+    this.#unanswered.add(clients);
     this.#writes.sendInOrder(this.#shard, command, this.#writes.nowMs + timeoutMs, {
       reply(value) {
         settle();
@@ -226,7 +279,7 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#putBacks.close();
     this.#ending.clear();
     this.#question = null;
-    const clients = [...this.#waiting.values()];
+    const clients = [...this.#waiting.values(), ...this.#polls.takeHeld().flat()];
     this.#waiting.clear();
     for (const client of clients) client.fail(error);
   }
@@ -331,13 +384,10 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.followMerge();
     if (this.#question !== null || this.#isMerged) return;
     const { boot: owner, self, shards, forwarding } = this.#node;
-    const oldest = [...this.#waiting.values()].find(
-      ({ waits, ticket }) => waits && !this.#ending.has(ticket),
-    );
     const query = {
       type: "wait-news",
       owner,
-      oldest: oldest?.ticket ?? 0,
+      oldest: this.#oldestTicket(),
       ending: [...this.#ending],
     } as const;
     const request = new PendingRequest(
@@ -361,6 +411,13 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     }
     const channel = leader === null ? null : this.#node.channel(leader);
     if (channel === null || !forwarding.send(channel, request, this)) this.#askAgain(RETRY_MS);
+  }
+
+  /** @see NewsWanted.oldest */
+  #oldestTicket(): number {
+    for (const { waits, ticket } of this.#waiting.values())
+      if (waits && !this.#ending.has(ticket)) return ticket;
+    return 0;
   }
 
   /** Forgets the question that is under way after `delayMs`, or at once if that is short, and then asks anew. */

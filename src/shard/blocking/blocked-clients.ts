@@ -27,6 +27,15 @@ interface Waiter {
   readonly spec: ShardCommand;
   readonly waiting: Waiting;
   readonly keys: readonly string[];
+  /** A key that cannot serve this waiter can serve no other with the same condition. */
+  readonly condition: string;
+}
+
+interface KeyQueue {
+  /** The oldest first. */
+  readonly waiters: Set<Waiter>;
+  /** The number of waiters with each condition. */
+  readonly conditions: Map<string, number>;
 }
 
 /** It observes the shard only while a client is blocked. */
@@ -35,7 +44,9 @@ export class BlockedClients implements WaitLine, ShardObserver {
   /** Both by owner and ticket, in their order. */
   #waiting = new Map<string, Waiter>();
   #answered = new Map<string, WaitRecord>();
-  #byKey = new Map<string, Set<Waiter>>();
+  #byKey = new Map<string, KeyQueue>();
+  /** The number of waiters of each owner. */
+  readonly #owners = new Map<BootNonce, number>();
   /** Keys that have changed since their waiters were last looked at. */
   #changed = new Set<string>();
   count = 0;
@@ -52,7 +63,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
 
   /** Whose calls wait, or were answered and not fetched. */
   owners(): ReadonlySet<BootNonce> {
-    return new Set(this.records().map(({ owner }) => owner));
+    return new Set([...this.#owners.keys(), ...[...this.#answered.values()].map(({ owner }) => owner)]);
   }
 
   changed({ type, key }: Change): void {
@@ -60,17 +71,27 @@ export class BlockedClients implements WaitLine, ShardObserver {
     else if (this.#byKey.has(key)) this.#changed.add(key);
   }
 
-  begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0]): Reply {
+  begin({ owner, ticket, args, atMs }: Parameters<WaitLine["begin"]>[0], count = 1): Reply {
     const spec = checkedCommand(this.#shard.commands, args);
     if (spec instanceof ErrorReply) return spec;
     const { waits } = spec;
     if (waits === undefined) return refusal(`ERR '${spec.name}' does not wait`);
     const call = new ShardContext(this.#shard, { args, atMs }, true);
-    const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true), atMs);
-    if (answer !== null) return answer;
     const sinceMs = this.#shard.machineTimeMs;
-    const kept = waits.kept?.(call) ?? args;
-    this.#add({ type: "wait", owner, ticket, args: kept, atMs, sinceMs, answer: null });
+    for (let at = 0; at < count; at++) {
+      const answer = this.#recorded(args, runCall(this.#shard, spec, { args, atMs }, true), atMs);
+      if (answer !== null && count === 1) return answer;
+      const kept = answer === null ? (waits.kept?.(call) ?? args) : args;
+      const record = { type: "wait", owner, ticket: ticket + at, args: kept, atMs, sinceMs, answer } as const;
+      if (answer === null) {
+        // The remaining calls would find nothing either.
+        this.#add(record, count - at);
+        break;
+      }
+      this.#answered.set(nameOf(owner, record.ticket), record);
+      this.#shard.observers.commandEnded();
+      this.#shard.entryMeter.beginAccepted();
+    }
     return null;
   }
 
@@ -171,6 +192,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
     this.#answered = new Map();
     this.#byKey = new Map();
     this.#changed = new Set();
+    this.#owners.clear();
     this.count = 0;
     this.#shard.observers.remove(this);
     for (const record of records) {
@@ -178,7 +200,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
       else this.#answered.set(nameOf(record.owner, record.ticket), record);
     }
     // Nobody waits for what is there, unless a transaction claims it.
-    const claimed = [...this.#byKey].filter(([key, waiters]) =>
+    const claimed = [...this.#byKey].filter(([key, { waiters }]) =>
       [...waiters].some((waiter) => waiter.waiting.isServed(this.#callOf(waiter, key, false), key)),
     );
     for (const key of claimed.map(([key]) => key).sort()) this.#changed.add(key);
@@ -191,28 +213,40 @@ export class BlockedClients implements WaitLine, ShardObserver {
     return keyPositions(spec, args).length > 1 && this.#shard.entry.allows(SINCE.resumedStreamReads);
   }
 
-  #add(record: WaitRecord): void {
+  /** Adds `count` waiters whose tickets begin with that of `record`. */
+  #add(record: WaitRecord, count = 1): void {
     const spec = checkedCommand(this.#shard.commands, record.args);
     if (spec instanceof ErrorReply || spec.waits === undefined) return;
     const positions = spec.waits.keys?.(record.args) ?? keyPositions(spec, record.args);
     const keys = [...new Set(positions.map((at) => record.args[at] as string))];
-    const waiter: Waiter = { record, spec, waiting: spec.waits, keys };
-    this.#waiting.set(nameOf(record.owner, record.ticket), waiter);
-    for (const key of keys) {
-      const line = this.#byKey.get(key);
-      if (line === undefined) this.#byKey.set(key, new Set([waiter]));
-      else line.add(waiter);
+    const { owner, args, atMs, sinceMs } = record;
+    const condition = `${spec.name} ${spec.waits.condition?.(args) ?? JSON.stringify(args)}`;
+    const queues = keys.map((key) => {
+      const queue = this.#byKey.get(key) ?? { waiters: new Set(), conditions: new Map() };
+      this.#byKey.set(key, queue);
+      addCount(queue.conditions, condition, count);
+      return queue;
+    });
+    for (let ticket = record.ticket; ticket < record.ticket + count; ticket++) {
+      const own = { type: "wait", owner, ticket, args, atMs, sinceMs, answer: null } as const;
+      const waiter: Waiter = { record: own, spec, waiting: spec.waits, keys, condition };
+      this.#waiting.set(nameOf(owner, ticket), waiter);
+      for (const { waiters } of queues) waiters.add(waiter);
     }
-    if (this.count++ === 0) this.#shard.observers.add(this);
+    addCount(this.#owners, owner, count);
+    if (this.count === 0) this.#shard.observers.add(this);
+    this.count += count;
   }
 
-  #remove(waiter: Waiter): void {
-    this.#waiting.delete(nameOf(waiter.record.owner, waiter.record.ticket));
+  #remove(waiter: Waiter, name = nameOf(waiter.record.owner, waiter.record.ticket)): void {
+    this.#waiting.delete(name);
     for (const key of waiter.keys) {
-      const line = this.#byKey.get(key);
-      line?.delete(waiter);
-      if (line?.size === 0) this.#byKey.delete(key);
+      const { waiters, conditions } = this.#byKey.get(key) as KeyQueue;
+      waiters.delete(waiter);
+      addCount(conditions, waiter.condition, -1);
+      if (waiters.size === 0) this.#byKey.delete(key);
     }
+    addCount(this.#owners, waiter.record.owner, -1);
     if (--this.count === 0) this.#shard.observers.remove(this);
   }
 
@@ -220,9 +254,18 @@ export class BlockedClients implements WaitLine, ShardObserver {
   #serveKey(key: string): boolean {
     // A prepared transaction relies on its keys staying as they are, even past their expiry.
     const mayExpire = !this.#shard.entry.allows(SINCE.exactKeyLocks) || !this.#shard.isClaimed(key);
-    for (const waiter of this.#byKey.get(key) ?? []) {
+    const queue = this.#byKey.get(key);
+    if (queue === undefined) return true;
+    const unmet = new Set<string>();
+    for (const waiter of queue.waiters) {
+      if (unmet.size === queue.conditions.size) break;
+      if (unmet.has(waiter.condition)) continue;
       const call = this.#callOf(waiter, key, mayExpire);
-      if (!waiter.waiting.isServed(call, key)) continue;
+      if (!waiter.waiting.isServed(call, key)) {
+        unmet.add(waiter.condition);
+        continue;
+      }
+      unmet.clear();
       const { args } = call;
       if (
         this.#shard.claimed.count !== 0 &&
@@ -262,7 +305,7 @@ export class BlockedClients implements WaitLine, ShardObserver {
   #end(name: string): WaitRecord | undefined {
     const waiter = this.#waiting.get(name);
     if (waiter !== undefined) {
-      this.#remove(waiter);
+      this.#remove(waiter, name);
       return waiter.record;
     }
     const answered = this.#answered.get(name);
@@ -334,6 +377,12 @@ function canBeginAnew(commands: ShardCommands, { args, answer }: WaitRecord): bo
 function waitingOf(commands: ShardCommands, args: readonly string[]): Waiting | undefined {
   const spec = checkedCommand(commands, args);
   return spec instanceof ErrorReply ? undefined : spec.waits;
+}
+
+function addCount<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
 }
 
 function nameOf(owner: BootNonce, ticket: number): string {

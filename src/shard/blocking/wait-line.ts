@@ -32,8 +32,8 @@ export interface NewsWanted {
 }
 
 export interface WaitLine {
-  /** Does the call. Answers null if it found nothing, and waits from now on. */
-  begin(call: Omit<WaitRecord, "type" | "sinceMs" | "answer">): Reply;
+  /** Does the call. Answers null if it found nothing, and waits from now on. @see WaitOp.count */
+  begin(call: Omit<WaitRecord, "type" | "sinceMs" | "answer">, count?: number): Reply;
   /** Ends waiting. @see EndWaitsOp */
   end(owner: BootNonce, tickets: readonly number[], givesBack: boolean): Reply[];
   /** Ends the calls of a node that is taken for dead. Answers how many. @see DropWaitsOp */

@@ -49,6 +49,8 @@ export interface Waiting {
   readonly ofKey: (args: readonly string[], key: string) => readonly string[];
   /** Whether `context`, which is for `key` alone, would find something to answer. Changes nothing. */
   readonly isServed: (context: ShardContext, key: string) => boolean;
+  /** The part of the arguments of a waiting call on which {@link isServed} depends, beside the key. Default: all arguments. */
+  readonly condition?: (args: readonly string[]) => string;
   /** Its arguments as they mean the same later. Default: as they are. */
   readonly kept?: (context: ShardContext) => readonly string[];
   /** The call that puts back what its answer took. Left out: nothing has left the shard. */

@@ -20,32 +20,48 @@ export interface WaitOp extends CommandInvocation {
   readonly owner: BootNonce;
   /** A number that the owner has never used on this shard, above 0. */
   readonly ticket: number;
+  /**
+   * The operation stands for this many equal calls, at least two, with consecutive tickets. Its reply is then null, and each answer is kept as
+   * if its call had waited. Needs `SINCE.groupedWaits`.
+   */
+  readonly count?: number;
 }
 
+export const WAITS_AT_ONCE_MAX = 256;
+
 const WAIT = 50;
+const WAIT_MANY = 53;
 
 export const waitOp: LogOpSpec<WaitOp> = {
   type: "wait",
-  tags: [WAIT],
+  tags: [WAIT, WAIT_MANY],
   applied: "once",
   write(writer, op) {
-    writer.u8(WAIT);
+    writer.u8(op.count === undefined ? WAIT : WAIT_MANY);
     writer.hex64(op.owner);
     writer.varint(op.ticket);
     writeArguments(writer, op);
+    if (op.count !== undefined) writer.varint(op.count);
   },
-  read: (reader) => ({
-    type: "wait",
-    owner: reader.bootNonce(),
-    ticket: reader.varint(),
-    ...readArguments(reader),
-  }),
+  read(reader, tag) {
+    const op = {
+      type: "wait",
+      owner: reader.bootNonce(),
+      ticket: reader.varint(),
+      ...readArguments(reader),
+    } as const;
+    if (tag === WAIT) return op;
+    const count = reader.varint();
+    const isValid = count >= 2 && count <= WAITS_AT_ONCE_MAX && Number.isSafeInteger(op.ticket + count);
+    return isValid ? { ...op, count } : reader.fail(`invalid number of blocked calls ${count}`);
+  },
   carry: (op, payload, commands) => callOp.carry({ ...op, type: "call" }, payload, commands),
   growth: (shard, op) => callOp.growth(shard, { ...op, type: "call" }),
   mayGrow: (op, commands) => callOp.mayGrow?.({ ...op, type: "call" }, commands) ?? true,
   notifies: NO_EVENTS,
   replicates: BY_VALUE,
-  apply: (shard, { owner, ticket, args, atMs = 0 }) => shard.waits.begin({ owner, ticket, args, atMs }),
+  apply: (shard, { owner, ticket, args, atMs = 0, count }) =>
+    shard.waits.begin({ owner, ticket, args, atMs }, count),
 };
 
 /**

@@ -6,7 +6,7 @@
 import { SINCE } from "../../base/cluster-version.ts";
 import type { ShardCommands } from "../execution/command-table.ts";
 import type { LogOp } from "../log-op.ts";
-import type { EndWaitsOp } from "../ops/blocking.ts";
+import type { EndWaitsOp, WaitOp } from "../ops/blocking.ts";
 import type { ShardState } from "../shard-state.ts";
 import { undoableCount } from "./journaling.ts";
 import type { KeyLocks, LockRequest } from "./key-locks.ts";
@@ -75,7 +75,12 @@ function keysOfWaits(shard: ShardState, locks: KeyLocks, op: EndWaitsOp): string
   const keys = shard.waits.keysOf(op.owner, op.tickets);
   const tickets = new Set(op.tickets);
   for (const { command, keys: named } of locks.values())
-    if (command.type === "wait" && command.owner === op.owner && tickets.has(command.ticket))
+    if (command.type === "wait" && command.owner === op.owner && hasTicketAmong(command, tickets))
       for (const key of named ?? []) keys.push(key);
   return [...new Set(keys)];
+}
+
+function hasTicketAmong({ ticket, count = 1 }: WaitOp, tickets: ReadonlySet<number>): boolean {
+  for (let at = 0; at < count; at++) if (tickets.has(ticket + at)) return true;
+  return false;
 }

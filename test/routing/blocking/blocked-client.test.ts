@@ -2,6 +2,7 @@ import { expect, test, vi } from "vitest";
 import { CremaError } from "../../../src/base/errors.ts";
 import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
 import { BlockedClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
+import { Timeouts } from "../../../src/routing/blocking/timeouts.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const TAKEN = ["list", "element"];
@@ -9,7 +10,7 @@ const TAKEN = ["list", "element"];
 function waiting() {
   const line = {
     commands: SHARD_COMMANDS,
-    clock: new VirtualClock(),
+    timeouts: new Timeouts(new VirtualClock()),
     begin: vi.fn(),
     fetch: vi.fn(),
     abandon: vi.fn(),

@@ -9,7 +9,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A response carries the messages of its entries in the wrong order.",
     edits: [{ file: BACKLOG, find: "messages.push(message);", replace: "messages.unshift(message);" }],
     world: "merge",
-    options: { faults: ["publishing"], chaosMs: 3_000, clients: 0 },
+    options: { faults: ["publishing", "pause"], clients: 0 },
     caughtBy: ["publishing"],
   },
   {

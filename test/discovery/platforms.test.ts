@@ -16,7 +16,7 @@ it.skipIf(lacks("user and network namespaces", canIsolate)).for([
   { name: "aws", against: "a mock", servers: [] },
   { name: "aws", against: "moto", servers: ["moto_server"] },
   { name: "kubernetes", against: "a mock", servers: [] },
-  { name: "kubernetes", against: "an API server", servers: ["etcd", "kube-apiserver", "openssl"] },
+  { name: "kubernetes", against: "an API server", servers: ["etcd", "helm", "kube-apiserver", "openssl"] },
   { name: "mdns", against: "each other", servers: [] },
 ])(
   "nodes found one cluster from $name seeds against $against, and a client finds it",

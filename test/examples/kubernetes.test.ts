@@ -139,6 +139,7 @@ describe.each([
     expect(headless?.spec.ports.map((each) => [each.port, each.protocol])).toEqual([
       [port, "TCP"],
       [port, "UDP"],
+      [httpPort, "TCP"],
     ]);
     const client = services.find((each) => each !== headless);
     expect(client?.spec.ports.map((each) => [each.port, named[each.targetPort ?? ""]])).toEqual([
@@ -157,8 +158,6 @@ describe.each([
       ...pod.topologySpreadConstraints.map(({ labelSelector }) => labelSelector.matchLabels),
     ];
     for (const selector of selectors) expect(selector).toEqual(labels);
-    const policy = readSource("examples/kubernetes/networkpolicy.yaml");
-    expect(policy).toContain(`"${labels["app.kubernetes.io/name"]}"`);
   });
 
   it("lets pods find each other before they are ready, and keeps links to services out of the settings", () => {

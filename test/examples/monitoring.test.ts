@@ -136,7 +136,9 @@ describe("the alerts", () => {
   });
 
   it("are generated from the kinds of problems, each under a name of its own", async () => {
-    await expect(alertRules()).toMatchFileSnapshot(`${ROOT}${FOLDER}/alerts.yaml`);
+    // A Helm chart can read only its own files.
+    for (const folder of [FOLDER, "examples/kubernetes/chart"])
+      await expect(alertRules()).toMatchFileSnapshot(`${ROOT}${folder}/alerts.yaml`);
     expect(new Set(alerts.map(({ alert }) => alert)).size).toBe(alerts.length);
   });
 

@@ -1,4 +1,4 @@
-/** `k8s:` seeds against a real API server, with the Role of the example, or against a mock of its list of pods. */
+/** `k8s:` seeds against a real API server, with the Role of the Helm chart, or against a mock of its list of pods. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
@@ -6,7 +6,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { parseAllDocuments } from "yaml";
+import { fileURLToPath } from "node:url";
 import { CremaNode } from "../../../lib/index.js";
 import { folder, formsOneCluster, listed, start, until, usesRealServers } from "./isolated.mjs";
 
@@ -45,6 +45,29 @@ async function admin(method, path, body) {
   return JSON.parse(answer);
 }
 
+/** Installs both kinds of workload, and upgrades one with the optional parts. The server rejects unknown fields. */
+function installChart() {
+  const chart = fileURLToPath(new URL("../../../examples/kubernetes/chart", import.meta.url));
+  const server = "--kube-apiserver https://127.0.0.1:6443 --kube-token admin --kube-ca-file server.crt".split(
+    " ",
+  );
+  const install = (release, ...values) => {
+    const settings = ["--set", ["image.repository=none", ...values].join(",")];
+    const options = { cwd: folder, stdio: "pipe", env: { PATH: process.env.PATH, HOME: folder } };
+    execFileSync("helm", ["upgrade", "--install", release, chart, ...server, ...settings], options);
+  };
+  install("crema-memory", "persistence.enabled=false", "networkPolicy.enabled=true");
+  install("crema");
+  install(
+    "crema",
+    "replicas=5,tls.secretName=tls,backups.location=s3://backups,backups.credentialsSecretName=s3",
+    "networkPolicy.enabled=true,networkPolicy.clients[0].podSelector.matchLabels.app=shop",
+    "image.pullSecrets[0]=registry,nodeSelector.pool=cache,tolerations[0].operator=Exists,podAnnotations.a=b,serviceAccountAnnotations.a=b",
+    "extraEnv[0].name=AWS_REGION,extraVolumes[0].name=acl,extraVolumeMounts[0].name=acl,extraVolumeMounts[0].mountPath=/acl",
+  );
+  assert.throws(() => install("crema-memory"), /would stop all pods at once/);
+}
+
 /** Returns the tokens of a service account that may list pods, and of one that may not. */
 async function startApiServer() {
   writeFileSync(file("tokens.csv"), "admin,admin,1,system:masters\n");
@@ -56,18 +79,7 @@ async function startApiServer() {
   start("kube-apiserver", flags.split(/\s+/));
   const core = "/api/v1/namespaces/default";
   await until("the API server runs", () => admin("GET", core));
-  const example = readFileSync(
-    new URL("../../../examples/kubernetes/deployment.yaml", import.meta.url),
-    "utf8",
-  );
-  for (const object of parseAllDocuments(example).map((document) => document.toJS())) {
-    const group = object.apiVersion === "v1" ? "/api" : "/apis";
-    await admin(
-      "POST",
-      `${group}/${object.apiVersion}/namespaces/default/${object.kind.toLowerCase()}s?fieldValidation=Strict`,
-      object,
-    );
-  }
+  installChart();
   await admin("POST", `${core}/serviceaccounts`, { metadata: { name: "other" } });
   for (const { status, ...rest } of PODS) {
     await admin("POST", `${core}/pods`, rest);

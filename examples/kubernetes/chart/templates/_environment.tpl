@@ -1,0 +1,87 @@
+{{/* The settings that follow from other values. The rest of the chart relies on them, so `settings` cannot replace them. */}}
+{{- define "crema.derivedSettings" -}}
+{{- $name := .Release.Name }}
+secret-file: /etc/crema/cluster.key
+drain-timeout: {{ .Values.stop.drainSeconds }}s
+{{- if .Values.persistence.enabled }}
+# Two of these three pods must meet to found the cluster. Pods with higher numbers only join.
+seed:
+  {{- range until 3 }}
+  - {{ $name }}-{{ . }}.{{ $name }}-peers:7946
+  {{- end }}
+data-dir: /var/lib/crema
+{{- else }}
+seed: k8s:app.kubernetes.io/name={{ $name }}
+bootstrap-expect: {{ .Values.replicas }}
+{{- end }}
+{{- with .Values.backups }}
+{{- if .location }}
+backup-to: {{ quote .location }}
+{{- if .restore }}
+restore-from: {{ quote .location }}
+{{- end }}
+{{- if .endpoint }}
+backup-endpoint: {{ quote .endpoint }}
+{{- end }}
+{{- if .keySecretName }}
+backup-key-file: /etc/crema-backup/backup.key
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if .Values.tls.secretName }}
+server-cert: /etc/crema-tls/tls.crt
+server-key: /etc/crema-tls/tls.key
+resp-tls-cert: /etc/crema-tls/tls.crt
+resp-tls-key: /etc/crema-tls/tls.key
+# The `crema` command in the pod reads these two.
+server-ca: /etc/crema-tls/ca.crt
+server-name: {{ include "crema.serverName" . | quote }}
+{{- end }}
+{{- end }}
+
+{{- define "crema.environment" -}}
+{{- $settings := include "crema.derivedSettings" . | fromYaml }}
+{{- range $flag, $value := .Values.settings }}
+{{- if or (hasKey $settings $flag) (has $flag (list "port" "resp-port" "http-port" "advertise" "name" "zone" "data-dir")) }}
+{{- fail (printf "settings.%s is set by the chart; see values.yaml" $flag) }}
+{{- end }}
+{{- $_ := set $settings $flag $value }}
+{{- end }}
+{{- if not (hasKey $settings "host") }}
+{{- $_ := set $settings "host" "0.0.0.0" }}
+{{- end }}
+{{- /* A pod takes longer to return than a process, and its replicas should not be rebuilt elsewhere meanwhile. */}}
+{{- if and .Values.persistence.enabled (not (hasKey $settings "dead-grace")) }}
+{{- $_ := set $settings "dead-grace" "5m" }}
+{{- end -}}
+# Nodes advertise their address instead of their name, because gossip spreads a new address faster than DNS does.
+- name: POD_IP
+  valueFrom:
+    fieldRef:
+      fieldPath: status.podIP
+- name: CREMA_ADVERTISE
+  value: "$(POD_IP)"
+- name: CREMA_NAME
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.name
+# The zone is empty unless Kubernetes copies this label from the machine to its pods (PodTopologyLabelsAdmission).
+- name: CREMA_ZONE
+  valueFrom:
+    fieldRef:
+      fieldPath: metadata.labels['topology.kubernetes.io/zone']
+{{- range $flag, $value := $settings }}
+- name: CREMA_{{ $flag | upper | replace "-" "_" }}
+  {{- if kindIs "slice" $value }}
+  value: {{ join "," $value | quote }}
+  {{- else if kindIs "string" $value }}
+  value: {{ quote $value }}
+  {{- else }}
+  {{- /* `quote` alone would print a million as 1e+06. */}}
+  value: {{ toJson $value | quote }}
+  {{- end }}
+{{- end }}
+{{- with .Values.extraEnv }}
+{{ toYaml . }}
+{{- end }}
+{{- end }}

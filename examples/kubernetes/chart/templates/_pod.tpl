@@ -1,0 +1,137 @@
+{{/* The pod template of both the StatefulSet and the Deployment. */}}
+{{- define "crema.pod" -}}
+{{- $hasDisk := .Values.persistence.enabled }}
+{{- $backups := .Values.backups }}
+{{- $scheme := empty .Values.tls.secretName | ternary "HTTP" "HTTPS" }}
+{{- $secrets := list (dict "volume" "secret" "name" .Values.secretName "path" "/etc/crema") }}
+{{- if and $backups.location $backups.keySecretName }}
+{{- $secrets = append $secrets (dict "volume" "backup-key" "name" $backups.keySecretName "path" "/etc/crema-backup") }}
+{{- end }}
+{{- with .Values.tls.secretName }}
+{{- $secrets = append $secrets (dict "volume" "tls" "name" . "path" "/etc/crema-tls") }}
+{{- end -}}
+metadata:
+  labels:
+    {{- include "crema.selector" . | nindent 4 }}
+  {{- with .Values.podAnnotations }}
+  annotations:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  # A Service named crema would otherwise set CREMA_PORT=tcp://..., which crema-node rejects.
+  enableServiceLinks: false
+  serviceAccountName: {{ .Release.Name }}
+  automountServiceAccountToken: {{ not $hasDisk }}
+  # This covers the wait of the preStop hook and the drain after it.
+  terminationGracePeriodSeconds: {{ add .Values.stop.waitSeconds .Values.stop.drainSeconds 15 }}
+  {{- range $field, $value := pick .Values "nodeSelector" "tolerations" "priorityClassName" }}
+  {{- if $value }}
+  {{- dict $field $value | toYaml | nindent 2 }}
+  {{- end }}
+  {{- end }}
+  {{- with .Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ quote . }}
+    {{- end }}
+  {{- end }}
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 1000
+    runAsGroup: 1000
+    fsGroup: 1000
+    seccompProfile:
+      type: RuntimeDefault
+  topologySpreadConstraints:
+    {{- range $key, $policy := dict "kubernetes.io/hostname" .Values.spread.machines "topology.kubernetes.io/zone" .Values.spread.zones }}
+    - maxSkew: 1
+      topologyKey: {{ $key }}
+      whenUnsatisfiable: {{ $policy }}
+      labelSelector:
+        matchLabels:
+          {{- include "crema.selector" $ | nindent 10 }}
+      {{- if not $hasDisk }}
+      # Each revision is spread separately. Otherwise a rollout could put the new pods together.
+      matchLabelKeys: [pod-template-hash]
+      {{- end }}
+    {{- end }}
+  containers:
+    - name: crema-node
+      image: "{{ required "image.repository must name your build of examples/container/Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
+      env:
+        {{- include "crema.environment" . | nindent 8 }}
+      {{- with $backups.credentialsSecretName }}
+      envFrom:
+        - secretRef:
+            name: {{ quote . }}
+      {{- end }}
+      ports:
+        - name: cluster
+          containerPort: 7946
+          protocol: TCP
+        - name: gossip
+          containerPort: 7946
+          protocol: UDP
+        - name: redis
+          containerPort: 6380
+        - name: http
+          containerPort: 7980
+      startupProbe:
+        httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
+        periodSeconds: 5
+        failureThreshold: 60
+      # Liveness must not use /readyz. After a quorum loss no pod is ready, and killing the survivors could lose their data.
+      livenessProbe:
+        httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
+        periodSeconds: 10
+        timeoutSeconds: 5
+        failureThreshold: 6
+      # An election makes every node briefly not ready, so only three failures in a row remove a pod from the Service.
+      readinessProbe:
+        httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+        periodSeconds: 5
+        timeoutSeconds: 3
+        failureThreshold: 3
+      # The hook delays SIGTERM until every shard can do without this pod, or the wait is over.
+      lifecycle:
+        preStop:
+          exec:
+            command: ["crema", "health", "--safe-to-stop", "--wait", "{{ .Values.stop.waitSeconds }}s"]
+      resources:
+        {{- toYaml .Values.resources | nindent 8 }}
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities:
+          drop: ["ALL"]
+      volumeMounts:
+        {{- if $hasDisk }}
+        - name: data
+          mountPath: /var/lib/crema
+        {{- end }}
+        # Secrets are mounted as folders, because Kubernetes does not update a file that is mounted alone.
+        {{- range $secrets }}
+        - name: {{ .volume }}
+          mountPath: {{ .path }}
+          readOnly: true
+        {{- end }}
+        # Backups are buffered here while their destination is slow.
+        - name: temporary
+          mountPath: /tmp
+        {{- with .Values.extraVolumeMounts }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumes:
+    {{- range $secrets }}
+    - name: {{ .volume }}
+      secret:
+        secretName: {{ quote .name }}
+        # This is 0400 in octal. Kubernetes also lets fsGroup read the files.
+        defaultMode: 256
+    {{- end }}
+    - name: temporary
+      emptyDir: {}
+    {{- with .Values.extraVolumes }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+{{- end }}

@@ -10,11 +10,18 @@ import { build, type Plugin } from "rolldown";
 /** LevelDB. It stands in a folder of its own, for it looks for its binaries beside its code, and only nodes with a disk load it. */
 export const DATABASE = "level";
 const DATABASE_BINARIES = "node_modules/classic-level";
-/** What is compiled into those binaries. */
-const DATABASE_LICENCES = {
-  LevelDB: "deps/leveldb/leveldb-1.20/LICENSE",
-  Snappy: "deps/snappy/snappy/COPYING",
-};
+/** What is compiled into those binaries, with the versions that their headers declare. */
+export const DATABASE_LIBRARIES = [
+  {
+    name: "LevelDB",
+    version: "1.20",
+    repository: "google/leveldb",
+    licence: "deps/leveldb/leveldb-1.20/LICENSE",
+  },
+  { name: "Snappy", version: "1.1.4", repository: "google/snappy", licence: "deps/snappy/snappy/COPYING" },
+] as const;
+/** The file beside `LICENSES.txt` that lists each bundled package as `name@version`, for the bill of materials. */
+export const BUNDLED_LIST = "bundled.json";
 
 /** Whether the module `id` becomes part of the files that import it. */
 export const isInside = (id: string): boolean => /^(msgpackr|lz4-wasm-nodejs)(\/|$)/.test(id);
@@ -28,10 +35,10 @@ export async function buildDatabase(folder: string): Promise<void> {
     plugins: [licences(folder)],
   });
   cpSync(join(DATABASE_BINARIES, "prebuilds"), join(folder, "prebuilds"), { recursive: true });
-  for (const [name, file] of Object.entries(DATABASE_LICENCES))
+  for (const { name, licence } of DATABASE_LIBRARIES)
     appendFileSync(
       join(folder, "LICENSES.txt"),
-      `\n${name}\n\n${readFileSync(join(DATABASE_BINARIES, file), "utf8")}`,
+      `\n${name}\n\n${readFileSync(join(DATABASE_BINARIES, licence), "utf8")}`,
     );
   // Who has another platform names a folder with a binary in CLASSIC_LEVEL_PREBUILD, which is made of this name.
   const { name, version } = JSON.parse(readFileSync(join(DATABASE_BINARIES, "package.json"), "utf8"));
@@ -53,8 +60,14 @@ export function licences(folder: string): Plugin {
       }
       const texts = [...packages].sort().map((path) => licenceOf(path));
       writeFileSync(join(folder, "LICENSES.txt"), texts.join("\n"));
+      writeFileSync(join(folder, BUNDLED_LIST), `${JSON.stringify([...packages].sort().map(releaseOf))}\n`);
     },
   };
+}
+
+function releaseOf(path: string): string {
+  const { name, version } = JSON.parse(readFileSync(join(path, "package.json"), "utf8"));
+  return `${name}@${version}`;
 }
 
 function licenceOf(path: string): string {

@@ -1,0 +1,91 @@
+# A tag such as v0.6.0 pushes the container image, and drafts a release with the npm package and the Helm chart.
+# Nothing goes to the npm registry, because the name crema-node there does not belong to this project.
+name: release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions: {}
+
+jobs:
+  # This job runs the code of development dependencies, so it has no right to publish or sign.
+  build:
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+          package-manager-cache: false
+      - uses: azure/setup-helm@v4
+      - run: npm ci
+      - run: npm run check
+      - run: .ci/release "$GITHUB_REF_NAME" "ghcr.io/${GITHUB_REPOSITORY,,}" "$RUNNER_TEMP/release"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: release
+          path: ${{ runner.temp }}/release
+          if-no-files-found: error
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+      packages: write
+      id-token: write
+      attestations: write
+      artifact-metadata: write
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+      - id: names
+        run: printf 'image=ghcr.io/%s\nversion=%s\n' "${GITHUB_REPOSITORY,,}" "${GITHUB_REF_NAME#v}" >>"$GITHUB_OUTPUT"
+      - uses: docker/setup-qemu-action@v4
+      - uses: docker/setup-buildx-action@v4
+      - uses: docker/login-action@v4
+        with:
+          registry: ghcr.io
+          username: ${{ github.actor }}
+          password: ${{ github.token }}
+      - id: image
+        uses: docker/build-push-action@v7
+        with:
+          file: examples/container/Dockerfile
+          platforms: linux/amd64,linux/arm64
+          tags: ${{ steps.names.outputs.image }}:${{ steps.names.outputs.version }}
+          push: true
+          # This scan finds the base image and the AWS SDK, but not the bundled packages.
+          sbom: true
+      - name: Attest the provenance of the image
+        uses: actions/attest@v4
+        with:
+          subject-name: ${{ steps.names.outputs.image }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+          push-to-registry: true
+      - name: Attest the packages in the image
+        uses: actions/attest@v4
+        with:
+          subject-name: ${{ steps.names.outputs.image }}
+          subject-digest: ${{ steps.image.outputs.digest }}
+          sbom-path: crema-node-${{ steps.names.outputs.version }}.cdx.json
+          push-to-registry: true
+      - name: Attest the provenance of the files
+        uses: actions/attest@v4
+        with:
+          subject-checksums: SHA256SUMS
+      - name: Attest the contents of the npm package
+        uses: actions/attest@v4
+        with:
+          subject-path: crema-node-${{ steps.names.outputs.version }}.tgz
+          sbom-path: crema-node-${{ steps.names.outputs.version }}.cdx.json
+      - run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "See CHANGELOG.md." crema-* SHA256SUMS
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}

@@ -38,8 +38,12 @@ export const eventualClocks: Scenario = {
     await world.found(NODES, () => ({ deadGraceMs: 600_000 }));
     const client = clientProgram(world.fleet, world.livingSeeds()).source;
     await finish(world, client.connect(CALL_LIMIT_MS));
-    for (const twist of world.random.shuffle([...TWISTS]))
+    // The linearizable workload shows that shards ignore the jump. One round is enough for that.
+    world.workload.start();
+    for (const twist of world.random.shuffle([...TWISTS])) {
       await new Round(world, twist).run(client.keyspaces);
+      world.workload.stop();
+    }
   },
 };
 

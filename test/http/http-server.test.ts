@@ -86,6 +86,9 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "PUT /keys/<key>",
       "DELETE /keys/<key>",
       "GET /memory",
+      "GET /clients",
+      "GET /hotkeys",
+      "GET /locks",
     ],
   });
 });

@@ -58,6 +58,11 @@ function endOf(work: Promise<unknown>): Promise<unknown> {
   return work.catch((error: unknown) => (error instanceof CremaError ? error.code : error));
 }
 
+function countersOf(node: ClusterNode) {
+  const { reads_total: reads, request_failures_total: failures } = node.metrics().counters;
+  return { reads, failures, localReads: node.router.counters.localReads };
+}
+
 describe("at a node with a replica", () => {
   for (const role of ["leader", "follower"] as const) {
     test(`text, bytes and absent keys are answered at once (${role})`, async () => {
@@ -101,7 +106,7 @@ describe("at a node with a replica", () => {
       const uses: [ShardId, Query][] = [];
       node.shards.onLocalRead = (at, query) => uses.push([at, query]);
       const counts = () => {
-        const { reads, localReads, failures } = node.router.counters;
+        const { reads, localReads, failures } = countersOf(node);
         const { hits = 0, misses = 0 } = node.shards.machine(shard)?.cache.statistics ?? {};
         return [reads, localReads, failures, hits, misses, uses.length];
       };
@@ -285,10 +290,10 @@ describe("what cannot be read", () => {
       node.router.read(shard, { type: "count" }, "linearizable", 60_000, sink);
     expect(node.router.outstanding).toBe(OUTSTANDING_MAX);
     const refusedWith = async (code: string): Promise<void> => {
-      const { reads, localReads, failures } = node.router.counters;
+      const { reads, localReads, failures } = countersOf(node);
       expect(thrownBy(() => node.cache.peek("key"))).toBe(code);
       expect(await endOf(node.cache.get("key"))).toBe(code);
-      expect(node.router.counters).toMatchObject({ reads: reads + 2, localReads, failures: failures + 2 });
+      expect(countersOf(node)).toMatchObject({ reads: reads + 2, localReads, failures: failures + 2 });
     };
     await refusedWith("CREMA_BUSY");
     await node.close();

@@ -84,12 +84,10 @@ test("a call that is not sent fails without ambiguity at its timeout or abort, a
   expect(late).toMatchObject({ code: "CREMA_UNREACHABLE", ambiguous: false, retryable: true });
   expect(late.message).toMatch(/has not connected yet.*10\.0\.0\.1:7946/);
   expect([lock.code, aborted.code, aborted.ambiguous]).toEqual(["CREMA_UNREACHABLE", "CREMA_ABORTED", false]);
-  expect(
-    await cluster.settle(
-      cache.getOrSet("c", () => 7, { loadIfUnreachable: true }),
-      1_100,
-    ),
-  ).toBe(7);
+  const loaded = cache.getOrSet("c", () => 7, { loadIfUnreachable: true });
+  await cluster.run(1_100);
+  // Its chain of promises is deeper than the virtual clock follows after one event.
+  expect(await Promise.race([loaded, new Promise(setImmediate)])).toBe(7);
   cluster.start(1, [], { shards: 1 });
   expect(await cluster.settle(cache.entryCount())).toBe(0);
 });

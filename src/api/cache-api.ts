@@ -49,6 +49,7 @@ import {
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
+import { readUnordered } from "../shard/shard-api.ts";
 
 /** Converts between a program's values and stored bytes. */
 export interface Codec<Value> {
@@ -168,11 +169,15 @@ export class CacheApi {
   /** Linearizable: never older than anything acknowledged before the call. */
   async consistentGet(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
     const binaryKey = binaryFromText(key);
+    const here = this.#getLeased(binaryKey, options);
+    if (here !== undefined) return textOrNull(here);
     return textOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
   async consistentGetBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
     const binaryKey = binaryFromText(key);
+    const here = this.#getLeased(binaryKey, options);
+    if (here !== undefined) return bytesOrNull(here);
     return bytesOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
   }
 
@@ -417,9 +422,17 @@ export class CacheApi {
     const shard = this.#shardOf(key);
     const timeoutMs = this.#timeoutMs(options);
     return promisedReply(
-      (sink) => this.#shardApi.read(shard, query, consistency, timeoutMs, sink),
+      (sink) => readUnordered(this.#shardApi, shard, query, consistency, timeoutMs, sink),
       options.signal,
     );
+  }
+
+  /** A GET under a read lease, which needs no promise. Returns undefined if the read has to wait. */
+  #getLeased(key: string, options: CallOptions): Reply | undefined {
+    if (this.connecting !== null || options !== NO_OPTIONS || !this.#shardApi.usesLeases) return undefined;
+    const reply = this.#shardApi.readLeased?.(this.#shardOf(key), { type: "get", key }, true);
+    if (reply instanceof ErrorReply) throw faultError(reply);
+    return reply;
   }
 
   #readLocal(key: string, options: CallOptions): Promise<Reply> {

@@ -9,7 +9,7 @@
  * | 3 | 0.3.0 | exact rights in scripts; load guards; skipped log entries; metered log entries; the change stream; commands and scripts across shards; further Redis data commands; the lock table; clock marks in log entries; exact expiry times; expiry of hash fields; batches of forwarded requests; confirmed hand-off and reserved timestamps in eventual keyspaces; invitations; user logins of clients; resignations of leaders; uncounted reads; key samples; event history; key blocks in snapshots; cluster-wide users and settings; placement rules; expiry counts; volatile eviction; lists of named clients; automatic recovery; changes of the replication factor; workers; shard splits |
  * | 4 | 0.4.0 | `AGGREGATE COUNT`; smaller accounted sizes; linearizable reads at any replica; relays; claims on backup locations; rollback at limits; larger scripts; chained scripts; server commands in scripts; the empty key; messages of clients; resumed stream reads; any UTF-8 text in ACL rules; refill and repair after a recovery |
  * | 5 | 0.5.0 | the order of requests behind a resent write that is refused; timelines; joins between running nodes; client ids across members; the shard mode; scaled limits; rollback at every limit; narrow key locks; splits during a restore; strings of up to 512 MiB; members without data |
- * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; grouped waits; long strings in one request |
+ * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; read leases; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; grouped waits; long strings in one request |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -191,6 +191,8 @@ export const SINCE = Object.freeze({
   groupedWaits: 6,
   /** The shared setting with the options of `--shards auto`. */
   shardLimits: 6,
+  /** Read leases: their Raft messages, their mark in a configuration, the leased reads of clients, and the setting `read-leases`. */
+  readLeases: 6,
   /** Watches that share a subscription through a set of prefixes. Per connection: progress notifications, and the reason of a refusal. */
   sharedWatches: 6,
   /** The excess in log entries, and the reserve of scripts on a full shard; a renewed expiry is no growth; deleting a tag mark counts as an invalidation. */

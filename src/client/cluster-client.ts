@@ -447,6 +447,8 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   appliedIndex: () => 0,
   canReadLocally: () => false,
   group: () => undefined,
+  leased: () => undefined,
+  onLocalRead: null,
   machine: () => undefined,
   newestLayout: 0,
   propose: (_shard, _command, sink) => sink.dropped("not-leader"),
@@ -457,6 +459,8 @@ export const NO_REPLICAS: Replicas = Object.freeze({
   readIfHere: () => undefined,
   reportsLocalReads: () => false,
   readSoon: () => false,
+  sample: null,
+  usesLeases: false,
 } satisfies Replicas);
 
 function refuseAll(count: number, sink: BatchSink): void {

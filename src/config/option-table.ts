@@ -444,6 +444,16 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "order of Redis pipelines: per shard, or strictly serial",
   }),
   /**
+   * Replicas answer linearizable reads from their own memory. This relies on the rates of clocks. The cluster setting `read-leases`
+   * overrides it.
+   * @see docs/guides/read-leases.md
+   */
+  readLeases: toggle({
+    flag: "read-leases",
+    group: "cluster",
+    meaning: "linearizable reads without a round trip; relies on clock rates",
+  }),
+  /**
    * How the Redis port presents itself. `no`: as one server, which refuses `CLUSTER`. `yes`: as a node of a Redis Cluster. `auto`: as one
    * server that also answers `CLUSTER`. The cluster setting `cluster-enabled` overrides it.
    */

@@ -41,6 +41,8 @@ export interface RequestApi extends ShardApi {
 
 /** The API for a program in the same process, which can get a synchronous result. */
 export interface EmbeddedApi extends RequestApi {
+  /** Whether {@link ShardApi.readLeased} is worth trying. */
+  readonly usesLeases?: boolean | undefined;
   /**
    * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is
    * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.
@@ -64,5 +66,14 @@ export interface ByteRequests {
   /** For a read whose `reply` is a reference to a long string: answers `sink` with that string, or calls `repeat` if it is gone. */
   complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void;
   /** A local GET, if the replica on this node can answer it at once. */
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
+  /** Absent while read leases are off. */
+  readonly leased?: LeasedByteReads | undefined;
+}
+
+/** As {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
+export interface LeasedByteReads {
+  readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
+  /** A GET. Returns whether `to` has received the value. */
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
 }

@@ -73,6 +73,10 @@ export class BoundKeys implements RequestApi {
     else answer(this.#read(query, { timeoutMs }), sink);
   }
 
+  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    return shard === NO_SHARD ? undefined : this.#shardApi.readLeased?.(shard, query, followsWrites);
+  }
+
   transact(
     steps: readonly TransactionStep[],
     conditions: readonly TransactionCondition[],

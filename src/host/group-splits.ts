@@ -20,6 +20,7 @@ import { ByteWriter } from "../wire/byte-writer.ts";
 import type { Beginning } from "./group-beginning.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import type { StateMachine } from "./state-machine.ts";
+import { withoutLeases } from "../raft/configuration.ts";
 
 /** Begins the stored checkpoint of a child that has none of its own yet. No slice of a snapshot begins like this. */
 const DERIVED = "split of";
@@ -144,7 +145,9 @@ export class GroupSplits {
     }
     // Its tombstone keeps the vote that the empty replica may have given.
     if (open !== undefined) host.remove(child);
-    const base = source.raft.committedMetadata(index);
+    const split = source.raft.committedMetadata(index);
+    // Every holder of a lease on the parent has the split entry, so the child need not wait for any.
+    const base = { ...split, configuration: withoutLeases(split.configuration) };
     const term = termInGeneration(generation, base.term);
     const beginning = { base, hardState: { term, vote: null, commit: index } };
     this.#begin(child, createMachine(), beginning, [derivedFrom(parent)]);

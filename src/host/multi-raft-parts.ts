@@ -11,6 +11,7 @@ import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import type { PeerEar } from "./peer-watch.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
+import type { LeasePolicy } from "./lease-policy.ts";
 
 /** How Raft frames leave this node, and when its peers were last heard. */
 export interface RaftTransport extends FrameFlush, PeerEar {}
@@ -26,6 +27,8 @@ export interface MultiRaftParts {
   readonly raftOptions: RaftOptions;
   readonly options: HostOptions;
   readonly events: MultiRaftEvents;
+  /** Default: this node neither requests nor grants read leases. */
+  readonly leases?: LeasePolicy;
   readonly probe?: HostProbe | undefined;
   readonly journal?: ApplyJournal | null;
 }

@@ -55,6 +55,7 @@ import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
 import { WriteWatch } from "./write-watch.ts";
+import { LeasePolicy } from "./lease-policy.ts";
 
 /** Election timeouts without a late write before a store that stalled is believed again. */
 const CALM_ELECTION_TIMEOUTS = 5;
@@ -83,6 +84,7 @@ export class MultiRaft {
   readonly #writeWatch: WriteWatch;
   readonly #peerWatch: PeerWatch;
   readonly splits: GroupSplits;
+  readonly leases: LeasePolicy;
   readonly counters = {
     turns: 0,
     writes: 0,
@@ -106,6 +108,7 @@ export class MultiRaft {
     this.#events = parts.events;
     this.#probe = parts.probe ?? null;
     this.#journal = parts.journal ?? null;
+    this.leases = parts.leases ?? new LeasePolicy(parts.clock);
     // A leader that confirms nothing for as long as followers wait for one that says nothing is no better.
     const { electionTimeoutTicks } = parts.raftOptions;
     this.#writeWatch = new WriteWatch(
@@ -137,6 +140,7 @@ export class MultiRaft {
   /** Unless it `leads`, this node hands over what it leads, again and again, and declines what is handed to it. */
   setStanding(standing: Standing): void {
     this.#standing = standing;
+    this.#updateLeases();
     for (const group of this.#groups.values())
       if (standing === "leads") group.keepLeadership();
       else group.handOver();
@@ -273,6 +277,12 @@ export class MultiRaft {
       hardState,
       entries,
       tombstone: this.#tombstones.get(id) ?? null,
+      leaseHost: {
+        clock: this.leases.clock,
+        isEnabled: () => this.leases.isEnabled && machine.allowsLeases === true,
+        machineMs: (): number | null => (group.isReadyLeader ? group.machineClock.nowMs() : null),
+        onClockFault: (fault) => this.leases.onClockFault(fault),
+      },
     });
     const logBytes = entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     const observer: GroupObserver = {
@@ -486,6 +496,7 @@ export class MultiRaft {
 
   #tick(): void {
     this.#writeWatch.tick();
+    this.#updateLeases();
     this.splits.tick();
     const busyPeers = this.keepAlive.tick();
     for (const group of this.#groups.values()) {
@@ -498,6 +509,18 @@ export class MultiRaft {
       if (group.raft.hasReady() || group.holdsCommands) this.markDirty(group.id);
     }
     this.#peerWatch.tick(busyPeers);
+  }
+
+  #updateLeases(): void {
+    const wasEnabled = this.leases.isEnabled;
+    this.leases.update(this.#standing === "leads");
+    if (!wasEnabled || this.leases.isEnabled) return;
+    for (const { id, raft } of this.#groups.values()) {
+      raft.reviewLease();
+      // A sleeping leader would leave the mark in its log, for which its successor would wait.
+      if (raft.role === "leader" && raft.configuration.leases === true) raft.wake();
+      this.markDirty(id);
+    }
   }
 
   #checkpointTaken(taken: TakenCheckpoint): void {

@@ -214,6 +214,14 @@ export class RaftGroup<Result> {
     this.#observer.onDirty();
   }
 
+  /** Returns whether a lease covers the reads that have arrived by now, and requests or renews it if that is due. */
+  useLease(): boolean {
+    if (this.#closed || this.isHalted) return false;
+    const isCovered = this.raft.useLease();
+    if (!this.isDirty && this.raft.hasReady()) this.#observer.onDirty();
+    return isCovered;
+  }
+
   /** Ends the hold on the machine clock: the commands and reads that waited go on. */
   releaseClock(): void {
     this.machineClock.isHeld = false;

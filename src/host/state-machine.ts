@@ -52,6 +52,8 @@ export interface StateMachine<Result> {
   readonly sequenceOffset?: number;
   /** The factor for the bytes that may wait to be proposed and committed. Default 1. */
   readonly limitScale?: number;
+  /** Whether the leader may grant read leases now. Default false. */
+  readonly allowsLeases?: boolean;
   beginSnapshot(): SnapshotSource;
   beginRestore(): SnapshotSink;
   /** Left out: an entry that fails stops the group on this node. */

@@ -85,6 +85,8 @@ export interface NodePorts {
   readonly services?: ServiceRegistry;
   /** Counts the requests of the process, through all instances of its node. Default: one that logs nothing. */
   readonly meter?: RequestMeter;
+  /** Times read leases. The simulator makes it drift further than expiry and locks tolerate. Default: `clock`. */
+  readonly leaseClock?: Pick<Clock, "nowMs" | "wallMs">;
   /** Hears from inside what decides safety. Default: nobody. */
   readonly probe?: HostProbe;
   /** Hears what the event loop is spent on. Default: nobody. */

@@ -52,6 +52,12 @@ export class ConfigurationHistory {
     assert(false, "an index asked for is not below the base", { index });
   }
 
+  /** Whether the configuration at `index`, or a later one, allows read leases. */
+  hasLeasesFrom(index: LogIndex): boolean {
+    if (this.at(index).leases === true) return true;
+    return this.#records.some((record) => record.index > index && record.configuration.leases === true);
+  }
+
   /** Moves the base up to `index`. The configuration that applies there becomes the base configuration. */
   compactTo(index: LogIndex): void {
     const configuration = this.at(index);

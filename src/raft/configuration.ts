@@ -15,6 +15,8 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
   /** The leader leaves the joint configuration by itself as soon as it has committed. */
   readonly autoLeave: boolean;
+  /** The leader may grant read leases. A change of members removes this mark. Needs `SINCE.readLeases`. @see leases/leasing.ts */
+  readonly leases?: true;
 }
 
 export const EMPTY_CONFIGURATION: Configuration = Object.freeze({
@@ -47,4 +49,15 @@ export function configurationOf(voters: readonly NodeId[]): Configuration {
 /** Whether `configuration` leaves every decision to one voter, while others hold the log, too. @see standby.ts */
 export function hasStandby(configuration: Configuration): boolean {
   return configuration.voters.length === 1 && configuration.learners.length > 0 && !isJoint(configuration);
+}
+
+export function withoutLeases(configuration: Configuration): Configuration {
+  const { leases, ...unmarked } = configuration;
+  return leases === true ? unmarked : configuration;
+}
+
+/** Whether the mark for read leases is the one difference between two configurations. */
+export function differInLeasesOnly(one: Configuration, other: Configuration): boolean {
+  if (one.leases === other.leases || isJoint(one) || isJoint(other)) return false;
+  return one.voters.join() === other.voters.join() && one.learners.join() === other.learners.join();
 }

@@ -9,12 +9,15 @@ import type { RaftOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { QuorumMeasure } from "./quorum.ts";
 import { ReadRounds } from "./read-rounds.ts";
+import type { GrantedLeases } from "./leases/granted-leases.ts";
 
 /** A running transfer of leadership. */
 export interface Transfer {
   readonly to: NodeId;
   /** Given up at this tick. */
   readonly deadlineTick: number;
+  /** The read leases are ended first, so that the successor need not wait for them. */
+  awaitsLeases: boolean;
 }
 
 /** The leader's records of its members, with everything that is counted by majority. */
@@ -41,6 +44,8 @@ export class Leading {
   heartbeatDue = false;
   /** This leader decides alone, and others hold the log, too. @see standby.ts */
   hasStandby = false;
+  /** null until a read lease is requested or inherited. */
+  leases: GrantedLeases | null = null;
 
   /** Log index up to which each voter is known to hold our log. */
   readonly matches: QuorumMeasure;

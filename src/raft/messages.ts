@@ -107,6 +107,26 @@ export interface TimeoutNow extends Envelope {
   readonly type: "timeout-now";
 }
 
+/** Asks the leader for a read lease. Needs `SINCE.readLeases`. @see leases/leasing.ts */
+export interface LeaseRequest extends Envelope {
+  readonly type: "lease-request";
+  /** The sender's monotonic clock. The lease counts from this time, which also identifies the request. */
+  readonly askedMs: number;
+  /** The sender takes that earlier request back, and no longer uses its lease. */
+  readonly returns: boolean;
+}
+
+export interface LeaseGrant extends Envelope {
+  readonly type: "lease-grant";
+  /** As in the request. */
+  readonly askedMs: number;
+  /** The leader's monotonic clock and its machine time when the request arrived. */
+  readonly receivedMs: number;
+  readonly machineMs: number;
+  /** The holder's log must reach this index. Later commits wait for the holder. */
+  readonly commit: LogIndex;
+}
+
 export type RaftMessage =
   | PreVoteRequest
   | PreVoteResponse
@@ -117,4 +137,6 @@ export type RaftMessage =
   | Heartbeat
   | HeartbeatResponse
   | InstallSnapshot
-  | TimeoutNow;
+  | TimeoutNow
+  | LeaseRequest
+  | LeaseGrant;

@@ -37,6 +37,7 @@ import { type RaftStart, RaftState } from "./state.ts";
 import { type RaftStatus, statusOf } from "./status.ts";
 import { answerLowerTerm, meetHigherTerm } from "./terms.ts";
 import { startTransfer } from "./transfer.ts";
+import { expireLeases, onLeaseRequest, reviewLease, serveLeases, useLease } from "./leases/leasing.ts";
 
 export type { RaftStart } from "./state.ts";
 
@@ -133,6 +134,8 @@ export class Raft {
     if (state.quiesced) return;
     state.tick++;
     state.persistence.commitIsDue();
+    reviewLease(state);
+    expireLeases(state);
     if (state.leading === null) {
       tickElection(state);
       return;
@@ -156,6 +159,7 @@ export class Raft {
     }
     if (message.term > state.term && !meetHigherTerm(state, message)) return;
     this.#dispatch(message);
+    serveLeases(state);
   }
 
   /**
@@ -182,7 +186,30 @@ export class Raft {
     const { leading } = this.#state;
     if (leading === null) return "not-leader";
     wake(this.#state);
-    return askForRead(this.#state, leading, context);
+    const result = askForRead(this.#state, leading, context);
+    if (!leading.reads.empty && useLease(this.#state)) leading.reads.grantAll(this.commit, this.#state.readsGranted);
+    return result;
+  }
+
+  /** Returns whether a lease covers the reads that have arrived by now. It may queue a request for one. */
+  useLease(): boolean {
+    return useLease(this.#state);
+  }
+
+  /** Whether this replica has a valid read lease. Unlike {@link useLease}, this changes nothing. */
+  get hasLease(): boolean {
+    const { lease } = this.#state;
+    return lease?.isValid(lease.host.clock.nowMs()) === true;
+  }
+
+  /** A bound for the leader's machine time at the last {@link useLease}. @see HeldLease.machineMsAtMost */
+  leaderMsAtMost(ratio: number): number {
+    return this.#state.lease?.machineMsAtMost(ratio) ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Returns the read lease without waiting for a tick, if the host has disabled leases. */
+  reviewLease(): void {
+    reviewLease(this.#state);
   }
 
   /** Confirms a read without a heartbeat round. @see readIndexWith */
@@ -200,7 +227,9 @@ export class Raft {
     const { leading } = this.#state;
     if (leading === null) return this.#notLeader();
     wake(this.#state);
-    return startTransfer(this.#state, leading, to);
+    const result = startTransfer(this.#state, leading, to);
+    serveLeases(this.#state);
+    return result;
   }
 
   /**
@@ -277,6 +306,7 @@ export class Raft {
     state.outbox.release(receipt);
     countOwnVote(state, receipt);
     if (state.leading !== null) onOwnLogDurable(state, state.leading);
+    serveLeases(state);
   }
 
   /** The state machine has applied everything up to `index`. */
@@ -411,6 +441,12 @@ export class Raft {
         return;
       case "timeout-now":
         onTimeoutNow(state, message);
+        return;
+      case "lease-request":
+        if (state.leading !== null) onLeaseRequest(state, state.leading, message);
+        return;
+      case "lease-grant":
+        state.lease?.accept(message);
         return;
       default:
         unreachable(message);

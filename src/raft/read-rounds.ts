@@ -14,6 +14,7 @@ export class ReadRounds {
   #underWayIndex: LogIndex | null = null;
   #underWayRound = 0;
   #lastRound = 0;
+  #isRoundWanted = false;
 
   /** The last round that was started. */
   get lastRound(): number {
@@ -27,7 +28,7 @@ export class ReadRounds {
 
   /** Reads are waiting, and no round is running. */
   get startDue(): boolean {
-    return this.#waiting.length > 0 && this.#underWayRound === 0;
+    return (this.#waiting.length > 0 || this.#isRoundWanted) && this.#underWayRound === 0;
   }
 
   get empty(): boolean {
@@ -46,6 +47,7 @@ export class ReadRounds {
     this.#underWay = this.#waiting;
     this.#underWayIndex = commit;
     this.#lastRound++;
+    this.#isRoundWanted = false;
     this.#underWayRound = this.#lastRound;
     this.#waiting = [];
     return this.#underWayRound;
@@ -59,6 +61,18 @@ export class ReadRounds {
     this.#underWay = [];
     this.#underWayIndex = null;
     this.#underWayRound = 0;
+  }
+
+  /** Requests a round although no read waits, and returns its number. */
+  wantRound(): number {
+    this.#isRoundWanted = true;
+    return this.#lastRound + 1;
+  }
+
+  /** Adds all reads to `granted` in their order, because the leader holds a lease. A running round goes on without them. */
+  grantAll(index: LogIndex, granted: ReadGrant[]): void {
+    for (const context of this.#underWay.splice(0)) granted.push({ context, index });
+    for (const context of this.#waiting.splice(0)) granted.push({ context, index });
   }
 
   /** The leader stopped leading: adds all reads that were not granted to `lost`. */

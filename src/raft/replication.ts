@@ -43,10 +43,12 @@ export function appendConfiguration(state: RaftState, leading: Leading, entry: M
  */
 export function advanceCommit(state: RaftState, leading: Leading): void {
   const agreed = jointIndex(state.configuration, leading.matches);
-  const held = leading.hasStandby ? heldTwice(leading, agreed) : agreed;
+  const stored = leading.hasStandby ? heldTwice(leading, agreed) : agreed;
+  const held = leading.leases === null ? stored : leading.leases.committable(stored);
   if (held <= state.commit || state.log.termAt(held) !== state.term) return;
   state.commitTo(logIndex(held));
   leading.markAll();
+  if (leading.leases !== null && !state.mayHaveLeases) leading.leases.clear();
   configurationMayBeCommitted(state, leading);
 }
 

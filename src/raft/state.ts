@@ -8,7 +8,7 @@
 import { assert } from "../base/assert.ts";
 import { type LogIndex, logIndex, type NodeId, type Term, term as toTerm } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
-import { type Configuration, isVoter } from "./configuration.ts";
+import { type Configuration, differInLeasesOnly, isVoter } from "./configuration.ts";
 import { ConfigurationHistory } from "./configuration-history.ts";
 import type { Entry } from "./entry.ts";
 import { Leading } from "./leading.ts";
@@ -19,6 +19,9 @@ import { Outbox } from "./outbox.ts";
 import { Persistence } from "./persistence.ts";
 import type { HardState, ReadGrant, Role } from "./ready.ts";
 import { startingVote, type Tombstone } from "./tombstone.ts";
+import { GrantedLeases } from "./leases/granted-leases.ts";
+import { HeldLease } from "./leases/held-lease.ts";
+import type { LeaseHost } from "./leases/lease-host.ts";
 
 /** The number of elections with a shorter timeout. */
 const SHORT_ELECTIONS = 2;
@@ -41,6 +44,8 @@ export interface RaftStart {
   readonly entries: readonly Entry[];
   /** The tombstone of an earlier replica of this group on this node. */
   readonly tombstone?: Tombstone | null;
+  /** Required on every replica of a group in which any replica may grant read leases. */
+  readonly leaseHost?: LeaseHost;
 }
 
 /** One replica. */
@@ -51,6 +56,8 @@ export class RaftState {
   readonly configurations: ConfigurationHistory;
   readonly outbox = new Outbox();
   readonly persistence: Persistence;
+  /** null in a group without read leases. */
+  readonly lease: HeldLease | null;
 
   readonly #random: Random;
   #term: Term;
@@ -99,6 +106,7 @@ export class RaftState {
       if (entry.kind === "membership") this.configurations.append(entry.index, entry.configuration);
     }
     this.persistence = new Persistence(this.log);
+    this.lease = start.leaseHost === undefined ? null : new HeldLease(start.leaseHost, this);
     this.tombstone = start.tombstone ?? null;
     const { term, vote } = startingVote(start.hardState, this.tombstone);
     this.settleTombstone();
@@ -177,6 +185,11 @@ export class RaftState {
     return this.#leader !== null && this.electionElapsedTicks < this.options.electionTimeoutTicks;
   }
 
+  /** Whether some replica may hold a read lease: the log has allowed leases, and their end is not known to be committed. */
+  get mayHaveLeases(): boolean {
+    return this.configurations.hasLeasesFrom(this.#commit);
+  }
+
   /** Queues a message that promises nothing. */
   send(message: RaftMessage): void {
     this.outbox.send(message);
@@ -228,6 +241,7 @@ export class RaftState {
     const termStart = logIndex(this.log.lastIndex + 1);
     const leading = new Leading(this.self, this.options, termStart, this.persistence.stableIndex);
     leading.reconfigure(this.configuration, termStart, this.tick);
+    if (this.lease !== null && this.mayHaveLeases) leading.leases = new GrantedLeases(this.lease.host.clock, leading.matches, true);
     // Their first answers will show whether they keep up.
     for (const peer of leading.peers) peer.inStep = peer.learner;
     this.#take("leader", this.self);
@@ -318,8 +332,8 @@ export class RaftState {
   appendEntry(entry: Entry): void {
     this.log.append(entry);
     if (entry.kind !== "membership") return;
+    if (!differInLeasesOnly(this.configuration, entry.configuration)) this.configurationChanged = true;
     this.configurations.append(entry.index, entry.configuration);
-    this.configurationChanged = true;
   }
 
   /** Removes the entries at and above `index`, together with their configurations. */

@@ -31,6 +31,8 @@ export function meetHigherTerm(state: RaftState, message: RaftMessage): boolean 
     case "append-response":
     case "heartbeat-response":
     case "vote-response":
+    case "lease-request":
+    case "lease-grant":
     case "timeout-now":
       state.becomeFollower(message.term, null);
       return false;
@@ -69,6 +71,8 @@ export function answerLowerTerm(state: RaftState, message: RaftMessage): void {
     case "vote-response":
     case "append-response":
     case "heartbeat-response":
+    case "lease-request":
+    case "lease-grant":
     case "timeout-now":
       return;
     default:

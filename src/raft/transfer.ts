@@ -15,7 +15,7 @@ export function startTransfer(state: RaftState, leading: Leading, to: NodeId): T
   if (peer === undefined || !state.configuration.voters.includes(to)) {
     return { type: "refused", reason: `${to} is not a voter` };
   }
-  leading.transfer = { to, deadlineTick: state.tick + state.options.electionTimeoutTicks };
+  leading.transfer = { to, deadlineTick: state.tick + state.options.electionTimeoutTicks, awaitsLeases: leading.leases !== null };
   // If its last requests were lost, nobody would notice before the next heartbeat.
   peer.checkDue = true;
   leading.mark(peer);
@@ -29,6 +29,7 @@ export function startTransfer(state: RaftState, leading: Leading, to: NodeId): T
  */
 export function handOverIfCaughtUp(state: RaftState, leading: Leading, peer: Progress): void {
   if (leading.transfer?.to !== peer.node || peer.match !== state.log.lastIndex) return;
+  if (leading.transfer.awaitsLeases) return;
   state.send({ type: "timeout-now", from: state.self, to: peer.node, term: state.term });
 }
 

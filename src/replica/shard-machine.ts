@@ -170,6 +170,10 @@ export class ShardMachine implements StateMachine<Reply> {
     return this.cache.machineTimeMs;
   }
 
+  get allowsLeases(): boolean {
+    return this.repair === null;
+  }
+
   get splitCount(): number {
     return this.cache.splitter.count;
   }

@@ -40,6 +40,7 @@ import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { ShardMachine } from "./shard-machine.ts";
+import { LeasedReplica } from "./leases/leased-replica.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -49,6 +50,8 @@ export type Replicas = Pick<
   | "appliedIndex"
   | "canReadLocally"
   | "group"
+  | "leased"
+  | "onLocalRead"
   | "machine"
   | "newestLayout"
   | "propose"
@@ -59,6 +62,8 @@ export type Replicas = Pick<
   | "readIfHere"
   | "readSoon"
   | "reportsLocalReads"
+  | "sample"
+  | "usesLeases"
 >;
 
 export interface RequestListener {
@@ -74,6 +79,7 @@ export class ShardService {
   readonly #turns: TurnNotes;
   readonly #writer = new ByteWriter(4_096);
   readonly #longAnswers: IncrementalQueries;
+  readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
   /** Who says whether a shard may grow. */
   gate: GrowthGate | null = null;
   /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
@@ -116,6 +122,22 @@ export class ShardService {
   machine(shard: ShardId): ShardMachine | undefined {
     const group = this.group(shard);
     return group?.machine instanceof ShardMachine && !group.isHalted ? group.machine : undefined;
+  }
+
+  get usesLeases(): boolean {
+    return this.#groups.leases.isEnabled;
+  }
+
+  /** The replica of `shard` for leased reads; undefined if there is none, or leases are off. */
+  leased(shard: ShardId): LeasedReplica | undefined {
+    const group = this.usesLeases ? this.group(shard) : undefined;
+    if (group === undefined) return undefined;
+    let replica = this.#leased.get(group);
+    if (replica === undefined) {
+      replica = new LeasedReplica(group);
+      this.#leased.set(group, replica);
+    }
+    return replica;
   }
 
   /** Proposes an encoded session command; the sink learns the outcome of this attempt only. */

@@ -17,6 +17,7 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
+import type { Reply } from "../shard/reply.ts";
 
 export class CurrentRequestApi implements RequestApi {
   current: RequestApi;
@@ -47,6 +48,10 @@ export class CurrentRequestApi implements RequestApi {
 
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
     this.current.read(shard, query, consistency, timeoutMs, sink);
+  }
+
+  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    return this.current.readLeased?.(shard, query, followsWrites);
   }
 
   transact(

@@ -31,5 +31,5 @@ export interface LaneDeps {
   quorumLoss(shard: ShardId): QuorumLoss | null;
   /** `request` leaves the lane: with a reply, or with an error. */
   finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
-  readonly counters: { retries: number; busy: number; sessionsOpened: number; replicaReads: number };
+  readonly counters: { retries: number; busy: number; sessionsOpened: number; replicaReads: number; leasedReads: number };
 }

@@ -59,6 +59,11 @@ export class RequestList {
     return found;
   }
 
+  some(matches: (request: ListedRequest) => boolean): boolean {
+    for (let request = this.#first; request !== null; request = linksOf(request).after) if (matches(request)) return true;
+    return false;
+  }
+
   batches(): readonly RequestBatch[] {
     const found: RequestBatch[] = [];
     for (let request = this.#first; request !== null; request = linksOf(request).after)

@@ -68,6 +68,7 @@ import {
   spreadStep,
   startTransaction,
 } from "./transactions/transaction-routes.ts";
+import { LeasedReads } from "./replica-reads/leased-reads.ts";
 
 /** Requests of this node without an answer, at most; more answer busy. */
 export const OUTSTANDING_MAX = 100_000;
@@ -82,6 +83,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   readonly #downloads: Downloads;
   readonly #layout: RoutingLayout;
   readonly #lanes: Lanes;
+  readonly #leased: LeasedReads;
   /** Calls of clients that wait until somebody writes. */
   readonly #waits: BlockingCalls;
   readonly #knownEntries: KnownEntries = new Map();
@@ -105,6 +107,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     reads: 0,
     localReads: 0,
     replicaReads: 0,
+    leasedReads: 0,
     retries: 0,
     busy: 0,
     sessionsOpened: 0,
@@ -134,6 +137,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       transact: (...args) => restartTransaction(this, ...args),
     });
     this.handover = this.#lanes.handover;
+    this.#leased = new LeasedReads(node.shards, this.#lanes, this.counters);
     const layout = this.#layout;
     this.writes = {
       get nowMs() {
@@ -279,6 +283,23 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
       this.#lanes.countBatched();
     else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
+  }
+
+  get usesLeases(): boolean {
+    return this.#node.shards.usesLeases;
+  }
+
+  get leased(): LeasedReads | undefined {
+    return this.#node.shards.usesLeases ? this.#leased : undefined;
+  }
+
+  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    if (!this.#node.shards.usesLeases || shard === ANY_SHARD) return undefined;
+    // The caller's next step, `read`, reports and counts a refusal.
+    if (this.outstanding >= OUTSTANDING_MAX || (this.#refusal() ?? queryLimitError(query)) !== null) return undefined;
+    const reply = this.#leased.read(shard, query, followsWrites);
+    if (reply !== undefined && this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    return reply;
   }
 
   transact(

@@ -19,7 +19,7 @@ import { replySizeError } from "../replica/request-limits.ts";
 import { ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
-import type { BatchKind, RequestBatch } from "./batches/request-batch.ts";
+import { type BatchKind, RequestBatch } from "./batches/request-batch.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { LeaderSearch } from "./leader-search.ts";
@@ -38,11 +38,17 @@ import {
   resentError,
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
-import { RequestList } from "./request-list.ts";
+import { type ListedRequest, RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { sessionRequest } from "./session-request.ts";
 import { ZoneReads } from "./zone-reads.ts";
+import { keysReadBy, keysWrittenBy } from "../replica/leases/written-keys.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
+import type { Query } from "../shard/query.ts";
+
+/** A longer lane is not searched for the keys of its writes. */
+const SEARCHED_REQUESTS_MAX = 128;
 
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
@@ -138,6 +144,21 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (this.#opening === null) this.#openSession();
     else if (this.#opening.inFlight === 0) this.#resume();
     return this.#session.isOpen;
+  }
+
+  /** Whether an unanswered write of this lane may change the reply that `cache` gives to `query`. */
+  mayChange(query: Query, cache: CacheMachine): boolean {
+    const { unsealed } = this.#batches;
+    if (this.#pending.size === 0 && unsealed.length === 0) return false;
+    if (this.#pending.size > SEARCHED_REQUESTS_MAX) return true;
+    const keys = keysReadBy(query, cache);
+    const conflicts = (request: ListedRequest): boolean => {
+      if (request instanceof RequestBatch) return request.mayWrite(keys, cache.commands);
+      if (request.kind !== "write") return false;
+      const written = request.command === null ? null : keysWrittenBy(request.command, cache.commands);
+      return keys === null || written === null || written.some((key) => keys.includes(key));
+    };
+    return unsealed.some(conflicts) || this.#pending.some(conflicts);
   }
 
   /** The number of a command that is sent later; null: no session is open. */

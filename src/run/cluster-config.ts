@@ -8,6 +8,7 @@ import { currentName } from "../server/encoding-settings.ts";
 import type { ServerSettings } from "../server/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
@@ -29,16 +30,16 @@ interface ClusterParameter {
   readonly expected: string;
 }
 
-/** Parameters of which a node has no value of its own. */
-const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
-  [
-    SHARED_COMMANDS,
-    {
+const SWITCH: ClusterParameter = {
       defaultValue: "no",
       parse: (text) => (/^(?:yes|no)$/i.test(text) ? text.toLowerCase() : null),
       expected: "'yes' or 'no'",
-    },
-  ],
+    };
+
+/** Parameters that can be changed only in the cluster. */
+const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
+  [SHARED_COMMANDS, SWITCH],
+  [READ_LEASES, SWITCH],
   [
     SCRIPT_STEPS,
     {
@@ -75,7 +76,7 @@ export class ClusterConfig {
 
   list(): readonly ConfigValue[] {
     const currentValue = (name: string): string =>
-      this.#settings.get(name) ?? this.#values.get(name) ?? CLUSTER_PARAMETERS.get(name)?.defaultValue ?? "";
+      this.#settings.get(name) ?? this.#values.get(name) ?? this.#flags.get(name)?.value ?? CLUSTER_PARAMETERS.get(name)?.defaultValue ?? "";
     const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
       .sort()
       .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));
@@ -106,6 +107,7 @@ export class ClusterConfig {
       if (refusal !== null)
         this.#log("warn", `cluster setting ${name} does not apply on this node: ${refusal}`);
     }
+    if (before.get(READ_LEASES) !== values.get(READ_LEASES)) this.#logOverrides();
   }
 
   /** The name and value as they are stored. Throws `RangeError`. */

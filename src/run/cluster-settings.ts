@@ -37,6 +37,7 @@ import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { OrderLog } from "./order-log.ts";
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** The parameters that have an effect without a Redis port. */
 const NODE_PARAMETERS: readonly string[] = [
@@ -54,6 +55,7 @@ const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemo
 /** The cluster version from which all members obey a parameter. */
 const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
   [SCRIPT_STEPS, SINCE.largerScripts],
+  [READ_LEASES, SINCE.readLeases],
   ["cluster-enabled", SINCE.clusterEnabled],
 ]);
 

@@ -7,6 +7,7 @@ import { NODE_OPTIONS } from "../config/option-table.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { ConfigValue } from "../contracts/settings-api.ts";
 import { POLICY_NAMES } from "../server/server-settings.ts";
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {
@@ -35,6 +36,7 @@ export function givenFlags(given: Partial<Omit<NodeOptions, "seeds">>): Readonly
   add("slowlog-log-slower-than", "slowRequestMs", (ms) => String(ms === 0 ? -1 : ms * 1_000));
   add("slowlog-max-len", "slowRequestsKept");
   if (given.respPort != null) add("cluster-enabled", "clusterEnabled");
+  if (given.readLeases === true) flags.set(READ_LEASES, { text: "--read-leases", value: "yes" });
   return flags;
 }
 

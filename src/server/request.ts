@@ -27,6 +27,8 @@ import type { Outcome } from "./resp-stats.ts";
 const LONG_STRING_BYTES = 1024 * 1024;
 
 export interface RequestOwner {
+  /** The request that has no unanswered request of its connection before it. */
+  readonly oldestRunning?: Request | null;
   settled(request: Request): void;
   /** A running request goes on by `path`, which later requests have to respect. */
   reroute?(request: Request, path: Path): void;
@@ -178,7 +180,11 @@ export class Request extends CommandCall implements CommandContext {
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
     this.holdKeys();
-    this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
+    // Only the oldest request of a connection may overtake the lane, which holds the earlier requests of any other.
+    const mayOvertake = !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
+    const reply = mayOvertake ? this.shardApi.readLeased?.(shard, query, false) : undefined;
+    if (reply !== undefined) this.reply(reply);
+    else this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
   }
 
   waitOn(shard: ShardId, call: CommandInvocation, forMs: number, form: ReplyForm): void {

@@ -112,6 +112,11 @@ export interface ShardApi extends VersionGate {
   /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
   write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
   read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
+  /**
+   * Returns the reply to a linearizable read if the replica on this node can give it at once under a lease. Otherwise it returns undefined,
+   * and the caller uses {@link read}. The read overtakes unanswered requests; with `followsWrites`, not this node's writes of its keys.
+   */
+  readLeased?(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined;
   /** null inside a script or transaction, where all requests are atomic already. */
   readonly transact: Transact | null;
   /** null for the same reason. */
@@ -122,4 +127,11 @@ export interface ShardApi extends VersionGate {
   wallMs(): number;
   /** An integer 0 .. 2^32-1 for RANDOMKEY and the like. */
   randomU32(): number;
+}
+
+/** As {@link ShardApi.read} for a caller whose concurrent requests need no order, except that a read sees the earlier writes of its keys. */
+export function readUnordered(api: Pick<ShardApi, "read" | "readLeased">, shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+  const reply = consistency === "linearizable" ? api.readLeased?.(shard, query, true) : undefined;
+  if (reply === undefined) api.read(shard, query, consistency, timeoutMs, sink);
+  else sink.reply(reply);
 }

@@ -68,6 +68,8 @@ function counters(node: MeteredNode): Record<string, number> {
     shard_reads_total: router.counters.reads,
     local_reads_total: router.counters.localReads,
     replica_reads_total: router.counters.replicaReads,
+    leased_reads_total: router.counters.leasedReads,
+    lease_clock_faults_total: groups.leases.clockFaults,
     request_retries_total: router.counters.retries,
     requests_busy_total: router.counters.busy,
     sessions_opened_total: router.counters.sessionsOpened,

@@ -123,11 +123,25 @@ export class MeteredRequests implements EmbeddedApi {
       if (error instanceof CremaError) recordOutcome(recorder, localRead(shard, query), 0, error);
       throw error;
     }
-    if (reply === undefined) return undefined;
+    if (reply !== undefined) this.#recordInstant(shard, query);
+    return reply;
+  }
+
+  get usesLeases(): boolean | undefined {
+    return this.#inner.usesLeases;
+  }
+
+  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    const reply = this.#inner.readLeased?.(shard, query, followsWrites);
+    if (reply !== undefined) this.#recordInstant(shard, query);
+    return reply;
+  }
+
+  #recordInstant(shard: ShardId, query: Query): void {
+    const recorder = this.#recorder;
     recorder.record(false, 0);
     if (recorder.sampler.isDue()) recorder.sampler.sample(localRead(shard, query).summary().keys, false);
     if (recorder.slowMs === 0) recorder.recordSlow(localRead(shard, query).summary(), 0);
-    return reply;
   }
 
   #timed(shard: ShardId, isWrite: boolean, subject: Subject, sink: ReplySink): ReplySink {

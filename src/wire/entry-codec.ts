@@ -19,6 +19,10 @@ const NOOP = 0;
 const DATA = 1;
 const MEMBERSHIP = 2;
 
+/** The last byte of a configuration is 0 or one of these. A joint configuration has no leases. */
+const AUTO_LEAVE = 1;
+const LEASES = 2;
+
 /** Kind and term step. */
 export const ENTRY_BYTES_MIN = 2;
 
@@ -76,18 +80,21 @@ export function encodeConfiguration(writer: ByteWriter, configuration: Configura
   encodeNodes(writer, configuration.votersOutgoing);
   encodeNodes(writer, configuration.learners);
   encodeNodes(writer, configuration.learnersNext);
-  writer.bool(configuration.autoLeave);
+  if (configuration.leases === true) writer.u8(LEASES);
+  else writer.u8(configuration.autoLeave ? AUTO_LEAVE : 0);
 }
 
 /** Refuses lists that are unsorted or name a node twice, because a majority would be miscounted. */
 export function decodeConfiguration(reader: ByteReader): Configuration {
-  return {
+  const members = {
     voters: decodeNodes(reader),
     votersOutgoing: decodeNodes(reader),
     learners: decodeNodes(reader),
     learnersNext: decodeNodes(reader),
-    autoLeave: reader.bool(),
   };
+  const mark = reader.u8();
+  if (mark > LEASES) throw new WireError(`unknown mark ${mark} of a configuration`, reader.offset);
+  return mark === LEASES ? { ...members, autoLeave: false, leases: true } : { ...members, autoLeave: mark === AUTO_LEAVE };
 }
 
 /** Returns `value`, which was just read, if it is a valid term or index. */

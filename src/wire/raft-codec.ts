@@ -34,6 +34,8 @@ const CODE = {
   "heartbeat-response": 8,
   "install-snapshot": 9,
   "timeout-now": 10,
+  "lease-request": 11,
+  "lease-grant": 12,
 } as const satisfies Record<RaftMessage["type"], number>;
 
 /** Appends `message`, without `from` and `to`. */
@@ -76,6 +78,16 @@ export function encodeRaftMessage(writer: ByteWriter, message: RaftMessage): voi
       writer.varint(message.snapshot.index);
       writer.varint(message.snapshot.term);
       encodeConfiguration(writer, message.snapshot.configuration);
+      return;
+    case "lease-request":
+      writer.f64(message.askedMs);
+      writer.bool(message.returns);
+      return;
+    case "lease-grant":
+      writer.f64(message.askedMs);
+      writer.f64(message.receivedMs);
+      writer.f64(message.machineMs);
+      writer.varint(message.commit);
       return;
     case "timeout-now":
       return;
@@ -145,6 +157,10 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
       return { type: "heartbeat-response", from, to, term, readRound: reader.varint() };
     case CODE["install-snapshot"]:
       return readInstallSnapshot(reader, from, to, term);
+    case CODE["lease-request"]:
+      return { type: "lease-request", from, to, term, askedMs: readTime(reader), returns: reader.bool() };
+    case CODE["lease-grant"]:
+      return { type: "lease-grant", from, to, term, askedMs: readTime(reader), receivedMs: readTime(reader), machineMs: readTime(reader), commit: readIndex(reader) };
     case CODE["timeout-now"]:
       return { type: "timeout-now", from, to, term };
     default:
@@ -209,6 +225,12 @@ function readLogEnd(
 /** A log holds no entry with a later term than its owner's. */
 function notAbove(reader: ByteReader, logTerm: Term, term: Term): void {
   if (logTerm > term) throw new WireError(`an entry of term ${logTerm} in term ${term}`, reader.offset);
+}
+
+function readTime(reader: ByteReader): number {
+  const timeMs = reader.f64();
+  if (!Number.isFinite(timeMs)) throw new WireError(`${timeMs} is not a time`, reader.offset);
+  return timeMs;
 }
 
 function readTerm(reader: ByteReader): Term {

@@ -21,6 +21,7 @@ import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
 import { NO_WAIT } from "../../shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
+import { readUnordered } from "../../shard/shard-api.ts";
 
 export type { Reply };
 
@@ -51,7 +52,7 @@ export class CollectionCommands {
     return promisedReply((sink) => {
       if (spec.flags.includes("write"))
         this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
-      else this.#shardApi.read(shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
+      else readUnordered(this.#shardApi, shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
     }, signal);
   }
 

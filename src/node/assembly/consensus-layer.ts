@@ -28,6 +28,9 @@ import { FRAME_RAFT } from "../../wire/frame-types.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
+import { SINCE } from "../../base/cluster-version.ts";
+import { readLeasesOf } from "../../cluster/settings/read-leases.ts";
+import { LeasePolicy } from "../../host/lease-policy.ts";
 
 export interface ConsensusLayer {
   readonly groups: MultiRaft;
@@ -76,7 +79,7 @@ export interface ConsensusListener {
 
 export interface ConsensusLayerDeps {
   readonly base: BaseLayer;
-  readonly ports: Pick<NodePorts, "store" | "datagrams" | "host" | "probe" | "journal">;
+  readonly ports: Pick<NodePorts, "store" | "datagrams" | "host" | "probe" | "journal" | "leaseClock">;
   readonly random: Readonly<Record<"groups" | "gossip" | "control", Random>>;
   readonly resources: CloseStack;
   readonly above: ListenerSlot<ConsensusListener>;
@@ -85,7 +88,12 @@ export interface ConsensusLayerDeps {
 export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const { base, random, resources, above } = deps;
   const { clock, options, links, calls, version, storeVersion, identity } = base;
-  const groups = resources.add(createGroups(deps));
+  const leases = new LeasePolicy(
+    deps.ports.leaseClock ?? clock,
+    (): boolean => readLeasesOf(control.map, options.readLeases) && version.allows(SINCE.readLeases) && base.standing.slowness === null,
+    (text) => base.log("warn", text),
+  );
+  const groups = resources.add(createGroups(deps, leases));
   const shards = resources.add(new ShardService(groups, clock, base.turns, version));
   const gossip = resources.add(createGossip(deps, groups));
   links.isBusy = (peer) => groups.keepAlive.isBusy(peer);
@@ -203,7 +211,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   };
 }
 
-function createGroups({ base, ports, random, above }: ConsensusLayerDeps): MultiRaft {
+function createGroups({ base, ports, random, above }: ConsensusLayerDeps, leases: LeasePolicy): MultiRaft {
   const { links, options } = base;
   return new MultiRaft({
     self: base.nodeId,
@@ -253,6 +261,7 @@ function createGroups({ base, ports, random, above }: ConsensusLayerDeps): Multi
       onWriteTimed: (tookMs) => above.listener.raft.onWriteTimed(tookMs),
       onStoreStalled: (stalled) => base.standing.stallChanged(stalled),
     },
+    leases,
     probe: ports.probe,
     journal: ports.journal === undefined ? null : new ApplyJournal(ports.journal),
   });

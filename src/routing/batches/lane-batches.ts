@@ -83,6 +83,11 @@ export class LaneBatches implements BatchOwner {
     batch.commit(batch.kind === "write" ? this.#session.take() : 0, timeoutMs, sink, query);
   }
 
+  /** The batches that are not in the lane's list yet. */
+  get unsealed(): readonly RequestBatch[] {
+    return this.#open;
+  }
+
   /** Sends the open batches. */
   seal(): void {
     if (this.#open.length !== 0)

@@ -19,6 +19,8 @@ import { ByteWriter } from "../../wire/byte-writer.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
 import { readQueries, readQuery } from "../../wire/query-codec.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
+import { WrittenKeys } from "../../replica/leases/written-keys.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 
 export type BatchKind = "write" | "read";
 
@@ -77,6 +79,8 @@ export class RequestBatch implements BatchSink {
   #requests: (PendingRequest | null)[] | null = null;
   /** No request before this position can get an outcome through the {@link BatchSink} methods any more. */
   #next = 0;
+  /** The keys of the first `count` writes; null until a leased read needs them. */
+  #written: { readonly keys: WrittenKeys; count: number } | null = null;
 
   constructor(owner: BatchOwner) {
     this.#owner = owner;
@@ -90,6 +94,7 @@ export class RequestBatch implements BatchSink {
     this.session = session;
     this.count = 0;
     this.#isSent = false;
+    this.#written = null;
     this.#next = 0;
     this.#timeoutMsMin = Number.POSITIVE_INFINITY;
     this.writer.reset();
@@ -139,6 +144,25 @@ export class RequestBatch implements BatchSink {
       this.#queries[position] ??
       readQuery(this.writer.reader(position === 0 ? 0 : (this.ends[position - 1] as number)))
     );
+  }
+
+  /** As {@link queryAt}, for a read that will be needed again. */
+  keepQueryAt(position: number): Query {
+    const query = this.queryAt(position);
+    this.#queries[position] = query;
+    return query;
+  }
+
+  /** Whether one of its requests may change one of `keys`, or any key if that is null. */
+  mayWrite(keys: readonly string[] | null, commands: ShardCommands): boolean {
+    if (this.kind !== "write") return false;
+    this.#written ??= { keys: new WrittenKeys(), count: 0 };
+    const written = this.#written;
+    while (written.count < this.count) {
+      const start = written.count === 0 ? 0 : (this.ends[written.count - 1] as number);
+      written.keys.add(decodeSessionOp(this.writer.reader(start)), ++written.count, commands);
+    }
+    return written.keys.lastWriteOf(keys) !== 0;
   }
 
   /** Removes the reads that the local replica has answered, which are the first ones, so that the rest can be sent. */

@@ -1,6 +1,6 @@
 /**
  * The batches of linearizable reads of one lane that the replica on this node answers. A batch needs a confirmation from one other voter,
- * instead of a trip to the leader and a heartbeat round. If anything is unusual, it is forwarded to the leader like any other batch.
+ * or a lease, instead of a trip to the leader and a heartbeat round. If anything is unusual, it is forwarded to the leader like any other batch.
  *
  * Invariants, which keep the order of the lane:
  * - A batch is answered only after all earlier requests of the lane, from a state that is at least as new as their replies.
@@ -24,6 +24,9 @@ const SWEEPS_BEHIND_MAX = 2;
 const PAUSE_MS = 1_000;
 /** Reads of collections may take milliseconds each. After this time the rest of a batch waits for another round of the turn. */
 const SLICE_MS = 2;
+
+/** The ticket of a batch that a lease has confirmed. */
+const LEASED = 0;
 
 interface WaitingBatch {
   readonly batch: RequestBatch;
@@ -74,6 +77,7 @@ export class ReplicaReads implements ReadSink {
     const raft = shards.group(this.#shard)?.raft;
     if (raft?.leader !== leader || batch.sealedMs < this.#pausedUntilMs) return false;
     if (!version.allows(SINCE.replicaReads) || raft.isQuorumWith(self)) return false;
+    if (shards.usesLeases && this.#takeLeased(batch)) return true;
     const ticket = this.#lastTicket + 1;
     const reportsUses = leader !== self && shards.reportsLocalReads();
     let isRequested = false;
@@ -95,6 +99,23 @@ export class ReplicaReads implements ReadSink {
       isDue: false,
       sweepsLeft: SWEEPS_MAX,
     });
+    return true;
+  }
+
+  #takeLeased(batch: RequestBatch): boolean {
+    const replica = this.#node.shards.leased(this.#shard);
+    const cache = replica?.open();
+    if (replica === undefined || cache === undefined) return false;
+    let index = 0;
+    for (let position = 0; position < batch.count; position++) {
+      const query = batch.keepQueryAt(position);
+      if (replica.needsExactTime(query, cache)) return false;
+      index = Math.max(index, replica.indexFor(query, cache));
+    }
+    if (this.#waiting.length === 0) this.#repliedIndex = 0;
+    const { nowMs, group } = replica;
+    this.#waiting.push({ batch, ticket: LEASED, index, term: group.raft.term, nowMs, isDue: false, sweepsLeft: SWEEPS_MAX });
+    this.advance();
     return true;
   }
 
@@ -204,7 +225,10 @@ export class ReplicaReads implements ReadSink {
         return;
       }
       if (batch.unanswered === 1) this.#waiting.shift();
-      this.#node.counters.replicaReads++;
+      if (oldest.ticket === LEASED) {
+        this.#node.counters.leasedReads++;
+        shards.onLocalRead?.(this.#shard, query);
+      } else this.#node.counters.replicaReads++;
       batch.answerAt(position, reply, cache.appliedIndex);
     }
   }

@@ -180,8 +180,13 @@ export class BytePath implements RingOwner {
     const { services } = this.#client;
     if (command.needsPlainLists === true && services.settings.encodings.compressDepth !== 0) return false;
     if (!services.shardApi.allows(entry.since)) return false;
+    // A read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
+    const leased = entry.writes || ring.unsettled !== 0 ? undefined : requests.leased;
+    const isCopied = leased !== undefined && ring.size === 0 && command.readsString === true && args.database === 0;
+    if (isCopied && this.#readLocally(leased, shard, entry, args)) return true;
+    const reply = leased?.readEncoded(shard, command.encode, args);
     const slot = ring.free;
-    if (!requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
+    if (reply === undefined && !requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
       return false;
     slot.entry = entry;
     slot.form = command.formFor?.(args.strings()) ?? command.form;
@@ -190,10 +195,15 @@ export class BytePath implements RingOwner {
     slot.startedMs = this.#arrivedMs;
     slot.keyHash = keyHash;
     ring.push();
+    if (reply !== undefined) {
+      // A large reply or an error moves to the queue, which may write it at once.
+      this.#localReplies.flush();
+      slot.reply(reply);
+    }
     return true;
   }
 
-  #readLocally(requests: ByteRequests, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+  #readLocally(requests: Pick<ByteRequests, "readString">, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
     if (this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
     if (!requests.readString(shard, args, this.#localReplies)) return false;
     this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);

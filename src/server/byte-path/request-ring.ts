@@ -63,6 +63,8 @@ export class RingSlot implements ReplySink {
 
 export class RequestRing {
   size = 0;
+  /** How many of its requests have no reply yet. */
+  unsettled = 0;
   /** How many of its requests are reads. */
   reads = 0;
   /** Of all its reads, with hashes for keys. */
@@ -88,6 +90,7 @@ export class RequestRing {
   }
 
   push(): void {
+    this.unsettled++;
     if (!this.#at(this.size++).entry.writes) this.reads++;
   }
 
@@ -114,6 +117,7 @@ export class RequestRing {
   settle(slot: RingSlot, value: Reply): void {
     slot.value = value;
     slot.isSettled = true;
+    this.unsettled--;
     this.#owner.queue.noteAnswerSize(typeof value === "number" ? 0 : replyBytes(value));
     const isHead = slot === this.#at(0);
     slot.answeredMs = isHead ? 0 : this.#owner.queue.turnTimeMs();
@@ -127,6 +131,7 @@ export class RequestRing {
     this.#slots = [];
     this.#head = 0;
     this.size = 0;
+    this.unsettled = 0;
     this.reads = 0;
     for (const slot of slots) slot.request = this.#owner.adopt(slot);
     for (const { request, isSettled, value, answeredMs } of slots) {

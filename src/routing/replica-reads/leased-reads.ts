@@ -1,0 +1,69 @@
+/**
+ * Linearizable reads that the replica on this node answers at once under its lease. They do not enter the lane, where they would wait for
+ * the writes of other callers. A read that cannot be answered here has no effect, and its caller sends it through the lane.
+ * @see docs/decisions/0076-read-leases.md
+ */
+import type { ArgumentBytes, ArgumentEncoder } from "../../base/argument-bytes.ts";
+import type { ShardId } from "../../base/ids.ts";
+import type { LeasedByteReads } from "../../contracts/request-api.ts";
+import { isKeyRead } from "../../replica/batched-requests.ts";
+import type { LeasedReplica } from "../../replica/leases/leased-replica.ts";
+import type { Replicas } from "../../replica/shard-service.ts";
+import type { CacheMachine } from "../../shard/cache-machine.ts";
+import type { Query } from "../../shard/query.ts";
+import type { Reply } from "../../shard/reply.ts";
+import type { LocalStringSink } from "../../shard/shard-api.ts";
+import { ByteWriter } from "../../wire/byte-writer.ts";
+import { readQuery } from "../../wire/query-codec.ts";
+import type { Lanes } from "../lanes.ts";
+
+export class LeasedReads implements LeasedByteReads {
+  readonly #shards: Replicas;
+  readonly #lanes: Lanes;
+  readonly #counters: { reads: number; leasedReads: number };
+  readonly #writer = new ByteWriter(256);
+
+  constructor(shards: Replicas, lanes: Lanes, counters: { reads: number; leasedReads: number }) {
+    this.#shards = shards;
+    this.#lanes = lanes;
+    this.#counters = counters;
+  }
+
+  /** @see ShardApi.readLeased */
+  read(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    const replica = isKeyRead(query) ? this.#shards.leased(shard) : undefined;
+    const cache = replica && this.#open(shard, replica);
+    if (replica === undefined || cache === undefined) return undefined;
+    if (followsWrites && this.#lanes.of(shard).mayChange(query, cache)) return undefined;
+    const reply = replica.answer(query, cache);
+    if (reply !== undefined) this.#count(shard, query);
+    return reply;
+  }
+
+  readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined {
+    this.#writer.reset();
+    return encode(args, this.#writer) ? this.read(shard, readQuery(this.#writer.reader(0)), false) : undefined;
+  }
+
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
+    const replica = this.#shards.leased(shard);
+    const cache = replica && this.#open(shard, replica);
+    if (replica === undefined || cache === undefined) return false;
+    const query = { type: "get", key: args.stringAt(1) } as const;
+    if (!replica.readString(query, args, cache, to)) return false;
+    this.#count(shard, query);
+    return true;
+  }
+
+  /** During a split or merge, the shard must first confirm the layout by which this node routes. */
+  #open(shard: ShardId, replica: LeasedReplica): CacheMachine | undefined {
+    return this.#lanes.handover.admits(this.#lanes.of(shard)) ? replica.open() : undefined;
+  }
+
+  #count(shard: ShardId, query: Query): void {
+    this.#counters.reads++;
+    this.#counters.leasedReads++;
+    this.#shards.sample?.noteQuery(query);
+    this.#shards.onLocalRead?.(shard, query);
+  }
+}

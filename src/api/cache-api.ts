@@ -28,6 +28,7 @@ import { clearing, KEEP_TTL, type LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
 import { ErrorReply, type Reply } from "../shard/reply.ts";
 import type { Consistency, TransactionStep } from "../shard/shard-api.ts";
+import { readUnordered } from "../shard/shard-api.ts";
 import { binaryFromText } from "../wire/binary-text.ts";
 import { packValue, unpackValue } from "../wire/packed-values.ts";
 import {
@@ -49,7 +50,6 @@ import {
 import { CollectionCommands } from "./collections/collection-commands.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
-import { readUnordered } from "../shard/shard-api.ts";
 
 /** Converts between a program's values and stored bytes. */
 export interface Codec<Value> {

@@ -27,6 +27,7 @@ import { isWithoutData } from "../cluster/holders.ts";
 import { LeaderTable } from "../cluster/leader-table.ts";
 import { METHOD_FETCH } from "../cluster/map-spread.ts";
 import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
+import { readLeasesOf } from "../cluster/settings/read-leases.ts";
 import { ancestorsOf } from "../cluster/settings/restore-state.ts";
 import { inZone, zoneFirst } from "../cluster/zone-members.ts";
 import { SHARD_COMMANDS } from "../commands/command-table.ts";
@@ -220,6 +221,7 @@ export class ClusterClient {
         leaderSilent: (_shard, leader) => this.links.doubt(leader),
         // Only members hear by gossip who is missing.
         quorumLoss: () => null,
+        readsLeasedInZone: () => readLeasesOf(this.#follower.map, false),
         undecided: () => this.#follower.doubt(),
         misplaced: () => this.#follower.doubt(),
         beforeSending: (work) => clock.defer(work),

@@ -161,6 +161,7 @@ export class ControlPlane {
       onMapDecided: (map) => this.#mapDecided(map),
     });
     this.#spread = new MapSpread({
+      hasReadLeases: () => parts.groups.leases.isConfigured,
       self,
       store: this.store,
       calls,

@@ -10,6 +10,7 @@
  */
 
 import { isBytes } from "../base/arguments.ts";
+import { SINCE } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { NodeId } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
@@ -22,6 +23,7 @@ import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember, sameNodes } from "./cluster-map.ts";
 import type { MapStore } from "./map-store.ts";
 import { descendsFrom, timelineOf } from "./recovery/timeline.ts";
+import { withReadLeases } from "./settings/read-leases.ts";
 import { isRestoring, RESTORING } from "./settings/restore-state.ts";
 
 /** The key under which gossip carries the version of the map. */
@@ -48,6 +50,8 @@ export interface MapSpreadParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly gossip: Pick<Gossip, "broadcast" | "rumour" | "members">;
+  /** Whether clients should send linearizable reads to the replicas in their zones. */
+  readonly hasReadLeases?: () => boolean;
 }
 
 export class MapSpread {
@@ -75,10 +79,13 @@ export class MapSpread {
     parts.calls.handle(METHOD_FETCH, (known, from, _timeoutMs, speaks) => {
       const { map } = parts.store;
       if (map === null || map.version <= Number(known)) return null;
-      if (!needsClientCopy(map, speaks) || findMember(map, from.node) !== null) return this.#bytesOf(map);
+      const hasLeases = speaks >= SINCE.readLeases && parts.hasReadLeases?.() === true;
+      if (!(hasLeases || needsClientCopy(map, speaks)) || findMember(map, from.node) !== null)
+        return this.#bytesOf(map);
       // Without a map a client sends no requests.
       if (isRestoring(map)) throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
-      return encodeMap(mapForClient(map, speaks));
+      const clientMap = mapForClient(map, speaks);
+      return encodeMap(hasLeases ? withReadLeases(clientMap) : clientMap);
     });
   }
 

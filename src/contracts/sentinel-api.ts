@@ -9,6 +9,8 @@ export interface SentinelNode {
   /** 0 if it has none. */
   readonly sentinelPort: number;
   readonly isSelf: boolean;
+  /** Present if clients in this zone should prefer the node, which they do with read leases. */
+  readonly zone?: string;
 }
 
 /** A member with a Sentinel port, whatever its state. */

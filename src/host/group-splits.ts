@@ -14,13 +14,13 @@ import { termInGeneration } from "../base/generations.ts";
 import { type GroupId, groupId, type LogIndex } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { DamagedGroup, StoredGroup } from "../ports/log-store.ts";
+import { withoutLeases } from "../raft/configuration.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import { ByteReader } from "../wire/byte-reader.ts";
 import { ByteWriter } from "../wire/byte-writer.ts";
 import type { Beginning } from "./group-beginning.ts";
 import type { RaftGroup } from "./raft-group.ts";
 import type { StateMachine } from "./state-machine.ts";
-import { withoutLeases } from "../raft/configuration.ts";
 
 /** Begins the stored checkpoint of a child that has none of its own yet. No slice of a snapshot begins like this. */
 const DERIVED = "split of";

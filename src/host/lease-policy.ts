@@ -4,25 +4,40 @@ import type { LeaseClock } from "../raft/leases/lease-host.ts";
 /** After a clock fault, the node neither requests nor grants leases for this long. */
 const DISTRUST_MS = 10_000;
 
+export interface LeaseNode {
+  /** Whether the setting is on, and the cluster version allows it. */
+  isConfigured(): boolean;
+  isSlow(): boolean;
+  warn(text: string): void;
+}
+
+const WITHOUT_LEASES: LeaseNode = Object.freeze({
+  isConfigured: () => false,
+  isSlow: () => false,
+  warn() {},
+});
+
 export class LeasePolicy {
   readonly clock: LeaseClock;
   isEnabled = false;
   clockFaults = 0;
-  readonly #isAllowed: () => boolean;
-  readonly #warn: (text: string) => void;
+  readonly #node: LeaseNode;
   #faultAtMs: number | null = null;
 
-  /** `isAllowed` returns whether the setting is on, and the node is healthy. */
-  constructor(clock: LeaseClock, isAllowed: () => boolean = () => false, warn: (text: string) => void = () => {}) {
+  constructor(clock: LeaseClock, node: LeaseNode = WITHOUT_LEASES) {
     this.clock = clock;
-    this.#isAllowed = isAllowed;
-    this.#warn = warn;
+    this.#node = node;
+  }
+
+  get isConfigured(): boolean {
+    return this.#node.isConfigured();
   }
 
   /** Recomputes {@link isEnabled}. A node that should not lead, because it stops or its disk stalls, should not delay writes either. */
   update(mayLead: boolean): void {
-    if (this.#faultAtMs !== null && this.clock.nowMs() - this.#faultAtMs >= DISTRUST_MS) this.#faultAtMs = null;
-    this.isEnabled = mayLead && this.#faultAtMs === null && this.#isAllowed();
+    if (this.#faultAtMs !== null && this.clock.nowMs() - this.#faultAtMs >= DISTRUST_MS)
+      this.#faultAtMs = null;
+    this.isEnabled = mayLead && this.#faultAtMs === null && this.isConfigured && !this.#node.isSlow();
   }
 
   onClockFault(fault: string): void {
@@ -30,6 +45,6 @@ export class LeasePolicy {
     this.#faultAtMs = this.clock.nowMs();
     this.isEnabled = false;
     this.clockFaults++;
-    this.#warn(`read leases are suspended on this node for ${DISTRUST_MS / 1_000} s: ${fault}`);
+    this.#node.warn(`read leases are suspended on this node for ${DISTRUST_MS / 1_000} s: ${fault}`);
   }
 }

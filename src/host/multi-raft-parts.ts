@@ -7,11 +7,11 @@ import type { RaftOptions } from "../raft/options.ts";
 import type { Background } from "../scheduler/background.ts";
 import type { TurnNotes } from "../scheduler/turn-watch.ts";
 import type { FrameFlush } from "./group-turns.ts";
+import type { LeasePolicy } from "./lease-policy.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import type { PeerEar } from "./peer-watch.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
-import type { LeasePolicy } from "./lease-policy.ts";
 
 /** How Raft frames leave this node, and when its peers were last heard. */
 export interface RaftTransport extends FrameFlush, PeerEar {}

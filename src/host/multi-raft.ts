@@ -46,6 +46,7 @@ import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { GroupSplits } from "./group-splits.ts";
 import { GroupTurns } from "./group-turns.ts";
 import { KeepAlive } from "./keep-alive.ts";
+import { LeasePolicy } from "./lease-policy.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { MultiRaftParts } from "./multi-raft-parts.ts";
 import type { HostOptions } from "./options.ts";
@@ -55,7 +56,6 @@ import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
 import { WriteWatch } from "./write-watch.ts";
-import { LeasePolicy } from "./lease-policy.ts";
 
 /** Election timeouts without a late write before a store that stalled is believed again. */
 const CALM_ELECTION_TIMEOUTS = 5;

@@ -7,8 +7,8 @@ import type { LogOp } from "../shard/log-op.ts";
 import { type CountedQuery, type Query, uncounted } from "../shard/query.ts";
 import type { Reply } from "../shard/reply.ts";
 import type { Consistency } from "../shard/shard-api.ts";
-import type { HttpServices } from "./http-services.ts";
 import { readUnordered } from "../shard/shard-api.ts";
+import type { HttpServices } from "./http-services.ts";
 
 export class KeyRequests {
   readonly #services: HttpServices;
@@ -19,7 +19,9 @@ export class KeyRequests {
 
   readShard(shard: ShardId, query: Query, consistency: Consistency = "linearizable"): Promise<Reply> {
     const { shardApi, requestTimeoutMs } = this.#services;
-    return promisedReply((sink) => readUnordered(shardApi, shard, query, consistency, requestTimeoutMs, sink));
+    return promisedReply((sink) =>
+      readUnordered(shardApi, shard, query, consistency, requestTimeoutMs, sink),
+    );
   }
 
   read(key: string, query: Query, consistency?: Consistency): Promise<Reply> {

@@ -22,7 +22,8 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
     replica_reads_total:
       "Linearizable reads served from a local replica, after one other voter has confirmed them.",
     leased_reads_total: "Linearizable reads served from a local replica under a read lease.",
-    lease_clock_faults_total: "Times that this node suspended its read leases because a clock jumped or drifted.",
+    lease_clock_faults_total:
+      "Times that this node suspended its read leases because a clock jumped or drifted.",
     request_failures_total:
       "Reads and writes of this node's clients that failed or were refused. The error codes are in docs/reference/errors.md.",
     request_retries_total:

@@ -30,6 +30,15 @@ export class SystemClock implements Clock {
   }
 }
 
+/**
+ * The clocks for read leases. {@link SystemClock} adds a suspend a few milliseconds after the machine has resumed, which would make a leader
+ * forget a lease that it has granted in between.
+ */
+export const UNCORRECTED_CLOCK: Pick<Clock, "nowMs" | "wallMs"> = Object.freeze({
+  nowMs: () => performance.now(),
+  wallMs: () => Date.now(),
+});
+
 /** NaN in a sandbox that hides the uptime. */
 function uptimeMs(): number {
   try {

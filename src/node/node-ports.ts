@@ -85,7 +85,7 @@ export interface NodePorts {
   readonly services?: ServiceRegistry;
   /** Counts the requests of the process, through all instances of its node. Default: one that logs nothing. */
   readonly meter?: RequestMeter;
-  /** Times read leases. The simulator makes it drift further than expiry and locks tolerate. Default: `clock`. */
+  /** Times read leases. Its monotonic time must never jump ahead, not even to make up for a suspend. Default: `clock`. */
   readonly leaseClock?: Pick<Clock, "nowMs" | "wallMs">;
   /** Hears from inside what decides safety. Default: nobody. */
   readonly probe?: HostProbe;

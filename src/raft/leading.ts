@@ -5,11 +5,11 @@
  */
 import type { LogIndex, NodeId } from "../base/ids.ts";
 import { type Configuration, hasStandby, isMember } from "./configuration.ts";
+import type { GrantedLeases } from "./leases/granted-leases.ts";
 import type { RaftOptions } from "./options.ts";
 import { Progress } from "./progress.ts";
 import type { QuorumMeasure } from "./quorum.ts";
 import { ReadRounds } from "./read-rounds.ts";
-import type { GrantedLeases } from "./leases/granted-leases.ts";
 
 /** A running transfer of leadership. */
 export interface Transfer {

@@ -24,6 +24,7 @@ import type { Entry } from "./entry.ts";
 import { onAppendRequest, onHeartbeat, onInstallSnapshot } from "./following.ts";
 import { type ForceResult, forceAlone } from "./forced.ts";
 import { onHeartbeatResponse, tickLeader } from "./heartbeat.ts";
+import { expireLeases, onLeaseRequest, reviewLease, serveLeases, useLease } from "./leases/leasing.ts";
 import { proposeConfiguration } from "./membership.ts";
 import type { RaftMessage, SnapshotMetadata } from "./messages.ts";
 import type { MembershipResult, ProposeResult, ReadResult, TransferResult } from "./outcomes.ts";
@@ -37,7 +38,6 @@ import { type RaftStart, RaftState } from "./state.ts";
 import { type RaftStatus, statusOf } from "./status.ts";
 import { answerLowerTerm, meetHigherTerm } from "./terms.ts";
 import { startTransfer } from "./transfer.ts";
-import { expireLeases, onLeaseRequest, reviewLease, serveLeases, useLease } from "./leases/leasing.ts";
 
 export type { RaftStart } from "./state.ts";
 
@@ -187,7 +187,8 @@ export class Raft {
     if (leading === null) return "not-leader";
     wake(this.#state);
     const result = askForRead(this.#state, leading, context);
-    if (!leading.reads.empty && useLease(this.#state)) leading.reads.grantAll(this.commit, this.#state.readsGranted);
+    if (!leading.reads.empty && useLease(this.#state))
+      leading.reads.grantAll(this.commit, this.#state.readsGranted);
     return result;
   }
 

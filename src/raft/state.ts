@@ -12,6 +12,9 @@ import { type Configuration, differInLeasesOnly, isVoter } from "./configuration
 import { ConfigurationHistory } from "./configuration-history.ts";
 import type { Entry } from "./entry.ts";
 import { Leading } from "./leading.ts";
+import { GrantedLeases } from "./leases/granted-leases.ts";
+import { HeldLease } from "./leases/held-lease.ts";
+import type { LeaseHost } from "./leases/lease-host.ts";
 import { isAtLeast, RaftLog } from "./log.ts";
 import type { RaftMessage, SnapshotMetadata } from "./messages.ts";
 import type { RaftOptions } from "./options.ts";
@@ -19,9 +22,6 @@ import { Outbox } from "./outbox.ts";
 import { Persistence } from "./persistence.ts";
 import type { HardState, ReadGrant, Role } from "./ready.ts";
 import { startingVote, type Tombstone } from "./tombstone.ts";
-import { GrantedLeases } from "./leases/granted-leases.ts";
-import { HeldLease } from "./leases/held-lease.ts";
-import type { LeaseHost } from "./leases/lease-host.ts";
 
 /** The number of elections with a shorter timeout. */
 const SHORT_ELECTIONS = 2;
@@ -241,7 +241,8 @@ export class RaftState {
     const termStart = logIndex(this.log.lastIndex + 1);
     const leading = new Leading(this.self, this.options, termStart, this.persistence.stableIndex);
     leading.reconfigure(this.configuration, termStart, this.tick);
-    if (this.lease !== null && this.mayHaveLeases) leading.leases = new GrantedLeases(this.lease.host.clock, leading.matches, true);
+    if (this.lease !== null && this.mayHaveLeases)
+      leading.leases = new GrantedLeases(this.lease.host.clock, leading.matches, true);
     // Their first answers will show whether they keep up.
     for (const peer of leading.peers) peer.inStep = peer.learner;
     this.#take("leader", this.self);

@@ -15,7 +15,11 @@ export function startTransfer(state: RaftState, leading: Leading, to: NodeId): T
   if (peer === undefined || !state.configuration.voters.includes(to)) {
     return { type: "refused", reason: `${to} is not a voter` };
   }
-  leading.transfer = { to, deadlineTick: state.tick + state.options.electionTimeoutTicks, awaitsLeases: leading.leases !== null };
+  leading.transfer = {
+    to,
+    deadlineTick: state.tick + state.options.electionTimeoutTicks,
+    awaitsLeases: leading.leases !== null,
+  };
   // If its last requests were lost, nobody would notice before the next heartbeat.
   peer.checkDue = true;
   leading.mark(peer);

@@ -36,11 +36,11 @@ import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../wire/log-op-co
 import { BatchRead, hasLongCommand, isKeyRead, proposeSingly } from "./batched-requests.ts";
 import type { GrowthGate } from "./capacity/growth-gate.ts";
 import { IncrementalQueries } from "./incremental-queries.ts";
+import { LeasedReplica } from "./leases/leased-replica.ts";
 import type { MissedOwner } from "./long-polls.ts";
 import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
 import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
 import { ShardMachine } from "./shard-machine.ts";
-import { LeasedReplica } from "./leases/leased-replica.ts";
 
 /** What requests need of the replicas on their way. A client has none. */
 export type Replicas = Pick<
@@ -217,8 +217,8 @@ export class ShardService {
     this.sample?.noteQuery(query);
   }
 
-  /** A linearizable read at the leader: a quorum confirms the leadership first. */
-  read(shard: ShardId, query: Query, sink: AttemptSink): void {
+  /** A linearizable read at the leader: a quorum or a lease confirms the leadership first. With `acceptsFollower`, any holder of a lease may answer. */
+  read(shard: ShardId, query: Query, sink: AttemptSink & { readonly acceptsFollower?: boolean }): void {
     const group = this.group(shard);
     if (group === undefined || group.isHalted || refusesQuery(group.machine, query)) {
       sink.dropped(refusalBy(group));
@@ -228,7 +228,19 @@ export class ShardService {
       hold(group, query, sink);
       return;
     }
+    if (sink.acceptsFollower === true && this.#answerLeased(shard, query, sink)) return;
     group.read(new LeaderRead(this, shard, query, sink));
+  }
+
+  #answerLeased(shard: ShardId, query: Query, sink: AttemptSink): boolean {
+    const replica = isKeyRead(query) ? this.leased(shard) : undefined;
+    const cache = replica?.open();
+    const reply = cache && replica?.answer(query, cache);
+    if (cache === undefined || reply === undefined) return false;
+    this.answers(query);
+    this.onLocalRead?.(shard, query);
+    sink.answered(reply, cache.appliedIndex);
+    return true;
   }
 
   /** Whether this node's replica has ever been filled: before that its state says nothing. */

@@ -9,6 +9,7 @@ import type { ShardMap } from "../placement/shard-map.ts";
 import type { CommandInvocation } from "../shard/execution/shard-context.ts";
 import type { LogOp } from "../shard/log-op.ts";
 import type { Query } from "../shard/query.ts";
+import type { Reply } from "../shard/reply.ts";
 import type {
   Consistency,
   KeysQuestion,
@@ -17,7 +18,6 @@ import type {
   TransactionStep,
   WaitingCall,
 } from "../shard/shard-api.ts";
-import type { Reply } from "../shard/reply.ts";
 
 export class CurrentRequestApi implements RequestApi {
   current: RequestApi;

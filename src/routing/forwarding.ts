@@ -39,7 +39,7 @@ import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-q
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
 import { admitZoneRead } from "./zone-read-admission.ts";
 
-const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read"];
+const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read", "leased-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
 const TRACED = 0x80;
 /** Flag in the kind byte: the round number follows. Needs `SINCE.batchedRequests`. */
@@ -186,7 +186,7 @@ export class Forwarding {
       isRead: kind !== "write",
       isResent: (tag & RESENT) !== 0,
     };
-    const isLocal = kind === "local-read" || kind === "zone-read";
+    const isLocal = kind === "local-read" || kind === "zone-read" || kind === "leased-read";
     const isFenced = !isLocal && this.fences.refuses(channel, shard, round);
     if ((tag & BATCH) !== 0) {
       if (isLocal) throw new WireError("a batch of local reads", reader.offset);
@@ -208,7 +208,8 @@ export class Forwarding {
       target.propose(shard, payload, answer);
     } else {
       answer.isDivisible = query.type === "call";
-      if (kind === "read") target.read(shard, query, answer);
+      answer.acceptsFollower = kind === "leased-read";
+      if (kind === "read" || answer.acceptsFollower) target.read(shard, query, answer);
       else if (needs === null) target.answerHere(shard, query, 0, answer);
       else
         admitZoneRead(this.#shards, needs, answer, () =>
@@ -462,6 +463,8 @@ class RemoteAnswer implements AttemptSink, Answer {
   failure: AttemptFailure | null = null;
   bytes = 0;
   isDivisible = false;
+  /** @see ShardService.read */
+  acceptsFollower = false;
   readonly hasMore = false;
   span: ServedSpan | null = null;
 

@@ -23,6 +23,8 @@ export interface LaneDeps {
   replicas(shard: ShardId): readonly NodeId[];
   /** Those of {@link replicas} that are in the zone of this node or client. */
   zoneReplicas(shard: ShardId): readonly NodeId[];
+  /** Whether linearizable reads go to those replicas, too. Only clients do that, because the reads may overtake each other. */
+  readonly readsLeasedInZone?: (() => boolean) | undefined;
   /** The link to `node` when it is up; asking for it makes the node dial. */
   channel(node: NodeId): Channel | null;
   /** `node` took requests of `shard` and answers none: somebody should find out whether it still leads. */
@@ -31,5 +33,11 @@ export interface LaneDeps {
   quorumLoss(shard: ShardId): QuorumLoss | null;
   /** `request` leaves the lane: with a reply, or with an error. */
   finish(request: PendingRequest, reply: Reply, error: CremaError | null): void;
-  readonly counters: { retries: number; busy: number; sessionsOpened: number; replicaReads: number; leasedReads: number };
+  readonly counters: {
+    retries: number;
+    busy: number;
+    sessionsOpened: number;
+    replicaReads: number;
+    leasedReads: number;
+  };
 }

@@ -71,6 +71,7 @@ export class Lanes {
       forwarding: node.forwarding,
       replicas: (shard) => node.replicas(shard),
       zoneReplicas: (shard) => node.zoneReplicas(shard),
+      readsLeasedInZone: node.readsLeasedInZone,
       channel: (peer) => node.channel(peer),
       leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
       quorumLoss: (shard) => node.quorumLoss(shard),

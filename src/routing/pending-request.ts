@@ -21,7 +21,7 @@ import type { QuorumLoss } from "./group-quorum.ts";
 export type { CommandNumber };
 
 /** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. */
-export type RequestKind = "write" | "read" | "local-read" | "zone-read";
+export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read";
 
 /** A request before it enters a lane. Exactly one of `command` and `query` is set. */
 export interface RoutedRequest {

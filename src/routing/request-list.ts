@@ -60,7 +60,8 @@ export class RequestList {
   }
 
   some(matches: (request: ListedRequest) => boolean): boolean {
-    for (let request = this.#first; request !== null; request = linksOf(request).after) if (matches(request)) return true;
+    for (let request = this.#first; request !== null; request = linksOf(request).after)
+      if (matches(request)) return true;
     return false;
   }
 

@@ -53,6 +53,7 @@ import {
   type RoutedRequest,
 } from "./pending-request.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
+import { LeasedReads } from "./replica-reads/leased-reads.ts";
 import type { RouterDeps } from "./router-deps.ts";
 import type { Handover } from "./splits/handover.ts";
 import { mergeOf } from "./splits/replan.ts";
@@ -68,7 +69,6 @@ import {
   spreadStep,
   startTransaction,
 } from "./transactions/transaction-routes.ts";
-import { LeasedReads } from "./replica-reads/leased-reads.ts";
 
 /** Requests of this node without an answer, at most; more answer busy. */
 export const OUTSTANDING_MAX = 100_000;
@@ -137,7 +137,7 @@ export class Router implements EmbeddedApi, ByteRequests {
       transact: (...args) => restartTransaction(this, ...args),
     });
     this.handover = this.#lanes.handover;
-    this.#leased = new LeasedReads(node.shards, this.#lanes, this.counters);
+    this.#leased = new LeasedReads(node.shards, this.#lanes, clock, this.counters);
     const layout = this.#layout;
     this.writes = {
       get nowMs() {
@@ -279,7 +279,9 @@ export class Router implements EmbeddedApi, ByteRequests {
     if (refused !== null) sink.fail(refused);
     if (refused !== null || shard === ANY_SHARD) return;
     if (isLocal && this.#answerHere(shard, query, sink)) return;
-    const batches = isLocal ? null : this.#batchesOf(shard);
+    const isSingle =
+      isLocal || (this.#node.readsLeasedInZone?.() === true && this.#lanes.of(shard).readsInZone(query));
+    const batches = isSingle ? null : this.#batchesOf(shard);
     if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
       this.#lanes.countBatched();
     else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
@@ -296,7 +298,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
     if (!this.#node.shards.usesLeases || shard === ANY_SHARD) return undefined;
     // The caller's next step, `read`, reports and counts a refusal.
-    if (this.outstanding >= OUTSTANDING_MAX || (this.#refusal() ?? queryLimitError(query)) !== null) return undefined;
+    if (this.outstanding >= OUTSTANDING_MAX || (this.#refusal() ?? queryLimitError(query)) !== null)
+      return undefined;
     const reply = this.#leased.read(shard, query, followsWrites);
     if (reply !== undefined && this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
     return reply;

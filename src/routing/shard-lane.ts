@@ -15,7 +15,11 @@ import { CremaError } from "../base/errors.ts";
 import type { NodeId, ShardId } from "../base/ids.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
+import { isKeyRead } from "../replica/batched-requests.ts";
+import { keysReadBy, keysWrittenBy } from "../replica/leases/written-keys.ts";
 import { replySizeError } from "../replica/request-limits.ts";
+import type { CacheMachine } from "../shard/cache-machine.ts";
+import type { Query } from "../shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../shard/reply.ts";
 import type { ByteWriter } from "../wire/byte-writer.ts";
 import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
@@ -43,9 +47,6 @@ import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { sessionRequest } from "./session-request.ts";
 import { ZoneReads } from "./zone-reads.ts";
-import { keysReadBy, keysWrittenBy } from "../replica/leases/written-keys.ts";
-import type { CacheMachine } from "../shard/cache-machine.ts";
-import type { Query } from "../shard/query.ts";
 
 /** A longer lane is not searched for the keys of its writes. */
 const SEARCHED_REQUESTS_MAX = 128;
@@ -126,7 +127,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
     }
     if (request.kind === "local-read" && this.localReads.awaitReplica(request)) return;
     if (
-      request.kind === "local-read" &&
+      (request.kind === "local-read" || (request.query !== null && this.readsInZone(request.query))) &&
       this.zoneReads.send(request, this.localReads.floor.index, this.routedBy)
     )
       return;
@@ -144,6 +145,14 @@ export class ShardLane implements BatchLane, RequestEncoder {
     if (this.#opening === null) this.#openSession();
     else if (this.#opening.inFlight === 0) this.#resume();
     return this.#session.isOpen;
+  }
+
+  /** Whether a linearizable read should go to a replica in this zone. Only the leader can order it behind an unanswered write. */
+  readsInZone(query: Query): boolean {
+    if (!this.zoneReads.takesLeased || !isKeyRead(query) || this.#pending.size > SEARCHED_REQUESTS_MAX)
+      return false;
+    const isWrite = ({ kind }: ListedRequest): boolean => kind === "write";
+    return !this.#batches.unsealed.some(isWrite) && !this.#pending.some(isWrite);
   }
 
   /** Whether an unanswered write of this lane may change the reply that `cache` gives to `query`. */

@@ -1,6 +1,6 @@
 /**
  * Local reads of a node or client that has no replica of the shard, while the leader is in another zone. A replica in the own zone answers
- * them. If it cannot, or is slow, they go to the leader.
+ * them. If it cannot, or is slow, they go to the leader. With read leases, a client sends its linearizable reads the same way.
  *
  * Invariant: a reply is at least as new as the {@link ReadFloor} when the read began, and comes from the layout that the read was routed by.
  */
@@ -40,15 +40,25 @@ export class ZoneReads implements RequestOwner {
     this.#owner = owner;
   }
 
+  /** Whether a replica in this zone may answer linearizable reads under its lease. */
+  get takesLeased(): boolean {
+    return (
+      this.#node.readsLeasedInZone?.() === true && (this.#channel()?.terms.protocol ?? 0) >= SINCE.readLeases
+    );
+  }
+
   /** Sends a local read to a replica in this zone. Returns false, with no effect, if it has to go to the leader. */
   send(request: PendingRequest, floor: number, layoutVersion: number): boolean {
     const { shard, query, deadlineMs } = request;
     const channel = this.#channel();
     if (channel === null || query === null || floor === Number.POSITIVE_INFINITY) return false;
-    const attempt = new PendingRequest(this, "zone-read", shard, null, query, deadlineMs, UNUSED_SINK);
+    const kind = request.kind === "read" ? "leased-read" : "zone-read";
+    const attempt = new PendingRequest(this, kind, shard, null, query, deadlineMs, UNUSED_SINK);
     const encode = (_attempt: PendingRequest, to: ByteWriter): void => {
-      to.varint(floor);
-      to.varint(layoutVersion);
+      if (kind === "zone-read") {
+        to.varint(floor);
+        to.varint(layoutVersion);
+      }
       attempt.encode(to, 0);
     };
     if (!this.#node.forwarding.send(channel, attempt, { encode })) return false;

@@ -2,13 +2,13 @@
 
 import { SINCE } from "../base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../base/limits.ts";
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 import { parseScriptSteps, SCRIPT_STEPS, SCRIPT_STEPS_RANGE } from "../cluster/settings/script-steps.ts";
 import type { ConfigValue } from "../contracts/settings-api.ts";
 import { currentName } from "../server/encoding-settings.ts";
 import type { ServerSettings } from "../server/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
-import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
@@ -31,10 +31,10 @@ interface ClusterParameter {
 }
 
 const SWITCH: ClusterParameter = {
-      defaultValue: "no",
-      parse: (text) => (/^(?:yes|no)$/i.test(text) ? text.toLowerCase() : null),
-      expected: "'yes' or 'no'",
-    };
+  defaultValue: "no",
+  parse: (text) => (/^(?:yes|no)$/i.test(text) ? text.toLowerCase() : null),
+  expected: "'yes' or 'no'",
+};
 
 /** Parameters that can be changed only in the cluster. */
 const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
@@ -76,7 +76,11 @@ export class ClusterConfig {
 
   list(): readonly ConfigValue[] {
     const currentValue = (name: string): string =>
-      this.#settings.get(name) ?? this.#values.get(name) ?? this.#flags.get(name)?.value ?? CLUSTER_PARAMETERS.get(name)?.defaultValue ?? "";
+      this.#settings.get(name) ??
+      this.#values.get(name) ??
+      this.#flags.get(name)?.value ??
+      CLUSTER_PARAMETERS.get(name)?.defaultValue ??
+      "";
     const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
       .sort()
       .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));

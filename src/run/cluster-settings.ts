@@ -11,6 +11,7 @@ import type { Users } from "../access/users.ts";
 import { SINCE, type VersionGate } from "../base/cluster-version.ts";
 import { CremaError } from "../base/errors.ts";
 import type { ClusterId, NodeId } from "../base/ids.ts";
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 import { awaitsRestoredSettings, RESTORING } from "../cluster/settings/restore-state.ts";
 import { SCRIPT_STEPS } from "../cluster/settings/script-steps.ts";
 import {
@@ -37,7 +38,6 @@ import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 import type { OrderLog } from "./order-log.ts";
-import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** The parameters that have an effect without a Redis port. */
 const NODE_PARAMETERS: readonly string[] = [

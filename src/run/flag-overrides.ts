@@ -2,12 +2,13 @@
  * Finds the options of a node that are not in force, because a cluster setting or `CONFIG SET` has replaced their values. A cluster setting
  * outlasts restarts and arrives with a restored backup, so the operator who wrote the flag may not know of it.
  */
+
+import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 import { keyspaceFlags } from "../config/keyspace-flags.ts";
 import { NODE_OPTIONS } from "../config/option-table.ts";
 import type { NodeOptions } from "../config/options.ts";
 import type { ConfigValue } from "../contracts/settings-api.ts";
 import { POLICY_NAMES } from "../server/server-settings.ts";
-import { READ_LEASES } from "../cluster/settings/read-leases.ts";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {

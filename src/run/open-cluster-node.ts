@@ -13,6 +13,7 @@ import { VolatileLogStore } from "../host/volatile-log-store.ts";
 import { bindClusterAddress } from "../net/cluster-address.ts";
 import { HostNames } from "../net/host-names.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../net/streams.ts";
+import { UNCORRECTED_CLOCK } from "../net/system-clock.ts";
 import { SYSTEM_MACHINE } from "../net/system-machine.ts";
 import type { UserTlsAcceptor } from "../net/user-tls.ts";
 import { type ClusterNode, createClusterNode } from "../node/cluster-node.ts";
@@ -110,6 +111,7 @@ async function open(
       store,
       past,
       notes: world.notes,
+      leaseClock: UNCORRECTED_CLOCK,
       keyHash,
       events,
       listeners,

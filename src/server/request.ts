@@ -181,10 +181,12 @@ export class Request extends CommandCall implements CommandContext {
     this.form = form;
     this.holdKeys();
     // Only the oldest request of a connection may overtake the lane, which holds the earlier requests of any other.
-    const mayOvertake = !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
+    const mayOvertake =
+      !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
     const reply = mayOvertake ? this.shardApi.readLeased?.(shard, query, false) : undefined;
     if (reply !== undefined) this.reply(reply);
-    else this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
+    else
+      this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);
   }
 
   waitOn(shard: ShardId, call: CommandInvocation, forMs: number, form: ReplyForm): void {

@@ -130,7 +130,14 @@ export interface ShardApi extends VersionGate {
 }
 
 /** As {@link ShardApi.read} for a caller whose concurrent requests need no order, except that a read sees the earlier writes of its keys. */
-export function readUnordered(api: Pick<ShardApi, "read" | "readLeased">, shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+export function readUnordered(
+  api: Pick<ShardApi, "read" | "readLeased">,
+  shard: ShardId,
+  query: Query,
+  consistency: Consistency,
+  timeoutMs: number,
+  sink: ReplySink,
+): void {
   const reply = consistency === "linearizable" ? api.readLeased?.(shard, query, true) : undefined;
   if (reply === undefined) api.read(shard, query, consistency, timeoutMs, sink);
   else sink.reply(reply);

@@ -48,6 +48,7 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "unequal-fleet",
   "publishing",
   "watched-deployment",
+  "leases",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */

@@ -112,6 +112,8 @@ export const FAULT_KINDS = [
   "publishing",
   // After the storm: programs watch while all machines are replaced, and the shards split and merge.
   "watched-deployment",
+  // Replicas hold read leases, by clocks that drift as far as those allow.
+  "leases",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -33,6 +33,9 @@ export interface BootOptions
       | "mergeAfterMs"
       | "splitAfterMs"
       | "autoRecoverMs"
+      | "readLeases"
+      | "tickMs"
+      | "electionTimeoutTicks"
       | "trustSeedProvider"
       | keyof typeof BACKUP_OPTIONS
       | "deadGraceMs"

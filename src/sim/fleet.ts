@@ -29,6 +29,7 @@ import type { KeyHash } from "../placement/key-hash.ts";
 import { VolatileNoteFile } from "../ports/note-file.ts";
 import { describeEvent } from "../status/events/event-text.ts";
 import { NameCache, type NameDone } from "../transport/name-cache.ts";
+import { DriftingClock } from "./drifting-clock.ts";
 import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
 import type { Life } from "./life.ts";
 import { type FleetLife, type Machine, releaseOn, whereaboutsOf } from "./machine.ts";
@@ -68,6 +69,8 @@ export class Fleet {
   replicaFor: ((machine: Machine, isSuccessor: boolean) => Replica) | null = null;
   /** The location of `backupTo` and `restoreFrom`. */
   bucket: VirtualBucket | null = null;
+  /** Draws the rate of the clock by which a new process times its read leases. null: it uses its ordinary clock. */
+  drawLeaseRate: (() => number) | null = null;
   readonly #parts: FleetParts;
   readonly #byProcess = new Map<number, FleetLife>();
   /** Of the latest process of each machine. */
@@ -266,6 +269,9 @@ export class Fleet {
         ...(this.#parts.host === undefined ? {} : { host: this.#parts.host }),
         ...(this.#parts.partBytesMax === undefined ? {} : { partBytesMax: this.#parts.partBytesMax }),
         ...(this.#parts.memory === undefined ? {} : { memory: this.#parts.memory }),
+        ...(this.drawLeaseRate === null
+          ? {}
+          : { leaseClock: new DriftingClock(this.clock, process, this.drawLeaseRate()) }),
         ...(probe === undefined ? {} : { probe }),
       },
       options,

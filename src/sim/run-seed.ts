@@ -25,6 +25,7 @@ import { FeedBooks, feedFaults } from "./faults/feed-faults.ts";
 import { FLEET_FAULTS } from "./faults/fleet-faults.ts";
 import { founderFaults } from "./faults/founder-faults.ts";
 import { GroupWorkload } from "./faults/group-workload.ts";
+import { LEASES } from "./faults/lease-faults.ts";
 import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
 import { LOCK_RULES } from "./faults/lock-books.ts";
 import { LockWorkload } from "./faults/lock-faults.ts";
@@ -450,6 +451,7 @@ class Run {
       this.#reshards.fault,
       ...this.#splits.faults,
       ...this.#mix.faults,
+      LEASES,
     ];
     return all.filter(({ kind }) => this.#enabled.includes(kind));
   }

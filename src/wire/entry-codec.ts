@@ -94,7 +94,9 @@ export function decodeConfiguration(reader: ByteReader): Configuration {
   };
   const mark = reader.u8();
   if (mark > LEASES) throw new WireError(`unknown mark ${mark} of a configuration`, reader.offset);
-  return mark === LEASES ? { ...members, autoLeave: false, leases: true } : { ...members, autoLeave: mark === AUTO_LEAVE };
+  return mark === LEASES
+    ? { ...members, autoLeave: false, leases: true }
+    : { ...members, autoLeave: mark === AUTO_LEAVE };
 }
 
 /** Returns `value`, which was just read, if it is a valid term or index. */

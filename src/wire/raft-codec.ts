@@ -160,7 +160,16 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
     case CODE["lease-request"]:
       return { type: "lease-request", from, to, term, askedMs: readTime(reader), returns: reader.bool() };
     case CODE["lease-grant"]:
-      return { type: "lease-grant", from, to, term, askedMs: readTime(reader), receivedMs: readTime(reader), machineMs: readTime(reader), commit: readIndex(reader) };
+      return {
+        type: "lease-grant",
+        from,
+        to,
+        term,
+        askedMs: readTime(reader),
+        receivedMs: readTime(reader),
+        machineMs: readTime(reader),
+        commit: readIndex(reader),
+      };
     case CODE["timeout-now"]:
       return { type: "timeout-now", from, to, term };
     default:

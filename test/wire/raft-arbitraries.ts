@@ -128,4 +128,20 @@ export const messages: fc.Arbitrary<RaftMessage> = fc.oneof(
     }),
   ),
   fc.record({ type: fc.constant("timeout-now" as const), ...envelope, term: terms }),
+  fc.record({
+    type: fc.constant("lease-request" as const),
+    ...envelope,
+    term: terms,
+    askedMs: fc.nat(),
+    returns: fc.boolean(),
+  }),
+  fc.record({
+    type: fc.constant("lease-grant" as const),
+    ...envelope,
+    term: terms,
+    askedMs: fc.nat(),
+    receivedMs: fc.nat(),
+    machineMs: fc.nat(),
+    commit: fc.nat(),
+  }),
 );

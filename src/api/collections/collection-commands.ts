@@ -19,9 +19,8 @@ import type { ShardCommand } from "../../shard/execution/shard-command.ts";
 import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
 import { ErrorReply, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
-import { NO_WAIT } from "../../shard/shard-api.ts";
+import { NO_WAIT, readUnordered } from "../../shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
-import { readUnordered } from "../../shard/shard-api.ts";
 
 export type { Reply };
 

@@ -4,6 +4,7 @@ import type { ShardId } from "../../base/ids.ts";
 import { promisedReply, throwFaults } from "../../contracts/promised-reply.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { Consistency, ReplySink, TransactionCondition, TransactionStep } from "../../shard/shard-api.ts";
+import { readUnordered } from "../../shard/shard-api.ts";
 import { uncounted } from "../../shard/without-counting.ts";
 import { type StoredValue, storedOrNull } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
@@ -42,7 +43,7 @@ export class LoadRequests {
 
   read(shard: ShardId, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
     return this.#send((sink) =>
-      this.source.cache.requests.read(shard, query, consistency, this.#timeoutMs, sink),
+      readUnordered(this.source.cache.requests, shard, query, consistency, this.#timeoutMs, sink),
     );
   }
 

@@ -1,5 +1,6 @@
 /** Read leases, as a shared setting of the kind `config`. Members may disagree about it, because safety rests on each shard's log. */
 import type { ClusterMap } from "../cluster-map.ts";
+import { NO_SHARED_SETTINGS } from "./shared-settings.ts";
 
 /** The name of the setting. Its value is `yes` or `no`. */
 export const READ_LEASES = "read-leases";
@@ -8,4 +9,10 @@ export const READ_LEASES = "read-leases";
 export function readLeasesOf(map: ClusterMap | null, option: boolean): boolean {
   const value = map?.shared?.config.get(READ_LEASES);
   return value === undefined ? option : value === "yes";
+}
+
+/** Tells a client that leases are on. Its copy of the map has no other configuration value. */
+export function withReadLeases(clientMap: ClusterMap): ClusterMap {
+  const shared = clientMap.shared ?? NO_SHARED_SETTINGS;
+  return { ...clientMap, shared: { ...shared, config: new Map([[READ_LEASES, "yes"]]) } };
 }

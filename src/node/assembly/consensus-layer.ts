@@ -1,6 +1,7 @@
 /** Layer 2 of a node: Raft groups, gossip and the control plane. With the base layer it makes a `Member`. */
 
 import type { CloseStack } from "../../base/close-stack.ts";
+import { SINCE } from "../../base/cluster-version.ts";
 import type { GroupId, NodeId } from "../../base/ids.ts";
 import { SYSTEM_GROUP } from "../../base/ids.ts";
 import type { Random } from "../../base/random.ts";
@@ -13,8 +14,10 @@ import { LeaderTable } from "../../cluster/leader-table.ts";
 import { machineOf } from "../../cluster/machine-members.ts";
 import { AutoRecovery } from "../../cluster/recovery/auto-recovery.ts";
 import { Responsiveness } from "../../cluster/responsiveness/responsiveness.ts";
+import { readLeasesOf } from "../../cluster/settings/read-leases.ts";
 import type { PresumedState } from "../../contracts/member.ts";
 import { Gossip } from "../../host/gossip.ts";
+import { LeasePolicy } from "../../host/lease-policy.ts";
 import { MultiRaft } from "../../host/multi-raft.ts";
 import type { MultiRaftEvents } from "../../host/multi-raft-events.ts";
 import { DEFAULT_HOST_OPTIONS } from "../../host/options.ts";
@@ -28,9 +31,6 @@ import { FRAME_RAFT } from "../../wire/frame-types.ts";
 import type { NodePorts } from "../node-ports.ts";
 import type { BaseLayer } from "./base-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
-import { SINCE } from "../../base/cluster-version.ts";
-import { readLeasesOf } from "../../cluster/settings/read-leases.ts";
-import { LeasePolicy } from "../../host/lease-policy.ts";
 
 export interface ConsensusLayer {
   readonly groups: MultiRaft;
@@ -88,11 +88,12 @@ export interface ConsensusLayerDeps {
 export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const { base, random, resources, above } = deps;
   const { clock, options, links, calls, version, storeVersion, identity } = base;
-  const leases = new LeasePolicy(
-    deps.ports.leaseClock ?? clock,
-    (): boolean => readLeasesOf(control.map, options.readLeases) && version.allows(SINCE.readLeases) && base.standing.slowness === null,
-    (text) => base.log("warn", text),
-  );
+  const leases = new LeasePolicy(deps.ports.leaseClock ?? clock, {
+    isConfigured: (): boolean =>
+      readLeasesOf(control.map, options.readLeases) && version.allows(SINCE.readLeases),
+    isSlow: () => base.standing.slowness !== undefined,
+    warn: (text) => base.log("warn", text),
+  });
   const groups = resources.add(createGroups(deps, leases));
   const shards = resources.add(new ShardService(groups, clock, base.turns, version));
   const gossip = resources.add(createGossip(deps, groups));

@@ -123,7 +123,7 @@ export class SentinelDirectory implements SentinelApi {
     return state === "alive" && links.channel(member) === null ? "suspect" : state;
   }
 
-  #candidateOf({ nodeId, boot, address, respPort, worker, state, slowness }: MapMember): Candidate {
+  #candidateOf({ nodeId, boot, address, respPort, worker, state, slowness, zone }: MapMember): Candidate {
     const node = this.#node;
     const latest = this.#reports.get(nodeId);
     const report = latest?.boot === boot ? latest : undefined;
@@ -135,6 +135,7 @@ export class SentinelDirectory implements SentinelApi {
     return {
       id,
       host: address.host,
+      ...(zone !== "" && node.groups.leases.isConfigured ? { zone } : {}),
       respPort,
       // A member that has restarted counts as down until it has reported again.
       sentinelPort: latest?.port ?? 0,

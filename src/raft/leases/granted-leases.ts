@@ -60,7 +60,8 @@ export class GrantedLeases {
 
   /** Forgets one request, which `node` has returned. */
   remove(node: NodeId, askedMs: number): void {
-    const isOther = (request: ReceivedRequest): boolean => request.node !== node || request.askedMs !== askedMs;
+    const isOther = (request: ReceivedRequest): boolean =>
+      request.node !== node || request.askedMs !== askedMs;
     this.#granted = this.#granted.filter(isOther);
     this.waiting = this.waiting.filter(isOther);
   }

@@ -52,7 +52,14 @@ export function reviewLease(state: RaftState): void {
 function requestLease(state: RaftState, askedMs: number): void {
   const { self, leader, leading, term } = state;
   if (leader === null || state.lease?.beginRequest(askedMs) !== true) return;
-  const request: LeaseRequest = { type: "lease-request", from: self, to: leader, term, askedMs, returns: false };
+  const request: LeaseRequest = {
+    type: "lease-request",
+    from: self,
+    to: leader,
+    term,
+    askedMs,
+    returns: false,
+  };
   if (leading === null) {
     state.send(request);
     return;
@@ -71,7 +78,8 @@ export function onLeaseRequest(state: RaftState, leading: Leading, request: Leas
     return;
   }
   const host = state.lease?.host;
-  if (host === undefined || !host.isEnabled() || !isSettled(state, leading) || leading.transfer !== null) return;
+  if (host === undefined || !host.isEnabled() || !isSettled(state, leading) || leading.transfer !== null)
+    return;
   const machineMs = host.machineMs();
   if (machineMs === null || (node !== state.self && leading.peer(node)?.departing !== false)) return;
   leading.leases ??= new GrantedLeases(host.clock, leading.matches, false);
@@ -79,7 +87,8 @@ export function onLeaseRequest(state: RaftState, leading: Leading, request: Leas
   const receivedMs = host.clock.nowMs();
   leading.idleHeartbeats = 0;
   if (state.configuration.leases !== true) {
-    if (receivedMs - leases.disturbedAtMs >= CALM_MS) append(state, leading, { ...state.configuration, leases: true });
+    if (receivedMs - leases.disturbedAtMs >= CALM_MS)
+      append(state, leading, { ...state.configuration, leases: true });
   } else if (!leases.isBarred(node)) {
     const round = isQuorumWith(state, node) ? 0 : leading.reads.wantRound();
     if (leading.reads.startDue) leading.flushDue = true;
@@ -133,7 +142,16 @@ function grantWaiting(state: RaftState, leading: Leading, leases: GrantedLeases)
 function grant(state: RaftState, leases: GrantedLeases, request: ReceivedRequest): void {
   const { self, term, commit } = state;
   const { node, askedMs, receivedMs, machineMs } = request;
-  const message: LeaseGrant = { type: "lease-grant", from: self, to: node, term, askedMs, receivedMs, machineMs, commit };
+  const message: LeaseGrant = {
+    type: "lease-grant",
+    from: self,
+    to: node,
+    term,
+    askedMs,
+    receivedMs,
+    machineMs,
+    commit,
+  };
   if (node === self) {
     state.lease?.accept(message);
     return;
@@ -144,7 +162,9 @@ function grant(state: RaftState, leases: GrantedLeases, request: ReceivedRequest
 
 /** Whether the leader has committed an entry of its term, and no change of the configuration is in progress. */
 function isSettled({ commit, configurations }: RaftState, leading: Leading): boolean {
-  return commit >= leading.termStart && commit >= configurations.currentIndex && !isJoint(configurations.current);
+  return (
+    commit >= leading.termStart && commit >= configurations.currentIndex && !isJoint(configurations.current)
+  );
 }
 
 function append(state: RaftState, leading: Leading, configuration: Configuration): void {

@@ -6,6 +6,8 @@
  * change in between, so a pause after the check is harmless.
  * @see docs/decisions/0076-read-leases.md
  */
+
+import type { ArgumentBytes } from "../../base/argument-bytes.ts";
 import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
 import type { RaftGroup } from "../../host/raft-group.ts";
 import type { DataEntry } from "../../raft/entry.ts";
@@ -13,13 +15,12 @@ import { CLOCK_RATIO_MAX } from "../../raft/leases/lease-host.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
+import type { LocalStringSink } from "../../shard/shard-api.ts";
 import { decodeBatch } from "../../wire/log-op-codec.ts";
 import { WireError } from "../../wire/wire-error.ts";
 import { answerConfirmed, cacheAt } from "../confirmed-reads.ts";
-import { keysReadBy, WrittenKeys } from "./written-keys.ts";
-import type { ArgumentBytes } from "../../base/argument-bytes.ts";
-import type { LocalStringSink } from "../../shard/shard-api.ts";
 import { isMisplacedQuery } from "../misplaced-query.ts";
+import { keysReadBy, WrittenKeys } from "./written-keys.ts";
 
 /** A longer backlog is not searched for keys, and reads wait for all of it. */
 const SEARCHED_BYTES_MAX = 256 * 1024;
@@ -34,6 +35,8 @@ export class LeasedReplica {
   #written = new WrittenKeys();
   #searchedTo = 0;
   #searchedTerm = 0;
+  /** The newest stamp among those entries. Applying it expires keys that the entry does not name. */
+  #stampMs = 0;
 
   constructor(group: RaftGroup<Reply>) {
     this.group = group;
@@ -49,7 +52,9 @@ export class LeasedReplica {
   /** The machine time by which a read judges expiry. It is not before the leader's, and a key that has expired by it is left to the leader. */
   get nowMs(): number {
     const { group } = this;
-    return group.isLeader ? group.machineClock.nowMs() : group.raft.leaderMsAtMost(CLOCK_RATIO_MAX);
+    return group.isLeader
+      ? group.machineClock.nowMs()
+      : Math.max(this.#stampMs, group.raft.leaderMsAtMost(CLOCK_RATIO_MAX));
   }
 
   /** Whether every entry that may be visible anywhere is applied here. */
@@ -59,7 +64,8 @@ export class LeasedReplica {
 
   /** Whether the reply to `query` may contain a remaining time, which {@link nowMs} would shorten. */
   needsExactTime(query: Query, cache: CacheMachine): boolean {
-    const isTimed = query.type === "get-versioned" || (query.type === "call" && TIMED_COMMAND.test(query.args[0] ?? ""));
+    const isTimed =
+      query.type === "get-versioned" || (query.type === "call" && TIMED_COMMAND.test(query.args[0] ?? ""));
     return isTimed && !this.group.isLeader && (cache.nextExpiryMs() !== null || !this.isCurrent);
   }
 
@@ -89,7 +95,13 @@ export class LeasedReplica {
   readString(query: Query, args: ArgumentBytes, cache: CacheMachine, to: LocalStringSink): boolean {
     if (this.indexFor(query, cache) > this.group.raft.applied) return false;
     if (cache.hasToWait(query) || isMisplacedQuery(cache, query)) return false;
-    return cache.readString(args.view, args.startOf(1), args.lengthOf(1), cache.nextExpiryMs() === null ? 0 : this.nowMs, to);
+    return cache.readString(
+      args.view,
+      args.startOf(1),
+      args.lengthOf(1),
+      cache.nextExpiryMs() === null ? 0 : this.nowMs,
+      to,
+    );
   }
 
   /** Only the leader knows which entries are not committed yet. */
@@ -106,15 +118,22 @@ export class LeasedReplica {
       this.#written = new WrittenKeys();
       this.#searchedTo = raft.applied;
       this.#searchedTerm = raft.term;
+      this.#stampMs = 0;
     }
-    for (const entry of raft.entriesAfter(this.#searchedTo)) if (entry.kind === "data") this.#add(entry, cache);
+    for (const entry of raft.entriesAfter(this.#searchedTo))
+      if (entry.kind === "data") this.#add(entry, cache);
     this.#searchedTo = raft.lastIndex;
   }
 
   #add({ index, data }: DataEntry, cache: CacheMachine): void {
     try {
-      if (isSkipRecord(data)) this.#written.addUnknown(index);
-      else for (const sent of decodeBatch(data, true).commands) this.#written.add(sent, index, cache.commands);
+      if (isSkipRecord(data)) {
+        this.#written.addUnknown(index);
+        return;
+      }
+      const { stampMs, commands } = decodeBatch(data, true);
+      this.#stampMs = Math.max(this.#stampMs, stampMs);
+      for (const sent of commands) this.#written.add(sent, index, cache.commands);
     } catch (error) {
       // A damaged entry is reported when it is applied.
       if (!(error instanceof WireError)) throw error;

@@ -13,17 +13,40 @@ import { keysOf } from "../../shard/transactions/keys-of.ts";
 
 /** The operations that change only the keys which they name, and the load guards of those keys. */
 const KEYED_OPS: ReadonlySet<LogOp["type"]> = new Set([
-  "append", "call", "delete", "delete-if-version", "evict", "expire", "get-delete", "get-expire", "increment", "increment-float", "persist",
-  "remove-expired", "rename", "set", "set-bit", "set-if", "set-many", "set-many-expiring", "set-range", "take-tokens",
+  "append",
+  "call",
+  "delete",
+  "delete-if-version",
+  "evict",
+  "expire",
+  "get-delete",
+  "get-expire",
+  "increment",
+  "increment-float",
+  "persist",
+  "remove-expired",
+  "rename",
+  "set",
+  "set-bit",
+  "set-if",
+  "set-many",
+  "set-many-expiring",
+  "set-range",
+  "take-tokens",
 ] as const);
 
 /** The operations that change only the lock table. */
-const KEYLESS_OPS: ReadonlySet<LogOp["type"]> = new Set(["acquire-lock", "renew-lock", "release-lock"] as const);
+const KEYLESS_OPS: ReadonlySet<LogOp["type"]> = new Set([
+  "acquire-lock",
+  "renew-lock",
+  "release-lock",
+] as const);
 
 /** Returns the keys that `command` may change, or null if that can be any key. */
 export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly string[] | null {
   if (KEYLESS_OPS.has(command.type)) return [];
-  if (command.type === "remove-expired" || command.type === "evict") return command.items.map(({ key }) => key);
+  if (command.type === "remove-expired" || command.type === "evict")
+    return command.items.map(({ key }) => key);
   const isKeyed =
     command.type === "transaction"
       ? command.steps.every((step) => step.command === null || KEYED_OPS.has(step.command.type))
@@ -54,7 +77,9 @@ export class WrittenKeys {
 
   add(sent: SessionOp, position: number, commands: ShardCommands): void {
     const keys =
-      sent instanceof EncodedSet ? [readLatin1(sent.data, sent.keyStart, sent.keyBytes)] : keysWrittenBy(sent.command, commands);
+      sent instanceof EncodedSet
+        ? [readLatin1(sent.data, sent.keyStart, sent.keyBytes)]
+        : keysWrittenBy(sent.command, commands);
     this.#last = position;
     if (keys === null) this.#lastUnknown = position;
     else for (const key of keys) this.#positions.set(key, position);

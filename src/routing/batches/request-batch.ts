@@ -9,7 +9,9 @@
 
 import { type NodeId, type ShardId, shardId } from "../../base/ids.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
+import { WrittenKeys } from "../../replica/leases/written-keys.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
+import type { ShardCommands } from "../../shard/execution/command-table.ts";
 import type { Query } from "../../shard/query.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../../shard/reply.ts";
 import type { ReplySink } from "../../shard/shard-api.ts";
@@ -19,8 +21,6 @@ import { ByteWriter } from "../../wire/byte-writer.ts";
 import { decodeSessionOp } from "../../wire/log-op-codec.ts";
 import { readQueries, readQuery } from "../../wire/query-codec.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
-import { WrittenKeys } from "../../replica/leases/written-keys.ts";
-import type { ShardCommands } from "../../shard/execution/command-table.ts";
 
 export type BatchKind = "write" | "read";
 

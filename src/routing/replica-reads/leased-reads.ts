@@ -6,6 +6,7 @@
 import type { ArgumentBytes, ArgumentEncoder } from "../../base/argument-bytes.ts";
 import type { ShardId } from "../../base/ids.ts";
 import type { LeasedByteReads } from "../../contracts/request-api.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { isKeyRead } from "../../replica/batched-requests.ts";
 import type { LeasedReplica } from "../../replica/leases/leased-replica.ts";
 import type { Replicas } from "../../replica/shard-service.ts";
@@ -17,15 +18,29 @@ import { ByteWriter } from "../../wire/byte-writer.ts";
 import { readQuery } from "../../wire/query-codec.ts";
 import type { Lanes } from "../lanes.ts";
 
+/**
+ * A program that awaits reads in a loop never returns to the event loop while they are answered at once, and its node would receive no
+ * writes. After this many reads in one turn, the next goes through the lane.
+ */
+const READS_PER_TURN_MAX = 4_096;
+
 export class LeasedReads implements LeasedByteReads {
   readonly #shards: Replicas;
   readonly #lanes: Lanes;
   readonly #counters: { reads: number; leasedReads: number };
   readonly #writer = new ByteWriter(256);
+  readonly #clock: Clock;
+  #recentReads = 0;
 
-  constructor(shards: Replicas, lanes: Lanes, counters: { reads: number; leasedReads: number }) {
+  constructor(
+    shards: Replicas,
+    lanes: Lanes,
+    clock: Clock,
+    counters: { reads: number; leasedReads: number },
+  ) {
     this.#shards = shards;
     this.#lanes = lanes;
+    this.#clock = clock;
     this.#counters = counters;
   }
 
@@ -34,7 +49,8 @@ export class LeasedReads implements LeasedByteReads {
     const replica = isKeyRead(query) ? this.#shards.leased(shard) : undefined;
     const cache = replica && this.#open(shard, replica);
     if (replica === undefined || cache === undefined) return undefined;
-    if (followsWrites && this.#lanes.of(shard).mayChange(query, cache)) return undefined;
+    if (followsWrites && (this.#mustYield() || this.#lanes.of(shard).mayChange(query, cache)))
+      return undefined;
     const reply = replica.answer(query, cache);
     if (reply !== undefined) this.#count(shard, query);
     return reply;
@@ -42,7 +58,9 @@ export class LeasedReads implements LeasedByteReads {
 
   readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined {
     this.#writer.reset();
-    return encode(args, this.#writer) ? this.read(shard, readQuery(this.#writer.reader(0)), false) : undefined;
+    return encode(args, this.#writer)
+      ? this.read(shard, readQuery(this.#writer.reader(0)), false)
+      : undefined;
   }
 
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
@@ -58,6 +76,15 @@ export class LeasedReads implements LeasedByteReads {
   /** During a split or merge, the shard must first confirm the layout by which this node routes. */
   #open(shard: ShardId, replica: LeasedReplica): CacheMachine | undefined {
     return this.#lanes.handover.admits(this.#lanes.of(shard)) ? replica.open() : undefined;
+  }
+
+  /** The count is reset only once it is halfway, so that most turns need no callback. */
+  #mustYield(): boolean {
+    if (++this.#recentReads === READS_PER_TURN_MAX / 2)
+      this.#clock.defer(() => {
+        this.#recentReads = 0;
+      });
+    return this.#recentReads > READS_PER_TURN_MAX;
   }
 
   #count(shard: ShardId, query: Query): void {

@@ -114,7 +114,15 @@ export class ReplicaReads implements ReadSink {
     }
     if (this.#waiting.length === 0) this.#repliedIndex = 0;
     const { nowMs, group } = replica;
-    this.#waiting.push({ batch, ticket: LEASED, index, term: group.raft.term, nowMs, isDue: false, sweepsLeft: SWEEPS_MAX });
+    this.#waiting.push({
+      batch,
+      ticket: LEASED,
+      index,
+      term: group.raft.term,
+      nowMs,
+      isDue: false,
+      sweepsLeft: SWEEPS_MAX,
+    });
     this.advance();
     return true;
   }

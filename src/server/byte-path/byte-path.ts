@@ -182,11 +182,15 @@ export class BytePath implements RingOwner {
     if (!services.shardApi.allows(entry.since)) return false;
     // A read behind an unanswered request joins the batch, which keeps their order without stopping the pipeline.
     const leased = entry.writes || ring.unsettled !== 0 ? undefined : requests.leased;
-    const isCopied = leased !== undefined && ring.size === 0 && command.readsString === true && args.database === 0;
+    const isCopied =
+      leased !== undefined && ring.size === 0 && command.readsString === true && args.database === 0;
     if (isCopied && this.#readLocally(leased, shard, entry, args)) return true;
     const reply = leased?.readEncoded(shard, command.encode, args);
     const slot = ring.free;
-    if (reply === undefined && !requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot))
+    if (
+      reply === undefined &&
+      !requests.send(shard, entry.writes, command.encode, args, services.requestTimeoutMs, slot)
+    )
       return false;
     slot.entry = entry;
     slot.form = command.formFor?.(args.strings()) ?? command.form;
@@ -203,7 +207,12 @@ export class BytePath implements RingOwner {
     return true;
   }
 
-  #readLocally(requests: Pick<ByteRequests, "readString">, shard: ShardId, entry: CommandEntry, args: ArgumentBytes): boolean {
+  #readLocally(
+    requests: Pick<ByteRequests, "readString">,
+    shard: ShardId,
+    entry: CommandEntry,
+    args: ArgumentBytes,
+  ): boolean {
     if (this.#slowMs < SLOW_MS_MIN || !args.isKeyPadded) return false;
     if (!requests.readString(shard, args, this.#localReplies)) return false;
     this.#noteWritten(entry, this.#arrivedMs, this.#arrivedMs);

@@ -24,5 +24,5 @@ export function entryChecksum(entry: Entry): number {
 export function configurationText(configuration: Configuration): string {
   const { voters, votersOutgoing, learners, learnersNext, autoLeave } = configuration;
   const lists = [voters, votersOutgoing, learners, learnersNext].map((nodes) => nodes.join(" "));
-  return `${lists.join(" | ")} | ${autoLeave}`;
+  return `${lists.join(" | ")} | ${autoLeave}${configuration.leases === true ? " | leases" : ""}`;
 }

@@ -2,6 +2,7 @@
  * A linearizable read misses nothing that was committed when it was asked, at whichever replica that was known, in the
  * leader's own past or on the other side of a partition. Told by the index at which the core grants it. Replica reads leave no
  * trace in the core, so for them every deposed leader is asked what it would confirm once its successor has committed more.
+ * Likewise, every holder of a valid read lease must have what any leader commits.
  * @see Raft §8, Raft dissertation §6.4
  */
 import type { RaftGroup } from "../../host/raft-group.ts";
@@ -53,6 +54,7 @@ export class FreshReads implements Checker {
 
   ready(life: Life, group: RaftGroup<unknown>, ready: Ready): void {
     if (group.raft.role === "leader") this.#checkDeposedLeaders(life, group);
+    if (group.raft.role === "leader") this.#checkHolders(life, group);
     if (ready.reads.length === 0 && ready.readsLost.length === 0) return;
     const asked = this.#reads.get(life, group.id)?.asked;
     if (asked === undefined) return;
@@ -97,6 +99,16 @@ export class FreshReads implements Checker {
         };
         this.#context.report("a deposed leader confirms no stale replica read", found, [life]);
       }
+    }
+  }
+
+  #checkHolders(life: Life, { id, raft: leader }: RaftGroup<unknown>): void {
+    const { commit } = leader;
+    for (const holder of this.#reads.get(life, id)?.knowledge.replicas ?? []) {
+      if (holder.commit >= commit || !holder.hasLease) continue;
+      if (holder.role !== "leader" && holder.termAt(commit) === leader.termAt(commit)) continue;
+      const found = { group: id, holder: holder.self, lastIndex: holder.lastIndex, committed: commit };
+      this.#context.report("the holder of a read lease has every committed entry", found, [life]);
     }
   }
 

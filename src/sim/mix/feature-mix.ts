@@ -48,6 +48,7 @@ export function nodeOptionsOf(enabled: readonly FaultKind[]): Partial<NodeOption
     ...(enabled.includes("crc16") ? { keyHash: "crc16" } : {}),
     ...(enabled.includes("backups") ? { backupTo: BUCKET, backupFullIntervalMs: 30_000 } : {}),
     ...(enabled.includes("auto-shards") ? { splitAfterMs: 2_000, mergeAfterMs: 10_000 } : {}),
+    ...(enabled.includes("leases") ? { readLeases: true } : {}),
     ...(enabled.includes("auto-recovery") ? { autoRecoverMs: AUTO_RECOVER_MS } : {}),
   };
 }

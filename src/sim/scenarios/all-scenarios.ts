@@ -31,6 +31,7 @@ import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";
+import { readLeases } from "./read-leases.ts";
 import { rebalancing } from "./rebalancing.ts";
 import { rollingReplacement, safeToStop } from "./rolling-replacement.ts";
 import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
@@ -112,4 +113,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   workers,
   membersWithoutData,
   dataMembersReplaced,
+  readLeases,
 ]);

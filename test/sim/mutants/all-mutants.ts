@@ -25,6 +25,7 @@ import { NODE_MUTANTS } from "./node-mutants.ts";
 import { PLACEMENT_MUTANTS } from "./placement-mutants.ts";
 import { PLANNER_MUTANTS } from "./planner-mutants.ts";
 import { RAFT_MUTANTS } from "./raft-mutants.ts";
+import { READ_LEASE_MUTANTS } from "./read-lease-mutants.ts";
 import { RECOVERY_MUTANTS } from "./recovery-mutants.ts";
 import { REDIS_MUTANTS } from "./redis-mutants.ts";
 import { RELAY_MUTANTS } from "./relay-mutants.ts";
@@ -60,6 +61,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...CHANGE_MUTANTS,
   ...REPLICA_MUTANTS,
   ...REPLICA_READ_MUTANTS,
+  ...READ_LEASE_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,

@@ -241,6 +241,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "silent-leaver": { patience: 1, scenario: "silent-leaver", options: {} },
   /** Leadership moves away and back under a pipeline. */
   "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
+  "read-leases": { patience: 1, scenario: "read-leases", options: {} },
   /** Shards split on a node that has not received the new cluster map. */
   "late-map": { patience: 1, scenario: "late-map", options: {} },
   /** Seed providers whose lists have nothing in common. */

@@ -1,7 +1,7 @@
 /**
  * Consensus for one group: a pure, synchronous state machine. The host passes in ticks, messages and
  * requests, and then takes from `ready()` what to persist, send, apply and answer. It uses no clock, no I/O
- * and no randomness of its own, so equal inputs give equal outputs. This class is the interface; the rules
+ * and no randomness of its own, so equal inputs give equal outputs. Read leases are given a clock. This class is the interface; the rules
  * are in the files beside it.
  * @see Raft: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version)
  */

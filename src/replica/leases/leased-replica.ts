@@ -13,6 +13,7 @@ import type { RaftGroup } from "../../host/raft-group.ts";
 import type { DataEntry } from "../../raft/entry.ts";
 import { CLOCK_RATIO_MAX } from "../../raft/leases/lease-host.ts";
 import type { CacheMachine } from "../../shard/cache-machine.ts";
+import { hasReference } from "../../shard/long-strings/references.ts";
 import type { Query } from "../../shard/query.ts";
 import type { Reply } from "../../shard/reply.ts";
 import type { LocalStringSink } from "../../shard/shard-api.ts";
@@ -83,10 +84,15 @@ export class LeasedReplica {
     const { raft } = this.group;
     if (this.indexFor(query, cache) > raft.applied) return undefined;
     const nowMs = cache.nextExpiryMs() === null ? 0 : this.nowMs;
-    if (!this.needsExactTime(query, cache)) return answerConfirmed(cache, query, nowMs);
-    if (query.type !== "get-versioned") return undefined;
+    const isTimed = this.needsExactTime(query, cache);
+    if (isTimed && query.type !== "get-versioned") return undefined;
     const reply = answerConfirmed(cache, query, nowMs);
-    if (!Array.isArray(reply) || reply[2] < 0) return reply;
+    if (reply !== undefined && hasReference(reply)) {
+      // Only the router's usual path fetches long strings. Resolving the references releases their pins.
+      cache.pinned.resolve(reply);
+      return undefined;
+    }
+    if (!isTimed || !Array.isArray(reply) || reply[2] < 0) return reply;
     // The allowance for drift decides whether the key exists, but is no part of its remaining time.
     return [reply[0], reply[1], reply[2] + nowMs - Math.max(raft.leaderMsAtMost(1), cache.machineTimeMs)];
   }

@@ -177,7 +177,7 @@ test("drift beyond the bound makes a read stale, and the simulator reports it", 
 test("clients read from the replicas in their zones, and see every earlier write", async () => {
   const { fleet, leader, timed, warmUp } = await openFleet(3, { zones: 3 });
   const clients = [1, 2, 3].map(() => clientProgram(fleet, [leader.address]));
-  for (const { source } of clients) await timed(source.connect());
+  for (const { source } of clients) await timed(source.connect(5_000));
   const readAll = () => Promise.all(clients.map(({ cache }) => cache.consistentGet("key")));
   await timed(readAll());
   await warmUp();

@@ -31,7 +31,7 @@ import { newcomerDies } from "./newcomer-dies.ts";
 import { addressChange, removedReturns } from "./old-disks.ts";
 import { onePowerCut, powerCut } from "./power-cut.ts";
 import { disjointLists, overlappingLists } from "./provider-lists.ts";
-import { readLeases } from "./read-leases.ts";
+import { leasesInRecovery, readLeases } from "./read-leases.ts";
 import { rebalancing } from "./rebalancing.ts";
 import { rollingReplacement, safeToStop } from "./rolling-replacement.ts";
 import { loseSixOfNine, scaleOutAndIn } from "./scaling.ts";
@@ -114,4 +114,5 @@ export const SCENARIOS: readonly Scenario[] = Object.freeze([
   membersWithoutData,
   dataMembersReplaced,
   readLeases,
+  leasesInRecovery,
 ]);

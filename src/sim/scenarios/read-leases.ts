@@ -41,9 +41,26 @@ export const readLeases: Scenario = {
     await trials.reshard(2);
     await trials.reshard(1);
     await trials.suspend();
-    await trials.forcedRecovery();
+    await runClients(world);
   },
 };
+
+export const leasesInRecovery: Scenario = {
+  name: "leases-in-recovery",
+  meaning: "a shard is recovered by force while its lost voters hold read leases: no read is stale",
+  storage: "memory",
+  shards: [1],
+  losesHistory: true,
+  async run(world) {
+    await (await LeaseTrials.found(world)).forcedRecovery();
+    await runClients(world);
+  },
+};
+
+async function runClients(world: ScenarioWorld): Promise<void> {
+  world.workload.start();
+  await world.pass(2_000);
+}
 
 export class LeaseTrials {
   readonly #world: ScenarioWorld;
@@ -165,7 +182,7 @@ export class LeaseTrials {
     const { group, leader, holder, other } = await this.#begin("a replica is forced just after a partition");
     for (const life of [leader, holder]) this.#isolate(life);
     other.node.groups.force(group, () => world.fail("the survivor has a replica", other.name));
-    await this.#write(other);
+    world.measure("write after the recovery (ms)", await this.#write(other));
     for (const life of [leader, holder]) world.lose(life);
   }
 

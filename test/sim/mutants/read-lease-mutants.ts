@@ -80,6 +80,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     name: "transfer-ignores-leases",
     what: "A leader hands over at once, and its successor assumes that the leases have been returned.",
     edits: [
+      { file: "src/raft/leases/leasing.ts", find: "else if (transfer !== null || ", replace: "else if (" },
       {
         file: "src/raft/transfer.ts",
         find: "awaitsLeases: leading.leases !== null",
@@ -138,6 +139,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
       },
     ],
     ...STALE_READ,
+    world: "leases-in-recovery",
   },
   {
     name: "leased-read-ignores-unapplied-write",

@@ -242,6 +242,7 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Leadership moves away and back under a pipeline. */
   "leader-returns": { patience: 1, scenario: "leader-returns", options: {} },
   "read-leases": { patience: 1, scenario: "read-leases", options: {} },
+  "leases-in-recovery": { patience: 1, scenario: "leases-in-recovery", options: {} },
   /** Shards split on a node that has not received the new cluster map. */
   "late-map": { patience: 1, scenario: "late-map", options: {} },
   /** Seed providers whose lists have nothing in common. */

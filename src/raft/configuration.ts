@@ -15,7 +15,7 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
   /** The leader leaves the joint configuration by itself as soon as it has committed. */
   readonly autoLeave: boolean;
-  /** The leader may grant read leases. A change of members removes this mark. Needs `SINCE.readLeases`. @see leases/leasing.ts */
+  /** The leader may grant read leases. A log store must keep this mark, and a change of members removes it. */
   readonly leases?: true;
 }
 

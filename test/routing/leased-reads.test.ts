@@ -7,7 +7,7 @@ import { driftingClockOf } from "../../src/sim/drifting-clock.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
 import { becomesWhole } from "../../src/sim/liveness.ts";
 import { clientProgram } from "../../src/sim/program.ts";
-import { LeaseTrials, readLeases } from "../../src/sim/scenarios/read-leases.ts";
+import { LeaseTrials, readLeases } from "../../src/sim/scenarios/network/read-leases.ts";
 import { ScenarioWorld } from "../../src/sim/scenarios/scenario-world.ts";
 
 const keyHash = await loadKeyHash();

@@ -479,3 +479,58 @@ describe("the HTTP routes for settings", () => {
     expect((await http(node, "/users")).status).toBe(401);
   });
 });
+
+describe("read leases", () => {
+  it("serve every interface, keep the order of a pipeline, and follow the cluster setting", async () => {
+    const node = await open({ readLeases: true, shards: 1 });
+    const client = await connect(node);
+    const text = async (path) => (await fetch(`http://127.0.0.1:${node.httpAddress.port}${path}`)).text();
+    const leasedReads = async () =>
+      Number(/^crema_leased_reads_total\S* (\d+)/m.exec(await text("/metrics"))[1]);
+    const readsLeased = (count) =>
+      waitUntil(`${count} reads are leased`, 20_000, async () => {
+        const before = await leasedReads();
+        const replies = [
+          await client.send("GET", "key"),
+          await client.send("HGET", "hash", "field"),
+          ...(await client.send("MGET", "key", "key")),
+          await node.consistentGet("key"),
+          await text("/kv/key"),
+        ];
+        expect(replies).toEqual(Array(6).fill("a"));
+        expect((await leasedReads()) - before).toBe(count);
+      });
+    const large = "x".repeat(100_000);
+    await client.send("SET", "key", "a");
+    await client.send("HSET", "hash", "field", "a", "large", large);
+    await readsLeased(5);
+
+    const pipeline = [
+      "GET key",
+      "HGET hash large",
+      "GET hash",
+      "GET key",
+      "SET key b",
+      "GET key",
+      "SET key a",
+    ];
+    const replies = await Promise.all(pipeline.map((line) => client.send(...line.split(" "))));
+    expect(replies).toEqual([
+      "a",
+      large,
+      expect.objectContaining({ message: expect.stringMatching(/^WRONGTYPE/) }),
+      "a",
+      "OK",
+      "b",
+      "OK",
+    ]);
+    await client.send("SETRANGE", "long", `${17 << 20}`, "x");
+    await readsLeased(5);
+    expect((await node.consistentGet("long")).length).toBe((17 << 20) + 1);
+
+    await expect(node.config.set({ "read-leases": "maybe" })).rejects.toThrow("'yes' or 'no'");
+    await node.config.set({ "read-leases": "no" });
+    await readsLeased(0);
+    expect(JSON.stringify((await http(node, "/config")).body)).toContain('"overriddenFlag":"--read-leases"');
+  });
+});

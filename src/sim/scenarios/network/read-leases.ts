@@ -2,12 +2,12 @@
  * Each trial gives all replicas of one key a lease, keeps one holder from learning of a change, and writes the key. At the moment of the
  * acknowledgement, no replica may answer with the old value. That holder has the slowest clock that leases allow, and the others the fastest.
  */
-import { type GroupId, groupOfShard, shardOfGroup } from "../../base/ids.ts";
-import type { Raft } from "../../raft/raft.ts";
-import { driftingClockOf, FASTEST_RATE, SLOWEST_RATE } from "../drifting-clock.ts";
-import type { FleetLife } from "../machine.ts";
-import type { Scenario } from "./scenario.ts";
-import type { ScenarioWorld } from "./scenario-world.ts";
+import { type GroupId, groupOfShard, shardOfGroup } from "../../../base/ids.ts";
+import type { Raft } from "../../../raft/raft.ts";
+import { driftingClockOf, FASTEST_RATE, SLOWEST_RATE } from "../../drifting-clock.ts";
+import type { FleetLife } from "../../machine.ts";
+import type { Scenario } from "../scenario.ts";
+import type { ScenarioWorld } from "../scenario-world.ts";
 
 /** A short tick lets a leader commit as soon as a lease has ended. */
 const OPTIONS = { readLeases: true, tickMs: 20, electionTimeoutTicks: 50 };

@@ -43,6 +43,8 @@ export interface CommandContext extends ReplySink {
   writeKey(key: string, command: LogOp, form: ReplyForm): void;
   /** The same for a shard that is known, which may be `ANY_SHARD`. */
   readOn(shard: ShardId, query: Query, form: ReplyForm): void;
+  /** Whether its reads may use `ShardApi.readLeased` now. */
+  readonly mayOvertake?: boolean;
   writeOn(shard: ShardId, command: LogOp, form: ReplyForm): void;
   /**
    * Executes `invocation`, whose keys are on `shard`, and answers in `form`. If it finds nothing it waits for up to `forMs`; 0: as long as it takes.

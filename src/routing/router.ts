@@ -366,7 +366,9 @@ export class Router implements EmbeddedApi, ByteRequests {
     const sink = this.#downloads.completing(caller, timeoutMs, (leftMs) =>
       this.readAcrossShards(questions, leftMs, caller),
     );
-    new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin();
+    new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin(
+      caller.mayOvertake,
+    );
   }
 
   wait(

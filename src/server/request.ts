@@ -177,13 +177,15 @@ export class Request extends CommandCall implements CommandContext {
     (this.spec as CommandSpec<Request>).run(this);
   }
 
+  /** Only the oldest request of a connection may overtake the lane, which holds the earlier requests of any other. */
+  get mayOvertake(): boolean {
+    return !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
+  }
+
   readOn(shard: ShardId, query: Query, form: ReplyForm): void {
     this.form = form;
     this.holdKeys();
-    // Only the oldest request of a connection may overtake the lane, which holds the earlier requests of any other.
-    const mayOvertake =
-      !this.writes && this.consistency === "linearizable" && this.owner.oldestRunning === this;
-    const reply = mayOvertake ? this.shardApi.readLeased?.(shard, query, false) : undefined;
+    const reply = this.mayOvertake ? this.shardApi.readLeased?.(shard, query, false) : undefined;
     if (reply !== undefined) this.reply(reply);
     else
       this.shardApi.read(shard, query, this.writes ? "linearizable" : this.consistency, this.timeoutMs, this);

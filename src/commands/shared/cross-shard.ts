@@ -40,11 +40,18 @@ export function reading(
   const isWide =
     readAcrossShards !== null && consistency === "linearizable" && shardApi.allows(SINCE.transactions);
   return {
-    ask: (part, sink) => shardApi.read(part.shard, queryFor(part), consistency, timeoutMs, sink),
+    ask: (part, sink) => {
+      const query = queryFor(part);
+      const reply =
+        context.mayOvertake === true ? shardApi.readLeased?.(part.shard, query, false) : undefined;
+      if (reply === undefined) shardApi.read(part.shard, query, consistency, timeoutMs, sink);
+      else sink.reply(reply);
+    },
     askAll: isWide
       ? (parts, sink) => {
           const questions = parts.map((part) => ({ shard: part.shard, query: queryFor(part) }));
           readAcrossShards.call(shardApi, questions, timeoutMs, {
+            mayOvertake: context.mayOvertake === true,
             reply: (value) => sink.reply(value),
             fail: (error) => sink.fail(error),
             onLateRead: () => context.onLateRead?.(),

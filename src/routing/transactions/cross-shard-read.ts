@@ -16,7 +16,7 @@ import type { KeysQuestion, ReplySink } from "../../shard/shard-api.ts";
 const ROUNDS = 4;
 const MARKED = Object.freeze({ "get-many": "marked-get-many", exists: "marked-exists" } as const);
 
-export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "transact"> {
+export interface CrossShardReadDeps extends Pick<RequestApi, "read" | "readLeased" | "transact"> {
   nowMs(): number;
 }
 
@@ -52,7 +52,8 @@ export class CrossShardRead {
     this.#sink = sink;
   }
 
-  begin(): void {
+  /** `mayOvertake`: this round need not wait for other requests of the node. */
+  begin(mayOvertake = false): void {
     const questions = this.#questions;
     const leftMs = this.#leftMs;
     this.#rounds++;
@@ -64,7 +65,9 @@ export class CrossShardRead {
     for (let at = 0; at < questions.length; at++) {
       const { shard, query } = questions[at] as KeysQuestion;
       const marked = { type: MARKED[query.type], keys: query.keys };
-      this.#shardApi.read(shard, marked, "linearizable", leftMs, sinks[at] as PartSink);
+      const reply = mayOvertake ? this.#shardApi.readLeased?.(shard, marked, false) : undefined;
+      if (reply !== undefined) sinks[at]?.reply(reply);
+      else this.#shardApi.read(shard, marked, "linearizable", leftMs, sinks[at] as PartSink);
     }
   }
 

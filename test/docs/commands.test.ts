@@ -54,6 +54,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     /^redis-server |^redis-cli .*--(rdb|replica)/,
     "needs Redis' own programs; test/integration/redis-replicas.test.ts asks as they do",
   ],
+  [/^(helm|kubectl) /, "needs Kubernetes; test/discovery/platforms.test.ts installs the chart"],
   [/^perf /, "needs perf, and the right to use it"],
 ];
 

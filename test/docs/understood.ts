@@ -73,7 +73,7 @@ const PROGRAMS: Readonly<Record<string, Check>> = {
 };
 
 /** Programs of others, which this project does not promise anything about. */
-const OTHERS: readonly string[] = ["redis-server", "perf", "grep", "awk", "sort", "uniq"];
+const OTHERS: readonly string[] = ["redis-server", "helm", "kubectl", "perf", "grep", "awk", "sort", "uniq"];
 
 /** Throws an error that says why `command` is not understood. */
 export async function checkCommand(command: ShellCommand): Promise<void> {

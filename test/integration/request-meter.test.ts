@@ -177,11 +177,15 @@ describe.each(WAYS)("$name", (way) => {
     const exporter = new InMemorySpanExporter();
     const tracerProvider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
     for (const node of nodes) onTestFinished(traceCalls(node, { tracerProvider }));
-    await expectGrowth({ reads: 1 }, () => way.read(keys[0]));
-    const roots = exporter
-      .getFinishedSpans()
-      .filter(({ name, parentSpanContext }) => !parentSpanContext && /^crema (get|serve)/.test(name));
-    expect(roots).toHaveLength(1);
+    const rootsOfRead = async () => {
+      exporter.reset();
+      await expectGrowth({ reads: 1 }, () => way.read(keys[0]));
+      return exporter
+        .getFinishedSpans()
+        .filter(({ name, parentSpanContext }) => !parentSpanContext && /^crema (get|serve)/.test(name));
+    };
+    // The client has no tracer, so an attempt at a former leader is a trace of its own.
+    await expect.poll(rootsOfRead).toHaveLength(1);
   });
 });
 

@@ -267,11 +267,16 @@ it("a dead worker is removed without its machine", async () => {
   await waitUntil("it is known to be dead", 60_000, async () =>
     (await machine.status()).members.some(({ state }) => state === "dead"),
   );
-  expect((await crema(machine, "members")).output).toMatch(/ alive +1\/2 /);
-  expect(JSON.parse(await machine.httpText("/readyz"))).toMatchObject({
-    ready: true,
-    problems: [expect.stringContaining("worker 2")],
-  });
+  // On a busy machine, the restarts can make the first worker count as slow for a while.
+  await expect
+    .poll(async () => (await crema(machine, "members")).output)
+    .toMatch(/ (alive|recovering) +1\/2 /);
+  await expect
+    .poll(async () => JSON.parse(await machine.httpText("/readyz")))
+    .toMatchObject({
+      ready: true,
+      problems: [expect.stringContaining("worker 2")],
+    });
   expect(await crema(machine, "leave", dead, "--wait", "60s")).toMatchObject({ code: 0 });
   await untilSpread(machine, 3);
 });

@@ -33,6 +33,12 @@ export function heirsOf(shard: ShardId, formerCount: number, count: number): Sha
   return Array.from({ length: count / formerCount }, (_, at) => shardId(shard + at * formerCount));
 }
 
+/** As {@link heirsOf}, but `count` may also be smaller than `formerCount`. */
+export function holdersOf(shard: ShardId, formerCount: number, count: number): ShardId[] {
+  const common = Math.min(formerCount, count);
+  return heirsOf(shardId(shard % common), common, count);
+}
+
 /** Whether `shard` does not exist among `count` shards, and `holder` has its keys. */
 export function isHeldBy(shard: ShardId, holder: ShardId, count: number): boolean {
   return shard !== holder && shard % count === holder;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { loadKeyHash } from "../../src/placement/key-hash.ts";
 import { ShardMap } from "../../src/placement/shard-map.ts";
-import { heirsOf, isDoubled, parentOf, treeOrder } from "../../src/placement/shard-tree.ts";
+import { heirsOf, holdersOf, isDoubled, parentOf, treeOrder } from "../../src/placement/shard-tree.ts";
 
 const keyHash = await loadKeyHash();
 const KEYS = Array.from({ length: 2_000 }, (_, at) => `key:${at}`);
@@ -47,4 +47,10 @@ test("a SCAN cursor of fewer shards continues at its shard, and then visits all 
       );
     }
   }
+});
+
+test("holdersOf finds the keys of a shard among more, fewer and as many shards", () => {
+  expect(holdersOf(1, 2, 8)).toEqual([1, 3, 5, 7]);
+  expect(holdersOf(10, 12, 3)).toEqual([1]);
+  expect(holdersOf(3, 4, 4)).toEqual([3]);
 });

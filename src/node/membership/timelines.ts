@@ -27,6 +27,7 @@ import {
   shardsIn,
 } from "../../cluster/settings/discard-reports.ts";
 import type { SharedSettings } from "../../cluster/settings/shared-settings.ts";
+import { holdersOf } from "../../placement/shard-tree.ts";
 import type { Objection } from "../../transport/handshake.ts";
 import type { Identity, Purpose } from "../../wire/handshake-codec.ts";
 import type { NodePorts } from "../node-ports.ts";
@@ -205,8 +206,11 @@ export class Timelines {
     const { node, notes } = this.#deps;
     const earlier = notes.value.removal?.discarded;
     const fork = forkOf(this.#map ?? {}, successor);
-    const shards = fork === undefined ? [] : shardsBeyond(fork, this.#lastWrites());
-    if (fork === undefined || shards.length === 0) return earlier;
+    const beyond = fork === undefined ? [] : shardsBeyond(fork, this.#lastWrites());
+    if (fork === undefined || beyond.length === 0) return earlier;
+    // Either timeline may have split or merged since the fork. The report names the shards in which the writes are missing now.
+    const { shardCount } = this.#map ?? successor;
+    const shards = beyond.flatMap((shard) => holdersOf(shard, shardCount, successor.shardCount));
     return {
       nodeId: node.nodeId,
       address: formatAddress(node.ownAddress.value),

@@ -36,8 +36,8 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "A superseded node gives up writes that it has acknowledged, and says nothing.",
     "recoveries",
     TIMELINES,
-    "if (fork === undefined || shards.length === 0) return earlier;",
-    "if (fork === undefined || shards.length >= 0) return earlier;",
+    "if (fork === undefined || beyond.length === 0) return earlier;",
+    "if (fork === undefined || beyond.length >= 0) return earlier;",
   ),
   mutant(
     "node-votes-with-a-shortened-log",

@@ -80,13 +80,11 @@ async function listLocks(activity: ActivityApi, request: HttpRequest, limit: num
   });
   return {
     ...all,
-    locks: locks
-      .slice(0, limit)
-      .map((lock) => ({
-        ...decodeName(lock),
-        holders: lock.holders.map(shown),
-        waiters: lock.waiters.map(shown),
-      })),
+    locks: locks.slice(0, limit).map((lock) => ({
+      ...decodeName(lock),
+      holders: lock.holders.map(shown),
+      waiters: lock.waiters.map(shown),
+    })),
     isTruncated: all.isTruncated || locks.length > limit,
   };
 }

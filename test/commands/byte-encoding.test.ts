@@ -56,6 +56,7 @@ function sentByRun(spec, args: readonly string[], database: number) {
     database,
     shardApi: { wallMs: () => 1_800_000_000_000, allows: () => true, shardOf: () => 0 },
     arg: (index) => args[index],
+    valueArg: (index) => args[index],
     valueFits: () => true,
     refuse: () => {},
     writeKey(_key, command, form) {

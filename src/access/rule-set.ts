@@ -36,7 +36,7 @@ export class RuleSet {
     return this.#commands.allowedPartsOf(command);
   }
 
-  /** `key`: a binary string, as all keys of the doors. */
+  /** `key` is a binary string. */
   mayRead(key: string): boolean {
     return this.mayUse(key, "read");
   }

@@ -13,7 +13,7 @@ import type { Rpc } from "../transport/rpc.ts";
 import { ServedRequestMeter } from "./legacy/served-request-meter.ts";
 
 export interface ConnectedClient {
-  /** Its newest connection. */
+  /** The client's newest connection. */
   readonly channel: Channel;
   readonly connectedAtMs: number;
   /** Of the requests that this node has counted. */

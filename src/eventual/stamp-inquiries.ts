@@ -39,7 +39,7 @@ export interface Findings {
   readonly waitedMs: number;
 }
 
-/** For a write that needs no inquiry. */
+/** The findings for a write that needs no inquiry. */
 export const NO_FINDINGS: Findings = Object.freeze({ above: () => null, isComplete: true, waitedMs: 0 });
 
 /** One question to the holders at `place`, for all writes of a turn that wait for the same members. */

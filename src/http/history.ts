@@ -26,7 +26,7 @@ export class History {
   #counters: Counters;
   #latencies: readonly number[];
 
-  /** Begins to count. `resp` returns null when the Redis door is closed, `disk` when the node has no data directory. */
+  /** Begins to count. `resp` returns null when the Redis port is closed, `disk` when the node has no data directory. */
   constructor(admin: AdminApi, resp: () => RespStats | null, meter: RequestMeter, disk = new DiskUse(null)) {
     this.#disk = disk;
     this.#admin = admin;

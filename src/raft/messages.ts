@@ -118,7 +118,7 @@ export interface LeaseRequest extends Envelope {
 
 export interface LeaseGrant extends Envelope {
   readonly type: "lease-grant";
-  /** As in the request. */
+  /** The `askedMs` of the request that is granted. */
   readonly askedMs: number;
   /** The leader's monotonic clock and its machine time when the request arrived. */
   readonly receivedMs: number;

@@ -125,7 +125,7 @@ export class Client {
   user: User;
   /** One of its requests is changing users, and must be answered even if that ends its connection. */
   isChangingUsers = false;
-  /** Its CLIENT PAUSE commands that wait for running writes. They must not wait for the EXEC that contains them. */
+  /** The number of this client's CLIENT PAUSE commands that wait for running writes. They must not wait for the EXEC that contains them. */
   runningPauses = 0;
   /** In a row. */
   wrongPasswords = 0;

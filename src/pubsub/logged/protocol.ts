@@ -13,7 +13,7 @@ export interface LogPosition {
   /** The number of the entry in the change stream. Unlike the index, it keeps rising when a shard number is used again. */
   readonly sequence: number;
   readonly index: number;
-  /** It is 0 while the shard has neither split nor merged. */
+  /** The layout version is 0 while the shard has neither split nor merged. */
   readonly layoutVersion: number;
 }
 

@@ -37,7 +37,7 @@ interface Group {
   attempts: number;
   /** Calls whose time is over, and that wait for the outcome of a check, or of another call's attempt. */
   readonly overdue: Set<Waiter>;
-  /** It keeps the lines of an empty group until its clients poll again. */
+  /** This timer keeps the lines of an empty group until its clients poll again. */
   linger: Timer | null;
 }
 

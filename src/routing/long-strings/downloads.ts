@@ -59,7 +59,7 @@ export function mayReturnLongString(request: LogOp | Query | null): boolean {
 
 export class Downloads {
   readonly #deps: DownloadDeps;
-  /** By reference. Concurrent readers of one version share its transfer and its memory. */
+  /** The running downloads, by reference. Concurrent readers of one version share its transfer and its memory. */
   readonly #running = new Map<string, Promise<PagedString | null>>();
   #runningBytes = 0;
 

@@ -22,7 +22,7 @@ export interface UploadDeps extends Pick<StagingDeps, "commands" | "random"> {
 export interface Upload extends Job {
   readonly parts: readonly ShardPart[];
   readonly options: Partial<PartOptions>;
-  /** For each piece, and for the commit. */
+  /** The timeout applies to each piece, and to the commit. */
   readonly timeoutMs: number;
   /** For all pieces together. */
   readonly deadlineMs: number;

@@ -18,7 +18,7 @@ export function isPublish({ spec }: Request): boolean {
 
 export class Publications {
   readonly #client: Client;
-  /** By request: its position among all steps. */
+  /** The position of each request among all steps. */
   readonly #positions = new Map<Request, number>();
   #key: string | undefined;
 

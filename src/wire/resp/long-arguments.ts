@@ -4,7 +4,7 @@
  */
 import type { PagedString } from "../../store/collections/paged-string.ts";
 
-/** By their position in the request. */
+/** The long arguments of a request, by their position. */
 export type LongArguments = ReadonlyMap<number, PagedString>;
 
 const SHOWN_BYTES = 64;

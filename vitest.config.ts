@@ -63,7 +63,7 @@ export default defineConfig({
   resolve: {
     alias: {
       "crema-node/client": loaded(`${ROOT}src/client-index.ts`),
-      "crema-node/local": loaded(`${ROOT}src/local/index.ts`),
+      "crema-node/local": loaded(`${ROOT}src/library/local/index.ts`),
       "crema-node": loaded(`${ROOT}src/index.ts`),
     },
   },

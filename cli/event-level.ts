@@ -1,8 +1,9 @@
 /**
  * How loudly the daemon says what a node reports.
  */
+
+import { isWorkerDetail } from "../src/fleet/status/events/event-subject.ts";
 import type { NodeEvent } from "../src/index.ts";
-import { isWorkerDetail } from "../src/status/events/event-subject.ts";
 
 export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {
   if (isWorkerDetail(event)) return "debug";

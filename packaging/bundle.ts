@@ -20,14 +20,14 @@ const LIBRARY = {
   client: "src/client-index.ts",
   keyv: "src/keyv.ts",
   opentelemetry: "src/opentelemetry.ts",
-  "express-session": "src/adapters/express-session.ts",
-  "fastify-session": "src/adapters/fastify-session.ts",
-  "express-rate-limit": "src/adapters/express-rate-limit.ts",
-  "rate-limiter-flexible": "src/adapters/rate-limiter-flexible.ts",
-  next: "src/adapters/next.ts",
-  unstorage: "src/adapters/unstorage.ts",
-  sqlite: "src/disk/sqlite-eventual-storage.ts",
-  lmdb: "src/disk/lmdb-eventual-storage.ts",
+  "express-session": "src/library/adapters/express-session.ts",
+  "fastify-session": "src/library/adapters/fastify-session.ts",
+  "express-rate-limit": "src/library/adapters/express-rate-limit.ts",
+  "rate-limiter-flexible": "src/library/adapters/rate-limiter-flexible.ts",
+  next: "src/library/adapters/next.ts",
+  unstorage: "src/library/adapters/unstorage.ts",
+  sqlite: "src/storage/disk/sqlite-eventual-storage.ts",
+  lmdb: "src/storage/disk/lmdb-eventual-storage.ts",
   testing: "test/conformance/testing.ts",
 };
 
@@ -35,8 +35,8 @@ const LIBRARY = {
  * The embedded store is built apart, as one file: it must load quickly, and V8 does not fold constants that come from another module.
  * It shares only the file with `CremaError`, so that `instanceof` holds across the entry points.
  */
-const LOCAL = { local: "src/local/index.ts" };
-const ERRORS = { errors: "src/base/errors.ts" };
+const LOCAL = { local: "src/library/local/index.ts" };
+const ERRORS = { errors: "src/foundation/base/errors.ts" };
 
 const INPUT: InputOptions = {
   platform: "node",
@@ -82,7 +82,7 @@ const PACKAGE: BuildOptions[] = [
   // One file without modules of Node.js, for the edge runtime of Next.js.
   {
     platform: "neutral",
-    input: "src/adapters/edge-runtime.ts",
+    input: "src/library/adapters/edge-runtime.ts",
     output: { file: "lib/edge-runtime.js", format: "esm", comments: false },
   },
   // The dashboard, for browsers.

@@ -5,14 +5,14 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import asc from "assemblyscript/asc";
-import { Counter, Field, STATE_BYTES } from "../src/local/engine/control.ts";
-import { BLOCK_HEADER_BYTES, CHUNK_BYTES, CHUNK_USES_AT } from "../src/local/engine/layout.ts";
-import { MISSING } from "../src/local/engine/operations.ts";
-import { SLOTS } from "../src/local/engine/page-index.ts";
-import * as record from "../src/local/engine/record.ts";
-import * as scratch from "../src/local/kernel/scratch.ts";
+import { Counter, Field, STATE_BYTES } from "../src/library/local/engine/control.ts";
+import { BLOCK_HEADER_BYTES, CHUNK_BYTES, CHUNK_USES_AT } from "../src/library/local/engine/layout.ts";
+import { MISSING } from "../src/library/local/engine/operations.ts";
+import { SLOTS } from "../src/library/local/engine/page-index.ts";
+import * as record from "../src/library/local/engine/record.ts";
+import * as scratch from "../src/library/local/kernel/scratch.ts";
 
-export const BINARIES_FILE = "src/local/kernel/kernel-binaries.ts";
+export const BINARIES_FILE = "src/library/local/kernel/kernel-binaries.ts";
 
 const { HEADER_BYTES, FLAGS_AT, LENGTH_AT, VERSION_AT, RECORD_USES_AT, ASCII, EXPIRES, NOT_PLAIN } = record;
 const CONSTANTS = {
@@ -41,7 +41,7 @@ async function compile(isShared: boolean): Promise<string> {
   const prelude = Object.entries(CONSTANTS).map(
     ([name, value]) => `const ${name}: ${value < 0 ? "i32" : "u32"} = ${value};`,
   );
-  const source = `${prelude.join(" ")} const IS_SHARED = ${isShared}; ${readFileSync("src/local/kernel/kernel.as", "utf8")}`;
+  const source = `${prelude.join(" ")} const IS_SHARED = ${isShared}; ${readFileSync("src/library/local/kernel/kernel.as", "utf8")}`;
   let binary = "";
   const argv = [
     "kernel.ts",

@@ -2,46 +2,62 @@
  * A client for programs that use a cluster without being a member.
  */
 
-export type { CacheStats, Codec } from "./api/cache-api.ts";
-export type { CacheValue, Versioned } from "./api/cache-values.ts";
-export type { CollectionOptions, TakeOptions } from "./api/collections/collection.ts";
-export type { FieldOptions, Hash } from "./api/collections/hash.ts";
-export type { List } from "./api/collections/list.ts";
-export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./api/collections/sorted-set.ts";
-export type { AddOptions, ReadOptions, Stream } from "./api/collections/stream.ts";
-export type { StreamEntry } from "./api/collections/stream-entry.ts";
-export type { GroupEntry, GroupOptions, StreamGroup } from "./api/collections/stream-group.ts";
-export type { ValueSet } from "./api/collections/value-set.ts";
+export type { CremaCache } from "./crema-cache.ts";
+export { CremaClient } from "./crema-client.ts";
+export type { SeedProvider, SeedRequest } from "./fleet/cluster/seeds/seed-provider.ts";
+export type { Address } from "./foundation/base/address.ts";
+export { CremaError, type CremaErrorCode } from "./foundation/base/errors.ts";
+export { type Consistency, TooFewAnswersError } from "./keyspaces/eventual/consistency.ts";
+export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
+export type { EventualCounter } from "./keyspaces/eventual-api/eventual-counter.ts";
+export type {
+  EventualChange,
+  EventualKeyspace,
+  EventualPutOptions,
+} from "./keyspaces/eventual-api/eventual-keyspace.ts";
+export type { EventualSet } from "./keyspaces/eventual-api/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./keyspaces/eventual-api/keyspace-api.ts";
+export type { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
+export type { CacheStats, Codec } from "./library/api/cache-api.ts";
+export type { CacheValue, Versioned } from "./library/api/cache-values.ts";
+export type { CollectionOptions, TakeOptions } from "./library/api/collections/collection.ts";
+export type { FieldOptions, Hash } from "./library/api/collections/hash.ts";
+export type { List } from "./library/api/collections/list.ts";
+export type { RangeOptions, Scored, ScoreRange, SortedSet } from "./library/api/collections/sorted-set.ts";
+export type { AddOptions, ReadOptions, Stream } from "./library/api/collections/stream.ts";
+export type { StreamEntry } from "./library/api/collections/stream-entry.ts";
+export type { GroupEntry, GroupOptions, StreamGroup } from "./library/api/collections/stream-group.ts";
+export type { ValueSet } from "./library/api/collections/value-set.ts";
 export type {
   GetOrSetOptions,
   LoadContext,
   LoadedValues,
   LoadMany,
   LoadManyContext,
-} from "./api/computed/computed-options.ts";
-export type { Load } from "./api/computed/computed-values.ts";
-export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./api/live-map.ts";
-export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./api/locks/election.ts";
-export type { Lock, LockOptions, TryLockOptions } from "./api/locks/lock.ts";
-export type { Namespace, NamespaceOperations, NamespaceOptions, TypedValue } from "./api/namespace.ts";
-export type { NearOptions, NearStats } from "./api/near/near-cache.ts";
-export type { RateLimit, RateLimitOptions, RateLimitResult } from "./api/rate-limit.ts";
-export type { ReceivedMessage, SubscribeOptions, Subscription } from "./api/subscription.ts";
-export type { Operation, ResultOf, ResultsOf, TypedRead } from "./api/transaction-operations.ts";
-export type { TypedChange } from "./api/typed-watch.ts";
-export type { Address } from "./base/address.ts";
-export { CremaError, type CremaErrorCode } from "./base/errors.ts";
-export type { WatchChange } from "./changes/watch-feed.ts";
-export type { Watch, WatchOptions } from "./changes/watch-reader.ts";
-export type { GivenClientOptions } from "./client/client-options.ts";
+} from "./library/api/computed/computed-options.ts";
+export type { Load } from "./library/api/computed/computed-values.ts";
+export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";
+export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./library/api/locks/election.ts";
+export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
+export type {
+  Namespace,
+  NamespaceOperations,
+  NamespaceOptions,
+  TypedValue,
+} from "./library/api/namespace.ts";
+export type { NearOptions, NearStats } from "./library/api/near/near-cache.ts";
+export type { RateLimit, RateLimitOptions, RateLimitResult } from "./library/api/rate-limit.ts";
+export type { ReceivedMessage, SubscribeOptions, Subscription } from "./library/api/subscription.ts";
+export type { Operation, ResultOf, ResultsOf, TypedRead } from "./library/api/transaction-operations.ts";
+export type { TypedChange } from "./library/api/typed-watch.ts";
+export type { GivenClientOptions } from "./library/client/client-options.ts";
 export type {
   ClientEvents,
   ConnectedEvent,
   DisconnectedEvent,
   RejoinedEvent,
-} from "./client/rejoining-client.ts";
-export type { SeedProvider, SeedRequest } from "./cluster/seeds/seed-provider.ts";
-export type { CallOptions, PutOptions, TransactionOptions } from "./contracts/call-options.ts";
+} from "./library/client/rejoining-client.ts";
+export type { CallOptions, PutOptions, TransactionOptions } from "./requests/contracts/call-options.ts";
 export type {
   Change,
   ChangeBatch,
@@ -53,17 +69,6 @@ export type {
   ChangeValue,
   DataChange,
   ShardNotice,
-} from "./contracts/change-feed.ts";
-export type { CremaCache } from "./crema-cache.ts";
-export { CremaClient } from "./crema-client.ts";
-export { type Consistency, TooFewAnswersError } from "./eventual/consistency.ts";
-export type { KeyspaceSettings } from "./eventual/settings.ts";
-export type { EventualCounter } from "./eventual-api/eventual-counter.ts";
-export type {
-  EventualChange,
-  EventualKeyspace,
-  EventualPutOptions,
-} from "./eventual-api/eventual-keyspace.ts";
-export type { EventualSet } from "./eventual-api/eventual-set.ts";
-export type { EventualOptions, KeyspaceStatus } from "./eventual-api/keyspace-api.ts";
-export type { Keyspaces } from "./eventual-api/keyspaces.ts";
+} from "./requests/contracts/change-feed.ts";
+export type { WatchChange } from "./streams/changes/watch-feed.ts";
+export type { Watch, WatchOptions } from "./streams/changes/watch-reader.ts";

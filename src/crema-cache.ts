@@ -3,39 +3,39 @@
  * both.
  */
 
-import type { CacheStats } from "./api/cache-api.ts";
-import type { CacheValue, Versioned } from "./api/cache-values.ts";
-import type { CollectionOptions } from "./api/collections/collection.ts";
-import { Hash } from "./api/collections/hash.ts";
-import { List } from "./api/collections/list.ts";
-import { SortedSet } from "./api/collections/sorted-set.ts";
-import { Stream } from "./api/collections/stream.ts";
-import { ValueSet } from "./api/collections/value-set.ts";
-import type { GetOrSetOptions, LoadMany } from "./api/computed/computed-options.ts";
-import { ComputedValues, type Load, type Place } from "./api/computed/computed-values.ts";
-import { invalidateTag } from "./api/computed/tags.ts";
-import { type DataSource, openWatch } from "./api/data-source.ts";
-import { LiveMap, type LiveMapOptions } from "./api/live-map.ts";
-import { Election, type ElectionOptions } from "./api/locks/election.ts";
-import { Lock, type LockOptions, type TryLockOptions } from "./api/locks/lock.ts";
-import { Namespace, type NamespaceOptions } from "./api/namespace.ts";
-import { NearCaches } from "./api/near/near-caches.ts";
-import { RateLimit, type RateLimitOptions } from "./api/rate-limit.ts";
-import type { Operation, ResultsOf } from "./api/transaction-operations.ts";
-import { decodeText } from "./api/typed-watch.ts";
-import { withCallerStack } from "./base/caller-stack.ts";
-import type { Changes } from "./changes/stream/changes.ts";
-import type { Watch, WatchOptions } from "./changes/watch-reader.ts";
-import type { Watches } from "./changes/watches.ts";
+import { withCallerStack } from "./foundation/base/caller-stack.ts";
+import type { CacheStats } from "./library/api/cache-api.ts";
+import type { CacheValue, Versioned } from "./library/api/cache-values.ts";
+import type { CollectionOptions } from "./library/api/collections/collection.ts";
+import { Hash } from "./library/api/collections/hash.ts";
+import { List } from "./library/api/collections/list.ts";
+import { SortedSet } from "./library/api/collections/sorted-set.ts";
+import { Stream } from "./library/api/collections/stream.ts";
+import { ValueSet } from "./library/api/collections/value-set.ts";
+import type { GetOrSetOptions, LoadMany } from "./library/api/computed/computed-options.ts";
+import { ComputedValues, type Load, type Place } from "./library/api/computed/computed-values.ts";
+import { invalidateTag } from "./library/api/computed/tags.ts";
+import { type DataSource, openWatch } from "./library/api/data-source.ts";
+import { LiveMap, type LiveMapOptions } from "./library/api/live-map.ts";
+import { Election, type ElectionOptions } from "./library/api/locks/election.ts";
+import { Lock, type LockOptions, type TryLockOptions } from "./library/api/locks/lock.ts";
+import { Namespace, type NamespaceOptions } from "./library/api/namespace.ts";
+import { NearCaches } from "./library/api/near/near-caches.ts";
+import { RateLimit, type RateLimitOptions } from "./library/api/rate-limit.ts";
+import type { Operation, ResultsOf } from "./library/api/transaction-operations.ts";
+import { decodeText } from "./library/api/typed-watch.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
   checkOptions,
   type PutOptions,
   type TransactionOptions,
-} from "./contracts/call-options.ts";
-import type { ChangeFeed, ChangeOptions } from "./contracts/change-feed.ts";
-import type { Tracer } from "./contracts/tracing.ts";
+} from "./requests/contracts/call-options.ts";
+import type { ChangeFeed, ChangeOptions } from "./requests/contracts/change-feed.ts";
+import type { Tracer } from "./requests/contracts/tracing.ts";
+import type { Changes } from "./streams/changes/stream/changes.ts";
+import type { Watch, WatchOptions } from "./streams/changes/watch-reader.ts";
+import type { Watches } from "./streams/changes/watches.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {

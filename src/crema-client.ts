@@ -3,13 +3,13 @@
  * only might need one starts as fast as before.
  */
 
-import type { CacheValue } from "./api/cache-values.ts";
-import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
-import type { GivenClientOptions } from "./client/client-options.ts";
-import type { ClientEvents, RejoiningClient } from "./client/rejoining-client.ts";
 import { CremaCache } from "./crema-cache.ts";
-import type { EventualKeyspace } from "./eventual-api/eventual-keyspace.ts";
-import type { Keyspaces } from "./eventual-api/keyspaces.ts";
+import type { EventualKeyspace } from "./keyspaces/eventual-api/eventual-keyspace.ts";
+import type { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
+import type { CacheValue } from "./library/api/cache-values.ts";
+import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
+import type { GivenClientOptions } from "./library/client/client-options.ts";
+import type { ClientEvents, RejoiningClient } from "./library/client/rejoining-client.ts";
 
 /** A client of one cluster. It holds no data and opens no port, and must be able to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {
@@ -29,7 +29,7 @@ export class CremaClient extends CremaCache {
    * CREMA_SECRET_INVALID or CREMA_CERTIFICATE_INVALID.
    */
   static async connect(options: GivenClientOptions): Promise<CremaClient> {
-    const { openClient } = await import("./run/open-client.ts");
+    const { openClient } = await import("./runtime/run/open-client.ts");
     return new CremaClient(await openClient(options));
   }
 
@@ -46,7 +46,7 @@ export class CremaClient extends CremaCache {
    * CREMA_CERTIFICATE_INVALID.
    */
   static async create(options: GivenClientOptions): Promise<CremaClient> {
-    const { createClient } = await import("./run/open-client.ts");
+    const { createClient } = await import("./runtime/run/open-client.ts");
     return new CremaClient(await createClient(options));
   }
 

@@ -3,32 +3,42 @@
  * that only might need one starts as fast as before.
  */
 
-import type { CacheValue } from "./api/cache-values.ts";
-import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./api/cluster-administration.ts";
-import type { SubscribeOptions, Subscription } from "./api/subscription.ts";
-import type { Address } from "./base/address.ts";
-import { nameArgument, numberArgument } from "./base/arguments.ts";
-import { CremaError } from "./base/errors.ts";
-import type { ClusterId, NodeId } from "./base/ids.ts";
-import type { RecoveryPlan } from "./cluster/recovery/recovery-plan.ts";
-import type { DiscardedWrites } from "./cluster/settings/discard-reports.ts";
-import type { UpgradePlan } from "./cluster/upgrade.ts";
-import { type GivenNodeOptions, parseSeed } from "./config/options.ts";
-import type { JoinOptions, LeaveOptions } from "./contracts/admin-api.ts";
-import { readOptions } from "./contracts/call-options.ts";
-import type { LogEntry, LogLevel, NodeEvent } from "./contracts/node-events.ts";
-import type { SkipOrder, SkipPlan } from "./contracts/quarantine.ts";
-import type { ReshardOptions, ReshardPlan, ReshardStatus, ReshardTarget } from "./contracts/reshard-api.ts";
-import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./contracts/status.ts";
 import { CremaCache } from "./crema-cache.ts";
-import type { EventualStorage } from "./eventual/storage.ts";
-import { EventualKeyspace } from "./eventual-api/eventual-keyspace.ts";
-import { Keyspaces } from "./eventual-api/keyspaces.ts";
-import { shardsOf } from "./placement/shard-map.ts";
-import { placementApi } from "./placement-rules/rule-changes.ts";
-import type { RunningNode } from "./run/running-node.ts";
-import { Service } from "./services/service.ts";
-import type { ServiceHandlers, UnknownHandlers } from "./services/service-types.ts";
+import type { RecoveryPlan } from "./fleet/cluster/recovery/recovery-plan.ts";
+import type { DiscardedWrites } from "./fleet/cluster/settings/discard-reports.ts";
+import type { UpgradePlan } from "./fleet/cluster/upgrade.ts";
+import { shardsOf } from "./fleet/placement/shard-map.ts";
+import { placementApi } from "./fleet/placement-rules/rule-changes.ts";
+import type { Address } from "./foundation/base/address.ts";
+import { nameArgument, numberArgument } from "./foundation/base/arguments.ts";
+import { CremaError } from "./foundation/base/errors.ts";
+import type { ClusterId, NodeId } from "./foundation/base/ids.ts";
+import type { EventualStorage } from "./keyspaces/eventual/storage.ts";
+import { EventualKeyspace } from "./keyspaces/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
+import type { CacheValue } from "./library/api/cache-values.ts";
+import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./library/api/cluster-administration.ts";
+import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
+import { Service } from "./library/services/service.ts";
+import type { ServiceHandlers, UnknownHandlers } from "./library/services/service-types.ts";
+import type { JoinOptions, LeaveOptions } from "./requests/contracts/admin-api.ts";
+import { readOptions } from "./requests/contracts/call-options.ts";
+import type { LogEntry, LogLevel, NodeEvent } from "./requests/contracts/node-events.ts";
+import type { SkipOrder, SkipPlan } from "./requests/contracts/quarantine.ts";
+import type {
+  ReshardOptions,
+  ReshardPlan,
+  ReshardStatus,
+  ReshardTarget,
+} from "./requests/contracts/reshard-api.ts";
+import type {
+  ClusterStatus,
+  MemberStatus,
+  NodeMetrics,
+  RebalanceStatus,
+} from "./requests/contracts/status.ts";
+import { type GivenNodeOptions, parseSeed } from "./runtime/config/options.ts";
+import type { RunningNode } from "./runtime/run/running-node.ts";
 
 /** Callbacks and resources for {@link CremaNode.open}. */
 export interface OpenHooks {
@@ -79,7 +89,7 @@ export class CremaNode extends CremaCache {
    * CREMA_STORE_FORMAT, CREMA_STORE_UNWRITABLE, CREMA_STORE_DAMAGED or CREMA_DISK_FULL.
    */
   static async open(given: GivenNodeOptions = {}, hooks: OpenHooks = {}): Promise<CremaNode> {
-    const { RunningNode } = await import("./run/running-node.ts");
+    const { RunningNode } = await import("./runtime/run/running-node.ts");
     return new CremaNode(await RunningNode.open(given, hooks));
   }
 

@@ -1,14 +1,15 @@
 /** A read replica inside a program. The code that runs it is loaded when the first one is opened. */
-import type { Address } from "./base/address.ts";
-import type { GivenNodeOptions } from "./config/options.ts";
-import type { GivenReplicaOptions } from "./config/replica-options.ts";
-import { CALL_OPTIONS, type CallOptions, checkOptions } from "./contracts/call-options.ts";
-import type { PromoteOptions, ReplicaStatus } from "./contracts/replica-api.ts";
-import { BY_PROGRAM } from "./contracts/settings-api.ts";
-import type { NodeMetrics } from "./contracts/status.ts";
+
 import { CremaCache } from "./crema-cache.ts";
 import { type CremaNode, nodeOf, type OpenHooks } from "./crema-node.ts";
-import type { RunningReplica } from "./run/running-replica.ts";
+import type { Address } from "./foundation/base/address.ts";
+import { CALL_OPTIONS, type CallOptions, checkOptions } from "./requests/contracts/call-options.ts";
+import type { PromoteOptions, ReplicaStatus } from "./requests/contracts/replica-api.ts";
+import { BY_PROGRAM } from "./requests/contracts/settings-api.ts";
+import type { NodeMetrics } from "./requests/contracts/status.ts";
+import type { GivenNodeOptions } from "./runtime/config/options.ts";
+import type { GivenReplicaOptions } from "./runtime/config/replica-options.ts";
+import type { RunningReplica } from "./runtime/run/running-replica.ts";
 
 /** Callbacks for {@link CremaReplica.open}. Those of a node also serve the node that a promotion makes. */
 export interface ReplicaHooks extends OpenHooks {
@@ -39,7 +40,7 @@ export class CremaReplica extends CremaCache {
    * CREMA_CAPACITY if the copy exceeds the memory limit.
    */
   static async open(given: GivenReplicaOptions, hooks: ReplicaHooks = {}): Promise<CremaReplica> {
-    const { RunningReplica } = await import("./run/running-replica.ts");
+    const { RunningReplica } = await import("./runtime/run/running-replica.ts");
     const running = await RunningReplica.open(given, hooks);
     const replica = new CremaReplica(running, hooks.onPromoted);
     try {

@@ -7,7 +7,7 @@
  * does not import Keyv.
  */
 import { EventEmitter } from "node:events";
-import { errorCode } from "./base/system-error.ts";
+import { errorCode } from "./foundation/base/system-error.ts";
 
 /** Options of {@link KeyvCrema}. */
 export interface KeyvCremaOptions {

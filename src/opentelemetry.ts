@@ -14,10 +14,10 @@ import {
   type TracerProvider,
   trace,
 } from "@opentelemetry/api";
-import type { CremaError } from "./base/errors.ts";
-import type { NodeId, ShardId } from "./base/ids.ts";
-import type { RequestSpan, ServedSpan, Tracer } from "./contracts/tracing.ts";
 import type { CremaCache } from "./crema-cache.ts";
+import type { CremaError } from "./foundation/base/errors.ts";
+import type { NodeId, ShardId } from "./foundation/base/ids.ts";
+import type { RequestSpan, ServedSpan, Tracer } from "./requests/contracts/tracing.ts";
 
 /** Options of {@link traceCalls}. */
 export interface TracingOptions {

@@ -2,11 +2,11 @@
  * Asks the node that the page came from. The browser adds the password that it was given for the page.
  */
 
-import type { ClientList, HotKeyList, LockList } from "../src/contracts/activity.ts";
-import type { RecentEvents } from "../src/contracts/recorded-event.ts";
-import type { HistoryAnswer } from "../src/http/history-answer.ts";
-import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
 import type { ClusterStatus, NodeEvent, RebalanceStatus, ReshardPlan, ReshardTarget } from "../src/index.ts";
+import type { ClientList, HotKeyList, LockList } from "../src/requests/contracts/activity.ts";
+import type { RecentEvents } from "../src/requests/contracts/recorded-event.ts";
+import type { HistoryAnswer } from "../src/runtime/http/history-answer.ts";
+import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/runtime/http/key-answers.ts";
 import type { ReshardAnswer } from "./picture.ts";
 
 const TIMEOUT_MS = 8_000;

@@ -2,10 +2,6 @@
  * What the page knows, and who is told when that changes.
  */
 
-import type { ClientList, HotKeyList, LockList } from "../src/contracts/activity.ts";
-import type { RecentEvents } from "../src/contracts/recorded-event.ts";
-import type { HistoryAnswer } from "../src/http/history-answer.ts";
-import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/http/key-answers.ts";
 import type {
   ClusterStatus,
   RebalanceStatus,
@@ -13,6 +9,10 @@ import type {
   ReshardStatus,
   ReshardTarget,
 } from "../src/index.ts";
+import type { ClientList, HotKeyList, LockList } from "../src/requests/contracts/activity.ts";
+import type { RecentEvents } from "../src/requests/contracts/recorded-event.ts";
+import type { HistoryAnswer } from "../src/runtime/http/history-answer.ts";
+import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/runtime/http/key-answers.ts";
 
 export type View = "cluster" | "load" | "activity" | "keys" | "memory";
 

@@ -1,13 +1,13 @@
 /** The state in a location of automatic backups, as the bytes of a backup file. */
 import { setTimeout as delay } from "node:timers/promises";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
 import {
   type ArchivedState,
   findArchivedState,
   TimeNotRecorded,
-} from "../../src/backup/archive/archive-reader.ts";
-import { stateFile } from "../../src/backup/history/state-file.ts";
-import { openLocation } from "../../src/buckets/open-location.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
+} from "../../src/streams/backup/archive/archive-reader.ts";
+import { stateFile } from "../../src/streams/backup/history/state-file.ts";
+import { openLocation } from "../../src/streams/buckets/open-location.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 import { reasonOf } from "./take-backup.ts";

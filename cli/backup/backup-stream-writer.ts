@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { nameless } from "../../src/buckets/history-spool.ts";
+import { nameless } from "../../src/streams/buckets/history-spool.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupSink } from "./backup-sink.ts";
 

@@ -2,15 +2,7 @@
  * Opens an encrypted backup from pieces of any size, and hands on one that is not encrypted as it is. Nothing leaves here before it has
  * proved to be what was written. It holds one chunk at a time, so a long file needs little memory.
  */
-import { unreachable } from "../../src/base/assert.ts";
-import {
-  CHUNK_BYTES_MAX,
-  CHUNK_HEAD_BYTES,
-  CHUNK_OVERHEAD_BYTES,
-  ChunkOpener,
-  HEADER_BODY_BYTES,
-  readChunkHead,
-} from "../../src/buckets/backup-cipher.ts";
+import { unreachable } from "../../src/foundation/base/assert.ts";
 import {
   BACKUP_FORMAT,
   BACKUP_MAGIC,
@@ -20,9 +12,17 @@ import {
   ENCRYPTED_BACKUP_FORMAT,
   EXTENDED_BACKUP_FORMAT,
   HEADER_START_BYTES,
-} from "../../src/wire/backup/backup-codec.ts";
-import { BackupFault } from "../../src/wire/backup/backup-reader.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+} from "../../src/network/wire/backup/backup-codec.ts";
+import { BackupFault } from "../../src/network/wire/backup/backup-reader.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
+import {
+  CHUNK_BYTES_MAX,
+  CHUNK_HEAD_BYTES,
+  CHUNK_OVERHEAD_BYTES,
+  ChunkOpener,
+  HEADER_BODY_BYTES,
+  readChunkHead,
+} from "../../src/streams/buckets/backup-cipher.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { BackupKeys } from "./key-file.ts";
 

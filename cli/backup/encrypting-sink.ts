@@ -1,7 +1,7 @@
 /**
  * Encrypts a backup on its way to where it is written, so that nothing readable reaches a disk or a pipe.
  */
-import { CHUNK_BYTES_MAX, ChunkSealer } from "../../src/buckets/backup-cipher.ts";
+import { CHUNK_BYTES_MAX, ChunkSealer } from "../../src/streams/buckets/backup-cipher.ts";
 import type { BackupSink } from "./backup-sink.ts";
 import type { BackupKeys } from "./key-file.ts";
 

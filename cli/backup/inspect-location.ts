@@ -1,13 +1,14 @@
 /** `crema backup list` and `crema backup verify` for a location of automatic backups. Neither needs a cluster. */
+
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
 import {
   type ChainSummary,
   type Inventory,
   type InventoryOptions,
   takeInventory,
-} from "../../src/backup/archive/inventory.ts";
-import { restoredState } from "../../src/backup/history/restored-state.ts";
-import { openLocation } from "../../src/buckets/open-location.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
+} from "../../src/streams/backup/archive/inventory.ts";
+import { restoredState } from "../../src/streams/backup/history/restored-state.ts";
+import { openLocation } from "../../src/streams/buckets/open-location.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { CommandArguments, CommandContext } from "../operator/command.ts";
 import { counted } from "../sim/figures.ts";

@@ -3,8 +3,8 @@
  * ones leaves old backups readable.
  */
 import { readFile } from "node:fs/promises";
-import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { warnIfOthersRead } from "../../src/run/followed-files.ts";
+import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
+import { warnIfOthersRead } from "../../src/runtime/run/followed-files.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { CommandArguments, CommandFlag } from "../operator/command.ts";
 

@@ -2,7 +2,7 @@
  * `crema restore`: the keys of a backup into a cluster of any size, once the whole file has proved to be in order.
  */
 import { stat } from "node:fs/promises";
-import { parseZonedTime } from "../../src/base/zoned-time.ts";
+import { parseZonedTime } from "../../src/foundation/base/zoned-time.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { type CommandArguments, JSON_FLAG, type OperatorCommand } from "../operator/command.ts";
 import { counted, countText } from "../sim/figures.ts";

@@ -2,12 +2,13 @@
  * One consistent cut into a file. The node's response is spooled, because snapshots and the changes after them can only be merged in
  * two passes. @see docs/decisions/0013-backups.md
  */
-import { decodeItem, isBatchFrame } from "../../src/backup/history/history-item.ts";
-import { findRestorePoint, type History } from "../../src/backup/history/restore-point.ts";
-import { stateFile } from "../../src/backup/history/state-file.ts";
-import { HistorySpool } from "../../src/buckets/history-spool.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { FrameSplitter } from "../../src/wire/changes/change-frame.ts";
+
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { FrameSplitter } from "../../src/network/wire/changes/change-frame.ts";
+import { decodeItem, isBatchFrame } from "../../src/streams/backup/history/history-item.ts";
+import { findRestorePoint, type History } from "../../src/streams/backup/history/restore-point.ts";
+import { stateFile } from "../../src/streams/backup/history/state-file.ts";
+import { HistorySpool } from "../../src/streams/buckets/history-spool.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterContents, ClusterHttp } from "../operator/cluster-http.ts";

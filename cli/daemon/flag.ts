@@ -3,16 +3,16 @@
  * A setting is text on the command line and in the environment, JSON in a file: all three are read here, once, so that
  * a bad value is refused in the same words wherever it came from.
  */
-import { bracketIpv6, parseAddress } from "../../src/base/address.ts";
-import { unreachable } from "../../src/base/assert.ts";
-import { parseFsync } from "../../src/base/fsync-policy.ts";
+import { bracketIpv6, parseAddress } from "../../src/foundation/base/address.ts";
+import { unreachable } from "../../src/foundation/base/assert.ts";
+import { parseFsync } from "../../src/foundation/base/fsync-policy.ts";
 import {
   isBinding,
   isNameOrAny,
   type OptionDescription,
   type OptionSpec,
-} from "../../src/config/option-kinds.ts";
-import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/config/seed-source.ts";
+} from "../../src/runtime/config/option-kinds.ts";
+import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/runtime/config/seed-source.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";

@@ -1,6 +1,6 @@
 /** `--print-config`, with those checks of a start that need neither a file nor a port. */
-import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { portConflict } from "../../src/run/workers/worker-options.ts";
+import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
+import { portConflict } from "../../src/runtime/run/workers/worker-options.ts";
 import { escapeLines } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { configText } from "./config-output.ts";

@@ -2,12 +2,12 @@
 
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
-import { type Address, parseAddress } from "../../src/base/address.ts";
-import { SINCE } from "../../src/base/cluster-version.ts";
-import type { Endpoint } from "../../src/import/resp/endpoint.ts";
+import { type Address, parseAddress } from "../../src/foundation/base/address.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
 import type { MemberStatus } from "../../src/index.ts";
-import { binaryFromText } from "../../src/wire/binary-text.ts";
-import { passwordsIn } from "../../src/wire/credential-lines.ts";
+import { binaryFromText } from "../../src/network/wire/binary-text.ts";
+import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
+import type { Endpoint } from "../../src/streams/import/resp/endpoint.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { ClusterHttp } from "../operator/cluster-http.ts";
 import { HOW_TO_GIVE } from "../operator/credentials.ts";

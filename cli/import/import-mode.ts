@@ -1,8 +1,8 @@
 /** What a command line of `crema import` asks for, and which flags go together. */
 
-import { DATABASES } from "../../src/base/databases.ts";
-import type { KeyFilter } from "../../src/import/selection.ts";
-import { binaryFromText } from "../../src/wire/binary-text.ts";
+import { DATABASES } from "../../src/foundation/base/databases.ts";
+import { binaryFromText } from "../../src/network/wire/binary-text.ts";
+import type { KeyFilter } from "../../src/streams/import/selection.ts";
 import type { CommandArguments } from "../operator/command.ts";
 import { UsageError } from "../usage-error.ts";
 

@@ -1,7 +1,7 @@
 /** What `crema import` shows. Pure: numbers in, lines out. */
-import type { Census } from "../../src/import/census.ts";
-import type { Follower } from "../../src/import/follower.ts";
-import type { Verification } from "../../src/import/verify/verification.ts";
+import type { Census } from "../../src/streams/import/census.ts";
+import type { Follower } from "../../src/streams/import/follower.ts";
+import type { Verification } from "../../src/streams/import/verify/verification.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import { counted, countText, spanText } from "../sim/figures.ts";
 

@@ -1,22 +1,27 @@
 /** Runs one mode of `crema import`, shows its progress, and ends it at Ctrl-C. */
 import { setMaxListeners } from "node:events";
-import { Census } from "../../src/import/census.ts";
-import { readCheckpoint, Superseded } from "../../src/import/checkpoint.ts";
-import { finishImport, recordDifferences, unfinishedImport } from "../../src/import/cut-over.ts";
-import { ImportFailed, Unavailable, UnreadableInput } from "../../src/import/failures.ts";
-import type { Follower } from "../../src/import/follower.ts";
-import { openFiles } from "../../src/import/input/file-input.ts";
-import type { Input } from "../../src/import/input/input.ts";
-import { serverInput } from "../../src/import/input/server-input.ts";
-import { claimFollowers, untilQuiet } from "../../src/import/live-import.ts";
-import { ReplicationRefused } from "../../src/import/replication-link.ts";
-import type { Client, Session } from "../../src/import/resp/client.ts";
-import { ALL_KEYS, type KeyFilter, Selection } from "../../src/import/selection.ts";
-import { checkTarget, type ImportOptions, importInput, inspect } from "../../src/import/snapshot-import.ts";
-import { Source } from "../../src/import/source.ts";
-import { openTarget, selectionFor } from "../../src/import/target.ts";
-import { Verification } from "../../src/import/verify/verification.ts";
-import { UnreadableRdb } from "../../src/rdb/rdb-records.ts";
+import { UnreadableRdb } from "../../src/storage/rdb/rdb-records.ts";
+import { Census } from "../../src/streams/import/census.ts";
+import { readCheckpoint, Superseded } from "../../src/streams/import/checkpoint.ts";
+import { finishImport, recordDifferences, unfinishedImport } from "../../src/streams/import/cut-over.ts";
+import { ImportFailed, Unavailable, UnreadableInput } from "../../src/streams/import/failures.ts";
+import type { Follower } from "../../src/streams/import/follower.ts";
+import { openFiles } from "../../src/streams/import/input/file-input.ts";
+import type { Input } from "../../src/streams/import/input/input.ts";
+import { serverInput } from "../../src/streams/import/input/server-input.ts";
+import { claimFollowers, untilQuiet } from "../../src/streams/import/live-import.ts";
+import { ReplicationRefused } from "../../src/streams/import/replication-link.ts";
+import type { Client, Session } from "../../src/streams/import/resp/client.ts";
+import { ALL_KEYS, type KeyFilter, Selection } from "../../src/streams/import/selection.ts";
+import {
+  checkTarget,
+  type ImportOptions,
+  importInput,
+  inspect,
+} from "../../src/streams/import/snapshot-import.ts";
+import { Source } from "../../src/streams/import/source.ts";
+import { openTarget, selectionFor } from "../../src/streams/import/target.ts";
+import { Verification } from "../../src/streams/import/verify/verification.ts";
 import { paceText } from "../backup/transfer-view.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { CommandArguments, CommandContext } from "../operator/command.ts";

@@ -4,8 +4,6 @@
 
 import type { IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
-import type { RestoreCapacity } from "../../src/contracts/restore-api.ts";
-import type { StopVerdict } from "../../src/contracts/status.ts";
 import type {
   ChangeBatch,
   ClusterId,
@@ -21,8 +19,10 @@ import type {
   SkipPlan,
   UpgradePlan,
 } from "../../src/index.ts";
-import type { ServerTrust } from "../../src/net/server-trust.ts";
-import { extraTimeMs } from "../../src/shard/transactions/extra-time.ts";
+import type { ServerTrust } from "../../src/network/net/server-trust.ts";
+import type { RestoreCapacity } from "../../src/requests/contracts/restore-api.ts";
+import type { StopVerdict } from "../../src/requests/contracts/status.ts";
+import { extraTimeMs } from "../../src/storage/shard/transactions/extra-time.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";

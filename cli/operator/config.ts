@@ -1,7 +1,8 @@
 /** `crema config ...`: the configuration values that belong to the cluster. */
-import { Glob } from "../../src/base/glob.ts";
+
+import { labelsOf } from "../../src/fleet/status/node-labels.ts";
+import { Glob } from "../../src/foundation/base/glob.ts";
 import type { ConfigValue, SettingsChange } from "../../src/index.ts";
-import { labelsOf } from "../../src/status/node-labels.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { didYouMean } from "../nearest-name.ts";
 import { UsageError } from "../usage-error.ts";

@@ -2,9 +2,10 @@
  * The archive of `crema debug`: what the cluster says of itself, and a folder for each node. One node after the other is written, so that a
  * large fleet does not have to fit into memory.
  */
+
+import { machineIdOf, machinesIn, workersWith } from "../../src/fleet/status/machine-status.ts";
+import { labelsOf } from "../../src/fleet/status/node-labels.ts";
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
-import { machineIdOf, machinesIn, workersWith } from "../../src/status/machine-status.ts";
-import { labelsOf } from "../../src/status/node-labels.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

@@ -1,6 +1,8 @@
 /**
  * What one node tells a maintainer, as files that people can read, and why some are missing.
  */
+
+import { workersWith } from "../../src/fleet/status/machine-status.ts";
 import {
   describeEvent,
   formatAddress,
@@ -8,7 +10,6 @@ import {
   type NodeEvent,
   parseAddress,
 } from "../../src/index.ts";
-import { workersWith } from "../../src/status/machine-status.ts";
 import { archivedProcess, archivedStatus } from "../debug-fields.ts";
 import { eventLevel } from "../event-level.ts";
 import type { Credentials } from "./credentials.ts";

@@ -1,9 +1,10 @@
 /**
  * `crema events`: what one node sees happen, as it happens.
  */
+
+import { isWorkerDetail } from "../../src/fleet/status/events/event-subject.ts";
+import { labelsOf, mentionsId, type NodeLabels } from "../../src/fleet/status/node-labels.ts";
 import { describeEvent, type NodeEvent } from "../../src/index.ts";
-import { isWorkerDetail } from "../../src/status/events/event-subject.ts";
-import { labelsOf, mentionsId, type NodeLabels } from "../../src/status/node-labels.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { ClusterHttp } from "./cluster-http.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";

@@ -2,7 +2,7 @@
  * Which of several nodes to ask: the first in their order that lives. A machine that hangs accepts connections and never answers, so it
  * is asked something harmless before it is trusted with a request.
  */
-import type { ServerTrust } from "../../src/net/server-trust.ts";
+import type { ServerTrust } from "../../src/network/net/server-trust.ts";
 import { CertificateRejected, ExchangeFailed, exchange } from "./http-exchange.ts";
 
 /** How long the next node waits for one that says nothing. */

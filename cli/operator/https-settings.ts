@@ -2,7 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { DEFAULT_HTTP_PORT, parseAddress } from "../../src/index.ts";
-import type { ServerTrust } from "../../src/net/server-trust.ts";
+import type { ServerTrust } from "../../src/network/net/server-trust.ts";
 import { UsageError } from "../usage-error.ts";
 import { httpAddresses } from "./http-addresses.ts";
 

@@ -3,8 +3,8 @@
  * other members say.
  */
 import { setTimeout as delay } from "node:timers/promises";
+import { workersWith } from "../../src/fleet/status/machine-status.ts";
 import { type ClusterStatus, formatAddress, parseAddress } from "../../src/index.ts";
-import { workersWith } from "../../src/status/machine-status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

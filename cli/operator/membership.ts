@@ -1,6 +1,8 @@
 /**
  * `crema join` and `crema leave`: changing who belongs to the cluster, by hand.
  */
+
+import { machineIdOf, machinesIn } from "../../src/fleet/status/machine-status.ts";
 import {
   type ClusterStatus,
   DEFAULT_NODE_OPTIONS,
@@ -8,7 +10,6 @@ import {
   type MemberStatus,
   parseAddress,
 } from "../../src/index.ts";
-import { machineIdOf, machinesIn } from "../../src/status/machine-status.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";
 import { AnswerRefused } from "./answer-refused.ts";

@@ -1,8 +1,9 @@
 /**
  * How far a shard is on its way, in words.
  */
+
+import type { NodeLabels } from "../../src/fleet/status/node-labels.ts";
 import type { GroupMove } from "../../src/index.ts";
-import type { NodeLabels } from "../../src/status/node-labels.ts";
 
 export function stateText({ state, phase, to, learning }: GroupMove, labels: Pick<NodeLabels, "of">): string {
   switch (state) {

@@ -3,7 +3,7 @@
  * something is sent once: it goes to another node only if there was no connection to the first.
  */
 import type { IncomingMessage } from "node:http";
-import type { ServerTrust } from "../../src/net/server-trust.ts";
+import type { ServerTrust } from "../../src/network/net/server-trust.ts";
 import { NodeUnreachable } from "./answer-refused.ts";
 import type { Credentials } from "./credentials.ts";
 import { failureText, firstLiving } from "./first-living.ts";

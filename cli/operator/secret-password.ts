@@ -2,7 +2,7 @@
  * The password that a cluster's secret gives to clients: the machines that have the secret need nothing else to talk to their nodes.
  */
 import { readFileSync } from "node:fs";
-import { KeyRing } from "../../src/net/secret/key-ring.ts";
+import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
 import { CommandFailed } from "../command-failed.ts";
 
 /** null: there is no secret. Throws `CommandFailed` if there is one that cannot be read. */

@@ -1,8 +1,9 @@
 /**
  * `crema status`, `crema members` and `crema shards`: the same answer of `/status`, more or less of it.
  */
+
+import { troublesIn } from "../../src/fleet/status/health/status-problems.ts";
 import type { ClusterStatus } from "../../src/index.ts";
-import { troublesIn } from "../../src/status/health/status-problems.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand, WATCH_FLAG } from "./command.ts";
 import { type Shown, show } from "./shown.ts";

@@ -2,7 +2,6 @@
  * The cluster in tables of 80 columns: who is a member, and who holds, leads and votes in which shard.
  */
 
-import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
 import {
   groupState,
   memberState,
@@ -10,9 +9,10 @@ import {
   sentences,
   troubledMembers,
   troublesIn,
-} from "../../src/status/health/status-problems.ts";
-import { type MachineStatus, machinesIn } from "../../src/status/machine-status.ts";
-import { labelsOf, type NodeLabels } from "../../src/status/node-labels.ts";
+} from "../../src/fleet/status/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../../src/fleet/status/machine-status.ts";
+import { labelsOf, type NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";

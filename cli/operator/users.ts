@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { ClusterUser, SettingsChange, UserDeletion } from "../../src/index.ts";
-import { passwordsIn } from "../../src/wire/credential-lines.ts";
+import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";

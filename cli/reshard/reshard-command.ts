@@ -1,6 +1,6 @@
 /** `crema reshard`: splits or merges the shards of a running cluster, or changes its replication factor. */
-import { SHARDS_MAX } from "../../src/base/ids.ts";
-import { REPLICATION_FACTOR_MAX } from "../../src/base/limits.ts";
+import { SHARDS_MAX } from "../../src/foundation/base/ids.ts";
+import { REPLICATION_FACTOR_MAX } from "../../src/foundation/base/limits.ts";
 import type { ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
 import {
   type CommandArguments,

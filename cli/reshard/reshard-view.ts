@@ -1,6 +1,7 @@
 /** The texts of `crema reshard`: a plan, the present state, and the result. */
-import { mergeText, splitText } from "../../src/contracts/reshard-progress.ts";
+
 import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
+import { mergeText, splitText } from "../../src/requests/contracts/reshard-progress.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import { counted } from "../sim/figures.ts";
 

@@ -1,8 +1,8 @@
 /** Starts one worker process with `node:cluster`. */
 import type { ChildProcess } from "node:child_process";
 import cluster from "node:cluster";
-import type { ToParent, ToWorker } from "../../src/run/workers/messages.ts";
-import type { StartProcess, WorkerProcess } from "../../src/run/workers/worker-slot.ts";
+import type { ToParent, ToWorker } from "../../src/runtime/run/workers/messages.ts";
+import type { StartProcess, WorkerProcess } from "../../src/runtime/run/workers/worker-slot.ts";
 import type { Logger } from "../daemon/log.ts";
 import type { MachineLog, SharedLine } from "./machine-log.ts";
 import { HELLO, type WorkerStart } from "./worker-start.ts";

@@ -1,9 +1,10 @@
 /** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
+
+import { eventSubject } from "../../src/fleet/status/events/event-subject.ts";
 import type { LogEntry } from "../../src/index.ts";
-import type { ToWorker } from "../../src/run/workers/messages.ts";
-import { RunningWorker } from "../../src/run/workers/running-worker.ts";
-import { type Order, WorkerLink } from "../../src/run/workers/worker-link.ts";
-import { eventSubject } from "../../src/status/events/event-subject.ts";
+import type { ToWorker } from "../../src/runtime/run/workers/messages.ts";
+import { RunningWorker } from "../../src/runtime/run/workers/running-worker.ts";
+import { type Order, WorkerLink } from "../../src/runtime/run/workers/worker-link.ts";
 import { errorFields, exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { HeapGrowth } from "../daemon/heap-growth.ts";
 import { entryFields, type Logger, openLog } from "../daemon/log.ts";

@@ -1,5 +1,5 @@
 /** How a worker process and its parent begin to talk. */
-import type { Launch } from "../../src/run/workers/messages.ts";
+import type { Launch } from "../../src/runtime/run/workers/messages.ts";
 import type { LogFormat, LogLevel } from "../daemon/settings.ts";
 
 /** The worker's first message: it listens from now on. Repeating it has no effect. */

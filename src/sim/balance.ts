@@ -1,8 +1,9 @@
 /** Whether a fleet has finished rebalancing: no split is in progress, and every shard has its planned replicas and leader. */
-import { groupOfShard, shardId } from "../base/ids.ts";
-import { leaderOrder } from "../cluster/leader-order.ts";
-import { placementPlan } from "../cluster/rebalancing/placement-plan.ts";
-import { sameSet } from "../cluster/rebalancing/replica-lists.ts";
+
+import { leaderOrder } from "../fleet/cluster/leader-order.ts";
+import { placementPlan } from "../fleet/cluster/rebalancing/placement-plan.ts";
+import { sameSet } from "../fleet/cluster/rebalancing/replica-lists.ts";
+import { groupOfShard, shardId } from "../foundation/base/ids.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 

@@ -3,11 +3,12 @@
  * of living voters that hold the same log. It is what the liveness phase waits for, and what a world without disks
  * waits for before it may lose a machine: another loss before that could take a majority, which nothing brings back.
  */
-import { type GroupId, type NodeId, SYSTEM_GROUP } from "../base/ids.ts";
-import type { ClusterMap } from "../cluster/cluster-map.ts";
-import type { RaftGroup } from "../host/raft-group.ts";
-import { shardsOf } from "../placement/shard-map.ts";
-import { systemVoterTarget } from "../placement/system-voters.ts";
+
+import type { RaftGroup } from "../consensus/host/raft-group.ts";
+import type { ClusterMap } from "../fleet/cluster/cluster-map.ts";
+import { shardsOf } from "../fleet/placement/shard-map.ts";
+import { systemVoterTarget } from "../fleet/placement/system-voters.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP } from "../foundation/base/ids.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 

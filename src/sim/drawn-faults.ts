@@ -1,5 +1,5 @@
 /** Which faults, workloads and features a seed enables. */
-import { Random } from "../base/random.ts";
+import { Random } from "../foundation/base/random.ts";
 import { FAULT_KINDS, type FaultKind } from "./fault-kind.ts";
 import { FEATURES, REDIS_FEATURES } from "./mix/features.ts";
 import type { RunOptions } from "./run-options.ts";

@@ -1,8 +1,9 @@
 /**
  * What surrounds the nodes of a simulated world, drawn from its seed: how far apart they are, and how short their logs.
  */
-import type { Random } from "../base/random.ts";
-import type { HostOptions } from "../host/options.ts";
+
+import type { HostOptions } from "../consensus/host/options.ts";
+import type { Random } from "../foundation/base/random.ts";
 import type { NetworkConditions } from "./virtual-network.ts";
 
 /** One data centre or several: a tenth of a millisecond one way, to twenty. */

@@ -2,7 +2,7 @@
  * The clock by which a simulated node times its read leases. Leases tolerate a hundred times the drift that the checkers of expiry and
  * locks do, so this clock drifts apart from the other clocks of its process. Its wall clock drifts along, as on one crystal.
  */
-import { CLOCK_RATIO_MAX, type LeaseClock } from "../raft/leases/lease-host.ts";
+import { CLOCK_RATIO_MAX, type LeaseClock } from "../consensus/raft/leases/lease-host.ts";
 import type { VirtualClock } from "./virtual-clock.ts";
 import type { VirtualProcess } from "./virtual-process.ts";
 

@@ -2,7 +2,7 @@
  * The future of a simulated world: a binary heap of events, ordered by time and then by the order in which they were
  * made. Two events of one instant never swap, so equal inputs give equal histories.
  */
-import type { Timer } from "../ports/clock.ts";
+import type { Timer } from "../foundation/ports/clock.ts";
 
 /** Something that will happen. Cancelling forgets the callback; the queue drops the husk when it meets it. */
 export class ScheduledEvent implements Timer {

@@ -1,13 +1,13 @@
-import type { VersionRange } from "../base/cluster-version.ts";
-import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
-import type { BACKUP_OPTIONS } from "../config/backup-options.ts";
-import type { NodeOptions } from "../config/options.ts";
-import type { HostProbe } from "../host/multi-raft-events.ts";
-import type { HostOptions } from "../host/options.ts";
-import type { KeyHash } from "../placement/key-hash.ts";
-import type { DataBounds } from "../ports/machine.ts";
-import type { Resolver } from "../ports/network.ts";
-import type { WorkerPlace } from "../ports/worker.ts";
+import type { HostProbe } from "../consensus/host/multi-raft-events.ts";
+import type { HostOptions } from "../consensus/host/options.ts";
+import type { SeedProvider } from "../fleet/cluster/seeds/seed-provider.ts";
+import type { KeyHash } from "../fleet/placement/key-hash.ts";
+import type { VersionRange } from "../foundation/base/cluster-version.ts";
+import type { DataBounds } from "../foundation/ports/machine.ts";
+import type { Resolver } from "../foundation/ports/network.ts";
+import type { WorkerPlace } from "../foundation/ports/worker.ts";
+import type { BACKUP_OPTIONS } from "../runtime/config/backup-options.ts";
+import type { NodeOptions } from "../runtime/config/options.ts";
 import type { Life } from "./life.ts";
 import type { Machine } from "./machine.ts";
 

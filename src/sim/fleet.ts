@@ -1,34 +1,34 @@
 /**
  * Machines that run nodes, in virtual time. What runs in them is the production code of every room above the adapters;
- * this file does what an operating system, a supervisor and `src/run` do around it: it binds addresses, starts
+ * this file does what an operating system, a supervisor and `src/runtime/run` do around it: it binds addresses, starts
  * and kills processes. How a node lives on under a new id is production code, too (`node/lifecycle/node-supervisor.ts`).
  *
  * Nothing here injects faults or checks anything: `faults/` and `checkers/` do, through what is offered here.
  */
 
-import { type Address, formatAddress } from "../base/address.ts";
-import { CremaError } from "../base/errors.ts";
-import { parseFsync } from "../base/fsync-policy.ts";
-import type { ClusterId } from "../base/ids.ts";
-import { Random } from "../base/random.ts";
-import { type NodeOptions, resolveNodeOptions } from "../config/options.ts";
-import type { LogLevel, NodeEvent } from "../contracts/node-events.ts";
-import type { Replica } from "../eventual/replica.ts";
-import { VolatileLogStore } from "../host/volatile-log-store.ts";
-import { createClusterNode } from "../node/cluster-node.ts";
+import { VolatileLogStore } from "../consensus/host/volatile-log-store.ts";
+import { createClusterNode } from "../fleet/node/cluster-node.ts";
+import { joinNamed } from "../fleet/node/joining/join.ts";
 import {
   NodeSupervisor,
   optionsAfterDamage,
   optionsWithoutCluster,
   type SupervisorDeps,
-} from "../node/lifecycle/node-supervisor.ts";
-import type { DrainOptions } from "../node/lifecycle/shutdown.ts";
-import { joinNamed } from "../node/membership/join.ts";
-import type { NodePorts } from "../node/node-ports.ts";
-import type { KeyHash } from "../placement/key-hash.ts";
-import { VolatileNoteFile } from "../ports/note-file.ts";
-import { describeEvent } from "../status/events/event-text.ts";
-import { NameCache, type NameDone } from "../transport/name-cache.ts";
+} from "../fleet/node/lifecycle/node-supervisor.ts";
+import type { DrainOptions } from "../fleet/node/lifecycle/shutdown.ts";
+import type { NodePorts } from "../fleet/node/node-ports.ts";
+import type { KeyHash } from "../fleet/placement/key-hash.ts";
+import { describeEvent } from "../fleet/status/events/event-text.ts";
+import { type Address, formatAddress } from "../foundation/base/address.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import { parseFsync } from "../foundation/base/fsync-policy.ts";
+import type { ClusterId } from "../foundation/base/ids.ts";
+import { Random } from "../foundation/base/random.ts";
+import { VolatileNoteFile } from "../foundation/ports/note-file.ts";
+import type { Replica } from "../keyspaces/eventual/replica.ts";
+import { NameCache, type NameDone } from "../network/transport/name-cache.ts";
+import type { LogLevel, NodeEvent } from "../requests/contracts/node-events.ts";
+import { type NodeOptions, resolveNodeOptions } from "../runtime/config/options.ts";
 import { DriftingClock } from "./drifting-clock.ts";
 import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
 import type { Life } from "./life.ts";

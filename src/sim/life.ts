@@ -2,8 +2,9 @@
  * One life of one node in a simulated world: a machine starts a process, the process runs a node, and both end. A machine
  * that comes back begins a new life, under a new id when it has no disk and under the old one when it has.
  */
-import type { Address } from "../base/address.ts";
-import type { ClusterNode } from "../node/cluster-node.ts";
+
+import type { ClusterNode } from "../fleet/node/cluster-node.ts";
+import type { Address } from "../foundation/base/address.ts";
 import type { VirtualProcess } from "./virtual-process.ts";
 
 export interface Life {

@@ -3,9 +3,9 @@
  * system that is merely safe could stop for ever; here it is shown that it goes on.
  */
 
-import { CremaError } from "../base/errors.ts";
-import { groupOfShard, shardId } from "../base/ids.ts";
-import { ShardMachine } from "../replica/shard-machine.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import { groupOfShard, shardId } from "../foundation/base/ids.ts";
+import { ShardMachine } from "../storage/replica/shard-machine.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";

@@ -1,14 +1,15 @@
 /**
  * A machine of a simulated fleet: what stays when the process on it ends.
  */
-import type { Address } from "../base/address.ts";
-import type { VersionRange } from "../base/cluster-version.ts";
-import type { SeedProvider } from "../cluster/seeds/seed-provider.ts";
-import type { NodePorts } from "../node/node-ports.ts";
-import type { StoreFormat } from "../ports/log-store.ts";
-import type { Whereabouts } from "../ports/machine.ts";
-import type { NoteFile } from "../ports/note-file.ts";
-import type { WorkerPlace } from "../ports/worker.ts";
+
+import type { SeedProvider } from "../fleet/cluster/seeds/seed-provider.ts";
+import type { NodePorts } from "../fleet/node/node-ports.ts";
+import type { Address } from "../foundation/base/address.ts";
+import type { VersionRange } from "../foundation/base/cluster-version.ts";
+import type { StoreFormat } from "../foundation/ports/log-store.ts";
+import type { Whereabouts } from "../foundation/ports/machine.ts";
+import type { NoteFile } from "../foundation/ports/note-file.ts";
+import type { WorkerPlace } from "../foundation/ports/worker.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";
 import type { ProcessClockOptions } from "./virtual-process.ts";

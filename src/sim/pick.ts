@@ -1,4 +1,4 @@
-import type { Random } from "../base/random.ts";
+import type { Random } from "../foundation/base/random.ts";
 
 /** Draws one of `items`, which must not be empty. */
 export function pick<Item>(random: Random, items: readonly Item[]): Item {

@@ -2,11 +2,12 @@
  * A simulated application: the public data API (`CremaCache`) on a virtual process. It runs either inside a member of the fleet or as a
  * real `ClusterClient` in a process of its own. Workloads use it to exercise locks, computed values and queues as users do.
  */
-import type { Address } from "../base/address.ts";
-import type { ClusterClient } from "../client/cluster-client.ts";
-import { RejoiningClient } from "../client/rejoining-client.ts";
+
 import { type CacheSource, CremaCache } from "../crema-cache.ts";
-import type { ClusterNode } from "../node/cluster-node.ts";
+import type { ClusterNode } from "../fleet/node/cluster-node.ts";
+import type { Address } from "../foundation/base/address.ts";
+import type { ClusterClient } from "../library/client/cluster-client.ts";
+import { RejoiningClient } from "../library/client/rejoining-client.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 import type { ProcessClockOptions, VirtualProcess } from "./virtual-process.ts";

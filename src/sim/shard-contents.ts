@@ -1,9 +1,9 @@
 /** Compares a shard with the copy that a consumer of the change stream has made of it. */
 
-import type { CacheMachine } from "../shard/cache-machine.ts";
-import { isExpiringHash } from "../store/collections/hash.ts";
-import { TextHash } from "../store/text-hash.ts";
-import { kindOf } from "../store/value-table.ts";
+import type { CacheMachine } from "../storage/shard/cache-machine.ts";
+import { isExpiringHash } from "../storage/store/collections/hash.ts";
+import { TextHash } from "../storage/store/text-hash.ts";
+import { kindOf } from "../storage/store/value-table.ts";
 
 /** By key: a digest of the value, the version and the expiry. Libraries are listed under their source. */
 export function contentsOf(cache: CacheMachine): Map<string, string> {

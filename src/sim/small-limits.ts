@@ -3,10 +3,10 @@
  * seed by a source of its own, so that the same seed without limits has the history that it always had.
  */
 
-import { VOLATILE_POLICIES, type VolatilePolicy } from "../base/eviction-policy.ts";
-import { Random } from "../base/random.ts";
-import { MEMORY_BYTES_MIN, type NodeOptions } from "../config/options.ts";
-import type { DataBounds } from "../ports/machine.ts";
+import { VOLATILE_POLICIES, type VolatilePolicy } from "../foundation/base/eviction-policy.ts";
+import { Random } from "../foundation/base/random.ts";
+import type { DataBounds } from "../foundation/ports/machine.ts";
+import { MEMORY_BYTES_MIN, type NodeOptions } from "../runtime/config/options.ts";
 import type { RunOptions } from "./run-options.ts";
 
 export type LimitOptions = Pick<

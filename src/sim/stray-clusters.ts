@@ -5,16 +5,16 @@
  *
  * Clients with a history of their own never use such a node: it belongs to no history. So this asks it instead, again and again.
  */
-import { formatAddress } from "../base/address.ts";
-import { CremaError } from "../base/errors.ts";
-import type { Timer } from "../ports/clock.ts";
+import { formatAddress } from "../foundation/base/address.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import type { Timer } from "../foundation/ports/clock.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 import { ENTRY } from "./virtual-process.ts";
 
 const LOOK_EVERY_MS = 50;
 const TIMEOUT_MS = 200;
-/** Members look at an address where they miss somebody five times in this. @see LISTEN_MS in node/membership/cluster-probe.ts */
+/** Members look at an address where they miss somebody five times in this. @see LISTEN_MS in node/joining/cluster-probe.ts */
 const MOMENT_MS = 1_000;
 /** What was asked in time may be answered late, and some looks are lost. */
 const GRACE_MS = 1_000;

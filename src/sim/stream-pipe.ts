@@ -3,7 +3,7 @@
  * Sizes are drawn so that tiny pieces and large ones both occur, and pieces run over the borders of writes. Every piece
  * is delivered in one buffer that is overwritten right after the call, as a real adapter may do: who keeps a view loses.
  */
-import { assert } from "../base/assert.ts";
+import { assert } from "../foundation/base/assert.ts";
 import type { VirtualNetwork } from "./virtual-network.ts";
 
 /** Most bytes handed over in one call. */

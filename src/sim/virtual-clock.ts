@@ -7,8 +7,8 @@
  * that goes on during the next event; that is still the same in every run. What waits for the real event loop
  * (sockets, files, real timers) never makes progress here and must not be used under this clock.
  */
-import { assert } from "../base/assert.ts";
-import type { Clock } from "../ports/clock.ts";
+import { assert } from "../foundation/base/assert.ts";
+import type { Clock } from "../foundation/ports/clock.ts";
 import { EventQueue, type ScheduledEvent } from "./event-queue.ts";
 import { type ProcessClockOptions, VirtualProcess } from "./virtual-process.ts";
 

@@ -7,10 +7,10 @@
  * Nothing here knows what the records mean, and every fault acts on real bytes: who reads must find it by the checksum.
  */
 
-import { assert } from "../base/assert.ts";
-import { CremaError } from "../base/errors.ts";
-import { Random } from "../base/random.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { assert } from "../foundation/base/assert.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import { Random } from "../foundation/base/random.ts";
+import type { Clock, Timer } from "../foundation/ports/clock.ts";
 import { type FoundRecord, frameRecord, readRecord } from "./disk-record.ts";
 import { VirtualJournal } from "./virtual-journal.ts";
 

@@ -1,8 +1,8 @@
 /** The `Files` port on a simulated disk, which outlives the processes that use it. */
-import { CremaError } from "../base/errors.ts";
-import type { Random } from "../base/random.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Files } from "../ports/files.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import type { Random } from "../foundation/base/random.ts";
+import type { Clock } from "../foundation/ports/clock.ts";
+import type { Files } from "../foundation/ports/files.ts";
 
 const DELAY_MS_MAX = 40;
 

@@ -2,10 +2,12 @@
  * A durable log store on a virtual disk: every call is one record, encoded and replayed by the code that real adapters use,
  * appended to the one file there is. One process life of one node; the disk goes on to the next.
  */
-import { CremaError } from "../base/errors.ts";
-import type { FsyncPolicy } from "../base/fsync-policy.ts";
-import type { GroupId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
+
+import type { Tombstone } from "../consensus/raft/tombstone.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import type { FsyncPolicy } from "../foundation/base/fsync-policy.ts";
+import type { GroupId } from "../foundation/base/ids.ts";
+import type { Clock } from "../foundation/ports/clock.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
@@ -17,12 +19,15 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../ports/log-store.ts";
-import type { Tombstone } from "../raft/tombstone.ts";
-import { mustLast, NewVotes } from "../wire/log-store/lasting-changes.ts";
-import { type StoreChange, type StoredMachine, StoreRecordEncoder } from "../wire/log-store/store-record.ts";
-import { type Replayed, StoreReplay } from "../wire/log-store/store-replay.ts";
-import { voteCells, votesIn } from "../wire/vote-codec.ts";
+} from "../foundation/ports/log-store.ts";
+import { mustLast, NewVotes } from "../network/wire/log-store/lasting-changes.ts";
+import {
+  type StoreChange,
+  type StoredMachine,
+  StoreRecordEncoder,
+} from "../network/wire/log-store/store-record.ts";
+import { type Replayed, StoreReplay } from "../network/wire/log-store/store-replay.ts";
+import { voteCells, votesIn } from "../network/wire/vote-codec.ts";
 import type { DiskDone, VirtualDisk } from "./virtual-disk.ts";
 import { ENTRY, type VirtualProcess } from "./virtual-process.ts";
 

@@ -3,10 +3,10 @@
  * crashes, all drawn from one seeded source. It implements the same ports as the sockets of `net/`, so what runs on it
  * is the production code. Nothing here knows what the bytes mean.
  */
-import { type Address, formatAddress } from "../base/address.ts";
-import { CremaError } from "../base/errors.ts";
-import type { Random } from "../base/random.ts";
-import type { Clock } from "../ports/clock.ts";
+import { type Address, formatAddress } from "../foundation/base/address.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import type { Random } from "../foundation/base/random.ts";
+import type { Clock } from "../foundation/ports/clock.ts";
 import { PIECE_BYTES_MAX, type StreamPipe } from "./stream-pipe.ts";
 import { VirtualDatagrams } from "./virtual-datagrams.ts";
 import type { VirtualProcess } from "./virtual-process.ts";

@@ -6,7 +6,7 @@
  * Its clocks may be wrong: the monotonic one starts anywhere and may run a little fast or slow, the wall clock may also
  * step either way.
  */
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { Clock, Timer } from "../foundation/ports/clock.ts";
 import type { ScheduledEvent } from "./event-queue.ts";
 import type { VirtualClock } from "./virtual-clock.ts";
 

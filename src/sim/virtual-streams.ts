@@ -1,10 +1,10 @@
 /**
  * Connections on a virtual network: the Streams port of one address, and the two ends of each connection.
  */
-import { type Address, formatAddress } from "../base/address.ts";
-import type { Timer } from "../ports/clock.ts";
-import type { Connection, Streams } from "../ports/network.ts";
-import type { NameCache } from "../transport/name-cache.ts";
+import { type Address, formatAddress } from "../foundation/base/address.ts";
+import type { Timer } from "../foundation/ports/clock.ts";
+import type { Connection, Streams } from "../foundation/ports/network.ts";
+import type { NameCache } from "../network/transport/name-cache.ts";
 import { checksum } from "./checksum.ts";
 import { type PipeSink, StreamPipe } from "./stream-pipe.ts";
 import { type BreakManner, type CrashManner, isAddress, type VirtualNetwork } from "./virtual-network.ts";

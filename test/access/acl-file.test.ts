@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { formatAclFile, parseAclFile } from "../../src/access/acl-file.ts";
-import { Rights } from "../../src/access/rights.ts";
-import { User } from "../../src/access/user.ts";
+import { formatAclFile, parseAclFile } from "../../src/execution/access/acl-file.ts";
+import { Rights } from "../../src/execution/access/rights.ts";
+import { User } from "../../src/execution/access/user.ts";
 
 const RIGHTS = new Rights([{ name: "get", categories: ["read"] }]);
 

@@ -1,9 +1,9 @@
 /** Rules of users against what Redis makes of them. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { Users } from "../../src/access/users.ts";
-import { rightsOf } from "../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
+import { Users } from "../../src/execution/access/users.ts";
+import { rightsOf } from "../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
 
 const [, ...cases] = readFileSync(new URL("redis-rules.txt", import.meta.url), "utf8")
   .trim()

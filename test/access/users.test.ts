@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { hashPassword } from "../../src/access/passwords.ts";
-import type { Right } from "../../src/access/rights.ts";
-import { Users } from "../../src/access/users.ts";
+import { hashPassword } from "../../src/execution/access/passwords.ts";
+import type { Right } from "../../src/execution/access/rights.ts";
+import { Users } from "../../src/execution/access/users.ts";
 
 const COMMANDS: readonly Right[] = [
   { name: "get", categories: ["read", "string", "fast"] },

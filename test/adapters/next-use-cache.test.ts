@@ -1,6 +1,6 @@
 /** The `"use cache"` handler without Next.js. `test/ecosystem` runs it in a real site. */
 import { afterEach, expect, test, vi } from "vitest";
-import { cremaUseCacheHandler } from "../../src/adapters/next-use-cache.ts";
+import { cremaUseCacheHandler } from "../../src/library/adapters/next-use-cache.ts";
 
 afterEach(() => void vi.useRealTimers());
 

@@ -2,10 +2,10 @@
  * The cache as a program uses it, on a cluster of five: whichever node is asked, with a replica of the shard or not.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import type { WatchChange } from "../../src/changes/watch-feed.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
-import type { ReplySink } from "../../src/shard/shard-api.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
+import type { ReplySink } from "../../src/storage/shard/shard-api.ts";
+import type { WatchChange } from "../../src/streams/changes/watch-feed.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { testCacheCalls } from "./cache-calls.ts";
 

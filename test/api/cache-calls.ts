@@ -2,7 +2,7 @@
  * What every call on the cache answers, whoever is asked: a node that leads the shard, one that follows, one without a replica, or a client.
  */
 import { expect, test } from "vitest";
-import type { CacheApi } from "../../src/api/cache-api.ts";
+import type { CacheApi } from "../../src/library/api/cache-api.ts";
 
 /** `settle` waits for what is promised, in whatever time the cache lives in. */
 export function testCacheCalls(

@@ -2,8 +2,8 @@
  * Typed values, locks and computed values, by a member and two clients of one cluster in virtual time.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import type { GetOrSetOptions } from "../../src/api/computed/computed-options.ts";
-import { CremaError } from "../../src/base/errors.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import type { GetOrSetOptions } from "../../src/library/api/computed/computed-options.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";

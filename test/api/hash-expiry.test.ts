@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { Hash } from "../../src/api/collections/hash.ts";
+import { Hash } from "../../src/library/api/collections/hash.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -2,9 +2,9 @@
  * Locks while clusters and programs fail, fill up or close, in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupOfShard, shardId } from "../../src/base/ids.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";

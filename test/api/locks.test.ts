@@ -2,7 +2,7 @@
  * Locks, semaphores, elections and shared limits, by a member and clients of one cluster in virtual time.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import type { Lock, LockOptions } from "../../src/api/locks/lock.ts";
+import type { Lock, LockOptions } from "../../src/library/api/locks/lock.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";

@@ -1,7 +1,7 @@
 /** Messages as programs publish and hear them, between two nodes in virtual time. */
 import { beforeEach, describe, expect, test } from "vitest";
-import type { MessageApi } from "../../src/api/message-api.ts";
-import { type Subscription, UNREAD_MESSAGES_MAX } from "../../src/api/subscription.ts";
+import type { MessageApi } from "../../src/library/api/message-api.ts";
+import { type Subscription, UNREAD_MESSAGES_MAX } from "../../src/library/api/subscription.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 let cluster: VirtualCluster;

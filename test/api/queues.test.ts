@@ -1,8 +1,8 @@
 /** Typed queues and consumer groups of a client that is cut off, aborts or closes. */
 import { expect, test } from "vitest";
-import { List } from "../../src/api/collections/list.ts";
-import { Stream } from "../../src/api/collections/stream.ts";
-import { CremaError } from "../../src/base/errors.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { List } from "../../src/library/api/collections/list.ts";
+import { Stream } from "../../src/library/api/collections/stream.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

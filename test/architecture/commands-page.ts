@@ -1,8 +1,8 @@
 /** The command tables of docs/reference/redis-commands.md, generated from the declarations. Update the page with `vitest run docs.test -u`. */
-import { firstRelease } from "../../src/base/cluster-version.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import type { ServerCommand } from "../../src/server/command-table.ts";
-import type { CommandGroup } from "../../src/shard/execution/command-metadata.ts";
+import { firstRelease } from "../../src/foundation/base/cluster-version.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import type { ServerCommand } from "../../src/runtime/server/command-table.ts";
+import type { CommandGroup } from "../../src/storage/shard/execution/command-metadata.ts";
 
 const START =
   "<!-- Generated from the command declarations by test/architecture/commands-page.ts. Do not edit below. -->";

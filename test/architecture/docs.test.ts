@@ -9,8 +9,8 @@ import { describe, expect, it } from "vitest";
 import { FLAG_NAMES } from "../../cli/daemon/flags.ts";
 import { eventLevel } from "../../cli/event-level.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
-import { CREMA_ERROR_CODES } from "../../src/base/errors.ts";
-import * as limits from "../../src/base/limits.ts";
+import { CREMA_ERROR_CODES } from "../../src/foundation/base/errors.ts";
+import * as limits from "../../src/foundation/base/limits.ts";
 import type { NodeEvent } from "../../src/index.ts";
 import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { DOCUMENTS } from "../docs/markdown.ts";
@@ -18,7 +18,7 @@ import { ROUTES } from "../docs/routes.ts";
 import { withCommandReference } from "./command-line-page.ts";
 import { withCommandTables } from "./commands-page.ts";
 import { ROOT, readSource } from "./imports.ts";
-import { MODULES } from "./modules.ts";
+import { MODULES, pathOf } from "./modules.ts";
 import { optionsPage } from "./options-page.ts";
 
 describe("docs/reference/errors.md", () => {
@@ -33,7 +33,8 @@ describe("docs/reference/errors.md", () => {
 describe("docs/reference/events.md", () => {
   it("explains every event, and no other, with the level of its log line", () => {
     const [, union = ""] =
-      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/contracts/node-events.ts")) ?? [];
+      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/requests/contracts/node-events.ts")) ??
+      [];
     const types = [...union.matchAll(/readonly type: ([^;}]+)/g)].flatMap((match) =>
       quoted(match[1] ?? "", '"'),
     );
@@ -111,11 +112,11 @@ describe("CONTRIBUTING.md", () => {
 });
 
 describe("docs/architecture.md", () => {
-  it("lists the folders of src in the order of the module list, with their purity", () => {
-    const drawn = [...readSource("docs/architecture.md").matchAll(/^\| `src\/([\w-]+)` \|.*\| (\w+) \|$/gm)];
-    const folders = Object.keys(MODULES).filter((name) => existsSync(join(ROOT, "src", name)));
-    expect(drawn.map(([, name, purity]) => [name, purity])).toEqual(
-      folders.map((name) => [name, MODULES[name].purity]),
+  it("lists the folder of each module with its purity", () => {
+    const drawn = [...readSource("docs/architecture.md").matchAll(/^\| `(src\/[\w/-]+)` \|.*\| (\w+) \|$/gm)];
+    const folders = Object.keys(MODULES).filter((name) => existsSync(join(ROOT, pathOf(name))));
+    expect(drawn.map(([, path, purity]) => [path, purity]).sort()).toEqual(
+      folders.map((name) => [pathOf(name), MODULES[name].purity]).sort(),
     );
   });
 });

@@ -10,7 +10,7 @@ import { importedModules, readSource, sourceFiles } from "./imports.ts";
 const FAMILIES: readonly (readonly [why: string, member: RegExp])[] = [
   [
     "a shard is given its commands, and these name its type",
-    /^src\/shard\/(effects\/(effect|replication)|execution\/(command-table|shard-command|shard-context)|key-lookup|shard-state|store-value|string-values)\.ts$/,
+    /^src\/storage\/shard\/(effects\/(effect|replication)|execution\/(command-table|shard-command|shard-context)|key-lookup|shard-state|store-value|string-values)\.ts$/,
   ],
   [
     "the virtual network and what is bound to it",

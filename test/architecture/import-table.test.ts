@@ -15,55 +15,67 @@ describe("import table", () => {
   });
 
   it.each([
-    ["src/raft/log.ts", `import { a } from "../swim/swim.ts";`, "'raft' must not import 'src/swim/swim.ts'"],
     [
-      "src/raft/log.ts",
-      `import type { A } from "../ports/log-store.ts";`,
-      "'raft' must not import 'src/ports/log-store.ts'",
-    ],
-    ["src/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
-    ["src/wire/frame.ts", `import { x } from "node:fs";`, "'wire' must not import 'node:fs'"],
-    [
-      "src/host/gossip.ts",
-      `export * from "../net/streams.ts";`,
-      "'host' must not import 'src/net/streams.ts'",
-    ],
-    ["src/routing/router.ts", `const n = await import("node:net");`, "'routing' must not import 'node:net'"],
-    [
-      "src/net/streams.ts",
-      `import { a } from "../host/gossip.ts";`,
-      "'net' must not import 'src/host/gossip.ts'",
+      "src/consensus/raft/log.ts",
+      `import { a } from "../swim/swim.ts";`,
+      "'raft' must not import 'src/consensus/swim/swim.ts'",
     ],
     [
-      "src/cluster/founding/founding.ts",
-      `import {\n  a,\n  b,\n} from "../../sim/virtual-clock.ts";`,
+      "src/consensus/raft/log.ts",
+      `import type { A } from "../../foundation/ports/log-store.ts";`,
+      "'raft' must not import 'src/foundation/ports/log-store.ts'",
+    ],
+    ["src/foundation/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
+    ["src/network/wire/frame.ts", `import { x } from "node:fs";`, "'wire' must not import 'node:fs'"],
+    [
+      "src/consensus/host/gossip.ts",
+      `export * from "../../network/net/streams.ts";`,
+      "'host' must not import 'src/network/net/streams.ts'",
+    ],
+    [
+      "src/requests/routing/router.ts",
+      `const n = await import("node:net");`,
+      "'routing' must not import 'node:net'",
+    ],
+    [
+      "src/network/net/streams.ts",
+      `import { a } from "../../consensus/host/gossip.ts";`,
+      "'net' must not import 'src/consensus/host/gossip.ts'",
+    ],
+    [
+      "src/fleet/cluster/founding/founding.ts",
+      `import {\n  a,\n  b,\n} from "../../../sim/virtual-clock.ts";`,
       "'cluster' must not import 'src/sim/virtual-clock.ts'",
     ],
     [
-      "src/cluster/founding/founding.ts",
+      "src/fleet/cluster/founding/founding.ts",
       `import { a } from "left-pad";`,
       "'cluster' must not import the package 'left-pad'",
     ],
-    ["src/index.ts", `export { a } from "./server/x.ts";`, "'index' must not import 'src/server/x.ts'"],
+    [
+      "src/index.ts",
+      `export { a } from "./runtime/server/x.ts";`,
+      "'index' must not import 'src/runtime/server/x.ts'",
+    ],
     [
       "cli/crema.ts",
-      `import { a } from "../src/contracts/admin-api.ts";`,
-      "'cli' must not import 'src/contracts/admin-api.ts'",
+      `import { a } from "../src/requests/contracts/admin-api.ts";`,
+      "'cli' must not import 'src/requests/contracts/admin-api.ts'",
     ],
     ["examples/a.ts", `import { a } from "../src/index.ts";`, "'examples' must not import 'src/index.ts'"],
-    ["src/raft/log.ts", `import { a } from "./entry";`, "'./entry' lacks its extension"],
+    ["src/consensus/raft/log.ts", `import { a } from "./entry";`, "'./entry' lacks its extension"],
     ["src/extra/a.ts", `const a = 1;`, "module 'extra' is not in the list"],
   ])("sees a violation planted in %s", (file, source, reason) => {
     expect(violations(file, source)).toEqual([`${file}: ${reason}`]);
   });
 
   it("allows what it lists", () => {
-    const source = `import { a } from "../base/ids.ts";\nimport type { B } from "./entry.ts";\n// import "node:fs"\nconst text = 'no import "node:fs" here';`;
-    expect(violations("src/raft/log.ts", source.replace(/^const.*$/m, ""))).toEqual([]);
+    const source = `import { a } from "../../foundation/base/ids.ts";\nimport type { B } from "./entry.ts";\n// import "node:fs"\nconst text = 'no import "node:fs" here';`;
+    expect(violations("src/consensus/raft/log.ts", source.replace(/^const.*$/m, ""))).toEqual([]);
     expect(
       violations(
-        "src/net/streams.ts",
-        `import net from "node:net"; import type { P } from "../ports/log-store.ts";`,
+        "src/network/net/streams.ts",
+        `import net from "node:net"; import type { P } from "../../foundation/ports/log-store.ts";`,
       ),
     ).toEqual([]);
   });
@@ -107,7 +119,7 @@ describe("import table", () => {
 });
 
 describe("legacy code", () => {
-  const planted = { "src/api/legacy/old.ts": "src/api/locks/lock.ts" };
+  const planted = { "src/library/api/legacy/old.ts": "src/library/api/locks/lock.ts" };
 
   it("is imported only by its selector", () => {
     const files = ["src", "cli", "web", "examples"].flatMap(sourceFiles);
@@ -119,31 +131,38 @@ describe("legacy code", () => {
   });
 
   it.each([
-    ["src/api/cache.ts", `import { a } from "./legacy/old.ts";`],
-    ["src/api/cache.ts", `import type { A } from "./legacy/old.ts";`],
-    ["src/node/cluster-node.ts", `export * from "../api/legacy/old.ts";`],
-    ["src/node/legacy/other.ts", `import { a } from "../../api/legacy/old.ts";`],
+    ["src/library/api/cache.ts", `import { a } from "./legacy/old.ts";`],
+    ["src/library/api/cache.ts", `import type { A } from "./legacy/old.ts";`],
+    ["src/fleet/node/cluster-node.ts", `export * from "../../library/api/legacy/old.ts";`],
+    ["src/fleet/node/legacy/other.ts", `import { a } from "../../../library/api/legacy/old.ts";`],
   ])("cannot be imported by a second file: %s with %s", (file, source) => {
     expect(legacyViolations(file, source, planted)).toEqual([
-      `${file}: only 'src/api/locks/lock.ts' may import 'src/api/legacy/old.ts'`,
+      `${file}: only 'src/library/api/locks/lock.ts' may import 'src/library/api/legacy/old.ts'`,
     ]);
   });
 
   it("cannot be imported without an entry in the list", () => {
-    expect(legacyViolations("src/api/locks/lock.ts", `import "../legacy/other.ts";`, planted)).toEqual([
-      "src/api/locks/lock.ts: 'src/api/legacy/other.ts' has no selector in the list",
+    expect(
+      legacyViolations("src/library/api/locks/lock.ts", `import "../legacy/other.ts";`, planted),
+    ).toEqual([
+      "src/library/api/locks/lock.ts: 'src/library/api/legacy/other.ts' has no selector in the list",
     ]);
   });
 
   it.each([
-    ["src/api/locks/lock.ts", `import { a } from "../legacy/old.ts";`],
-    ["src/api/legacy/other.ts", `import { a } from "./old.ts"; import { b } from "../locks/lock.ts";`],
+    ["src/library/api/locks/lock.ts", `import { a } from "../legacy/old.ts";`],
+    [
+      "src/library/api/legacy/other.ts",
+      `import { a } from "./old.ts"; import { b } from "../locks/lock.ts";`,
+    ],
   ])("can be imported by its selector and within its folder: %s", (file, source) => {
     expect(legacyViolations(file, source, planted)).toEqual([]);
   });
 
   it("has no entry that its selector does not use", () => {
-    expect(unusedSelectors(planted, () => `import "./ticket.ts";`)).toEqual(["src/api/legacy/old.ts"]);
+    expect(unusedSelectors(planted, () => `import "./ticket.ts";`)).toEqual([
+      "src/library/api/legacy/old.ts",
+    ]);
     expect(unusedSelectors(planted, () => `import "../legacy/old.ts";`)).toEqual([]);
   });
 });

@@ -1,7 +1,7 @@
 /** Checks the imports of one file against the lists in `modules.ts`. */
 import { posix } from "node:path";
 import { importedModules } from "./imports.ts";
-import { MODULES, wordsOf } from "./modules.ts";
+import { AREAS, MODULES, pathOf, wordsOf } from "./modules.ts";
 
 /** How `source`, the text of `file`, violates the list; empty when it does not. */
 export function violations(file: string, source: string): readonly string[] {
@@ -54,7 +54,7 @@ function forbidden(file: string, module: string, specifier: string): string | nu
     const target = resolve(file, specifier);
     if (!target.endsWith(".ts") && !specifier.includes("${")) return `'${specifier}' lacks its extension`;
     const isAllowed = [module, ...wordsOf(imports)].some(
-      (each) => each === moduleOf(target) || target === each || target === `src/${each}`,
+      (each) => each === moduleOf(target) || target === each || target === pathOf(each),
     );
     return isAllowed ? null : `'${module}' must not import '${target}'`;
   }
@@ -67,9 +67,9 @@ function forbidden(file: string, module: string, specifier: string): string | nu
   return allowed.includes(name) ? null : `'${module}' must not import the package '${name}'`;
 }
 
-/** `src/raft/log.ts` is in module raft, `src/index.ts` in index, `cli/daemon/flags.ts` in cli. */
+/** `src/consensus/raft/log.ts` is in module raft, `src/index.ts` in index, `cli/daemon/flags.ts` in cli. */
 function moduleOf(file: string): string {
   const parts = file.split("/");
-  const name = parts[0] === "src" ? parts[1] : parts[0];
+  const name = parts[0] === "src" ? parts[Object.hasOwn(AREAS, parts[1]) ? 2 : 1] : parts[0];
   return (name ?? "").replace(/\.ts$/, "");
 }

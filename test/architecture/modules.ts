@@ -33,7 +33,28 @@ const LONG_STRINGS = "store/collections/paged-string.ts store/value-table.ts";
 const SHARD_MESSAGES = `shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts shard/long-strings/references.ts ${LONG_STRINGS}`;
 const PUBLIC_TYPES = "crema-cache eventual-api api changes contracts config cluster eventual base";
 
-/** From top to bottom. A module is a folder of `src`, a file beside those folders, or one of `cli`, `web` and `examples`. */
+/** The folders of `src`, which group the modules by subject. They are not layers. The simulator is an area and a module at once. */
+export const AREAS: Readonly<Record<string, string>> = Object.freeze({
+  library: "adapters local client services api",
+  runtime: "run http server config",
+  streams: "import export read-replica buckets backup changes",
+  fleet: "node reshard status placement-rules cluster placement",
+  requests: "client-access routing traffic contracts pubsub",
+  keyspaces: "eventual-api eventual crdt",
+  execution: "scripts commands access lua",
+  storage: "replica disk shard rdb store",
+  consensus: "host raft swim",
+  network: "discovery net transport wire",
+  foundation: "logging scheduler ports base",
+});
+
+/** Returns the path from the repository's root for a module of `src` ("raft"), or for a file of one ("raft/log.ts"). */
+export function pathOf(name: string): string {
+  const area = Object.keys(AREAS).find((each) => wordsOf(AREAS[each]).includes(name.split("/")[0]));
+  return area === undefined ? `src/${name}` : `src/${area}/${name}`;
+}
+
+/** From top to bottom. A module is a folder of an area, a file beside the areas, or one of `cli`, `web` and `examples`. */
 export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
@@ -77,7 +98,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   run: system(
     `export buckets backup http server crema-cache read-replica client node reshard status placement-rules eventual-api services api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
-     traffic logging scheduler ports access commands/command-table.ts wire placement base`,
+     transport/own-route.ts traffic logging scheduler ports access commands/command-table.ts wire placement base`,
   ),
   // A client of Redis and of Crema's Redis port.
   import: system(
@@ -196,30 +217,33 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
  * folder, and its value is the one file that may import it: the place that selects between the old and the current implementation.
  */
 export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze({
-  "src/api/legacy/guard-removal.ts": "src/api/cache-api.ts",
-  "src/api/legacy/key-lock.ts": "src/api/locks/lock.ts",
-  "src/api/legacy/load-lease.ts": "src/api/computed/load-flight.ts",
-  "src/api/legacy/mark-comparing-tags.ts": "src/api/computed/load-guard.ts",
-  "src/api/legacy/sequential-writes.ts": "src/api/computed/load-requests.ts",
-  "src/changes/legacy/leader-feeds.ts": "src/changes/redis-feed/feeds.ts",
-  "src/cluster/legacy/unsplit-map.ts": "src/cluster/client-map.ts",
-  "src/eventual/legacy/lacking-records.ts": "src/eventual/answering.ts",
-  "src/eventual/legacy/settling-records.ts": "src/eventual/hand-off.ts",
-  "src/eventual/legacy/unconfirmed-offers.ts": "src/eventual/delivery.ts",
-  "src/eventual/legacy/undated-tombstones.ts": "src/eventual/replica.ts",
-  "src/client-access/legacy/old-client-channel.ts": "src/client-access/serve-clients.ts",
-  "src/client-access/legacy/old-client-requests.ts": "src/node/assembly/membership-layer.ts",
-  "src/client-access/legacy/served-request-meter.ts": "src/client-access/connected-clients.ts",
-  "src/eventual-api/legacy/stalled-keyspace-writes.ts": "src/eventual-api/keyspace-calls.ts",
-  "src/eventual-api/legacy/unprepared-keyspace-writes.ts": "src/eventual-api/remote-keyspaces.ts",
-  "src/lua/legacy/unmetered-allowance.ts": "src/lua/runtime/interpreter.ts",
-  "src/scripts/legacy/locked-key-check.ts": "src/scripts/script-run.ts",
-  "src/status/legacy/old-findings.ts": "src/status/health/health-reports.ts",
-  "src/shard/legacy/effect-recorder.ts": "src/shard/cache-machine.ts",
-  "src/shard/legacy/stored-encoding.ts": "src/shard/queries/object.ts",
-  "src/shard/legacy/script-members.ts": "src/shard/execution/effort.ts",
-  "src/shard/legacy/estimated-dry-run.ts": "src/shard/transactions/dry-run.ts",
-  "src/shard/legacy/budgets.ts": "src/shard/metering/entry-meter.ts",
+  "src/library/api/legacy/guard-removal.ts": "src/library/api/cache-api.ts",
+  "src/library/api/legacy/key-lock.ts": "src/library/api/locks/lock.ts",
+  "src/library/api/legacy/load-lease.ts": "src/library/api/computed/load-flight.ts",
+  "src/library/api/legacy/mark-comparing-tags.ts": "src/library/api/computed/load-guard.ts",
+  "src/library/api/legacy/sequential-writes.ts": "src/library/api/computed/load-requests.ts",
+  "src/streams/changes/legacy/leader-feeds.ts": "src/streams/changes/redis-feed/feeds.ts",
+  "src/fleet/cluster/legacy/unsplit-map.ts": "src/fleet/cluster/client-map.ts",
+  "src/keyspaces/eventual/legacy/lacking-records.ts": "src/keyspaces/eventual/answering.ts",
+  "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",
+  "src/keyspaces/eventual/legacy/unconfirmed-offers.ts": "src/keyspaces/eventual/delivery.ts",
+  "src/keyspaces/eventual/legacy/undated-tombstones.ts": "src/keyspaces/eventual/replica.ts",
+  "src/requests/client-access/legacy/old-client-channel.ts": "src/requests/client-access/serve-clients.ts",
+  "src/requests/client-access/legacy/old-client-requests.ts": "src/fleet/node/assembly/membership-layer.ts",
+  "src/requests/client-access/legacy/served-request-meter.ts":
+    "src/requests/client-access/connected-clients.ts",
+  "src/keyspaces/eventual-api/legacy/stalled-keyspace-writes.ts":
+    "src/keyspaces/eventual-api/keyspace-calls.ts",
+  "src/keyspaces/eventual-api/legacy/unprepared-keyspace-writes.ts":
+    "src/keyspaces/eventual-api/remote-keyspaces.ts",
+  "src/execution/lua/legacy/unmetered-allowance.ts": "src/execution/lua/runtime/interpreter.ts",
+  "src/execution/scripts/legacy/locked-key-check.ts": "src/execution/scripts/script-run.ts",
+  "src/fleet/status/legacy/old-findings.ts": "src/fleet/status/health/health-reports.ts",
+  "src/storage/shard/legacy/effect-recorder.ts": "src/storage/shard/cache-machine.ts",
+  "src/storage/shard/legacy/stored-encoding.ts": "src/storage/shard/queries/object.ts",
+  "src/storage/shard/legacy/script-members.ts": "src/storage/shard/execution/effort.ts",
+  "src/storage/shard/legacy/estimated-dry-run.ts": "src/storage/shard/transactions/dry-run.ts",
+  "src/storage/shard/legacy/budgets.ts": "src/storage/shard/metering/entry-meter.ts",
 });
 
 export function modulesThatAre(...purities: readonly Purity[]): readonly string[] {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, describe, expect, it } from "vitest";
 import { codeAlone, ROOT, readSource, sourceFiles } from "./imports.ts";
-import { modulesThatAre } from "./modules.ts";
+import { modulesThatAre, pathOf } from "./modules.ts";
 
 /** A `Date` that is made from a given time reads no clock. */
 const WORLDLY =
@@ -23,7 +23,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 describe("purity", () => {
   it("compiles the pure modules with the language alone", async () => {
-    const folders = modulesThatAre("pure").map((name) => join(ROOT, "src", name));
+    const folders = modulesThatAre("pure").map((name) => join(ROOT, pathOf(name)));
     await expect(compile(folders)).resolves.toBe("");
   });
 
@@ -38,7 +38,7 @@ describe("purity", () => {
   });
 
   it.each(modulesThatAre("pure", "deterministic"))("finds no clock, randomness or process in %s", (name) => {
-    const files = existsSync(join(ROOT, "src", name)) ? sourceFiles(`src/${name}`) : [`src/${name}.ts`];
+    const files = existsSync(join(ROOT, pathOf(name))) ? sourceFiles(pathOf(name)) : [`src/${name}.ts`];
     const worldly = name === "sim" ? WORLDLY_BUT_PROCESS : WORLDLY;
     const findings = files.flatMap((file) =>
       worldlyLines(readSource(file), worldly).map((line) => `${file}: ${line}`),

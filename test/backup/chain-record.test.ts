@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { ChainRecord } from "../../src/backup/archive/chain-records.ts";
-import { chainOf } from "../../src/backup/archive/layout.ts";
-import { EMPTY_TIMELINE } from "../../src/backup/history/timeline.ts";
+import { ChainRecord } from "../../src/streams/backup/archive/chain-records.ts";
+import { chainOf } from "../../src/streams/backup/archive/layout.ts";
+import { EMPTY_TIMELINE } from "../../src/streams/backup/history/timeline.ts";
 
 test.each([
   ["ends before its head, as earlier releases write it", [[100, 100]], [[120, 120]]],

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from "vitest";
-import { decodeItem, encodeItem } from "../../src/backup/history/history-item.ts";
-import { HistorySpool } from "../../src/buckets/history-spool.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
+import { decodeItem, encodeItem } from "../../src/streams/backup/history/history-item.ts";
+import { HistorySpool } from "../../src/streams/buckets/history-spool.ts";
 
 it("a spool returns its items twice, from memory and from its file", async () => {
   const spool = new HistorySpool(50);

@@ -8,9 +8,9 @@ import {
   segmentAfter,
   writerAfter,
   writerName,
-} from "../../src/backup/archive/layout.ts";
-import { Retention } from "../../src/backup/archive/retention.ts";
-import { directoryStore } from "../../src/buckets/directory-store.ts";
+} from "../../src/streams/backup/archive/layout.ts";
+import { Retention } from "../../src/streams/backup/archive/retention.ts";
+import { directoryStore } from "../../src/streams/buckets/directory-store.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 
 const OWN = "b".repeat(16);

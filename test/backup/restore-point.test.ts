@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { EventSelection, findRestorePoint } from "../../src/backup/history/restore-point.ts";
-import { holesBetween } from "../../src/backup/history/timeline.ts";
+import { EventSelection, findRestorePoint } from "../../src/streams/backup/history/restore-point.ts";
+import { holesBetween } from "../../src/streams/backup/history/timeline.ts";
 
 /** One commit that deletes `key` in shard 0. */
 function batch(key, timeMs, isConsistent, before = []) {

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { expect, it } from "vitest";
-import { withOutline } from "../../src/backup/history/outline.ts";
-import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
-import { StateReader } from "../../src/backup/history/restored-state.ts";
-import { versionFloor } from "../../src/base/version-floor.ts";
-import { collectionKindOf } from "../../src/store/value-table.ts";
+import { versionFloor } from "../../src/foundation/base/version-floor.ts";
+import { collectionKindOf } from "../../src/storage/store/value-table.ts";
+import { withOutline } from "../../src/streams/backup/history/outline.ts";
+import { findRestorePoint } from "../../src/streams/backup/history/restore-point.ts";
+import { StateReader } from "../../src/streams/backup/history/restored-state.ts";
 
 const state = { shard: 0, sequence: 1, version: 1, expiresAtMs: 0 };
 const set = (key, value) => ({ ...state, type: "set", key, value });

@@ -4,9 +4,9 @@ import { createServer, type RequestListener } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { takeInventory } from "../../src/backup/archive/inventory.ts";
-import { chainOf, headOf, segmentAfter, writerName } from "../../src/backup/archive/layout.ts";
-import { s3Store } from "../../src/buckets/s3-store.ts";
+import { takeInventory } from "../../src/streams/backup/archive/inventory.ts";
+import { chainOf, headOf, segmentAfter, writerName } from "../../src/streams/backup/archive/layout.ts";
+import { s3Store } from "../../src/streams/buckets/s3-store.ts";
 
 const IDLE_MS = 500;
 

@@ -1,8 +1,8 @@
 /** Restores from histories in which shards split and merge. */
 import { expect, it } from "vitest";
-import { findRestorePoint } from "../../src/backup/history/restore-point.ts";
-import { restoredState } from "../../src/backup/history/restored-state.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
+import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
+import { findRestorePoint } from "../../src/streams/backup/history/restore-point.ts";
+import { restoredState } from "../../src/streams/backup/history/restored-state.ts";
 import { Follower, startCluster } from "../changes/stream/bank.ts";
 
 const KEYS = Array.from({ length: 80 }, (_, at) => `key${at}`);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { SpoolLimit } from "../../src/backup/archive/spool-limit.ts";
+import { SpoolLimit } from "../../src/streams/backup/archive/spool-limit.ts";
 
 const MIB = 2 ** 20;
 

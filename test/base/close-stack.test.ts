@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { CloseStack, openOrClose } from "../../src/base/close-stack.ts";
+import { CloseStack, openOrClose } from "../../src/foundation/base/close-stack.ts";
 
 const fail = (error: Error) => (): never => {
   throw error;

@@ -1,6 +1,6 @@
 /** Scores as Redis 7.2 tells them. */
 import { describe, expect, it } from "vitest";
-import { scoreDigits } from "../../src/base/double-text.ts";
+import { scoreDigits } from "../../src/foundation/base/double-text.ts";
 
 const DIGITS: readonly (readonly [number, string])[] = [
   [0, "0"],

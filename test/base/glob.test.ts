@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Glob } from "../../src/base/glob.ts";
+import { Glob } from "../../src/foundation/base/glob.ts";
 
 describe("glob", () => {
   it.each([

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { expect, test } from "vitest";
-import { readLatin1, readName, writeLatin1 } from "../../src/base/latin1.ts";
+import { readLatin1, readName, writeLatin1 } from "../../src/foundation/base/latin1.ts";
 
 const BYTES = Buffer.from(Array.from({ length: 400 }, (_, at) => (at * 37) % 256));
 const LENGTHS = Array.from({ length: 70 }, (_, length) => length);

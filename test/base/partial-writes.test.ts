@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { allWrites } from "../../src/base/partial-writes.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { allWrites } from "../../src/foundation/base/partial-writes.ts";
 
 const refused = new CremaError("CREMA_NO_QUORUM", "shard 1 has no majority; nothing was changed", {
   retryable: true,

@@ -14,12 +14,19 @@ const SLICE_BYTES = 64 * 1024;
 const PER_ENTRY = 500;
 
 const [action, folder, prefix, shards, keys, valueBytes, form] = process.argv.slice(2);
-/** Release 0.2.0 has some modules in other folders. */
+/** Older releases have the modules in other folders. */
 const built = (...paths) =>
   import(pathToFileURL(paths.map((path) => join(folder, "dist", "src", path)).find(existsSync)).href);
-const { NO_HOST, ShardMachine } = await built("replica/shard-machine.js", "node/shard-machine.js");
-const { CheckpointEncoder, checkpointDamage, readCheckpoint } = await built("disk/checkpoint-file.js");
-const { restoreCheckpoint } = await built("host/group-beginning.js");
+const { NO_HOST, ShardMachine } = await built(
+  "storage/replica/shard-machine.js",
+  "replica/shard-machine.js",
+  "node/shard-machine.js",
+);
+const { CheckpointEncoder, checkpointDamage, readCheckpoint } = await built(
+  "storage/disk/checkpoint-file.js",
+  "disk/checkpoint-file.js",
+);
+const { restoreCheckpoint } = await built("consensus/host/group-beginning.js", "host/group-beginning.js");
 
 const machines = Array.from({ length: Number(shards) }, createMachine);
 if (action === "write") for (const machine of machines) fill(machine);

@@ -6,7 +6,7 @@
  * prints the table of decision 0037. In virtual time, so equal in every run.
  */
 import { bench, describe } from "vitest";
-import { Replica } from "../../src/eventual/replica.ts";
+import { Replica } from "../../src/keyspaces/eventual/replica.ts";
 import { EventualFleet } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
 import { writer } from "../crdt/stamps.ts";
 

@@ -1,6 +1,6 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { ARENAS } from "../../src/store/engine/arenas.ts";
+import { ARENAS } from "../../src/storage/store/engine/arenas.ts";
 
 setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;

@@ -5,7 +5,7 @@
  *     npm run build && node test/bench/key-sampling.mjs
  */
 import { CremaNode } from "../../dist/src/index.js";
-import { KeySampler } from "../../dist/src/traffic/hot-keys.js";
+import { KeySampler } from "../../dist/src/requests/traffic/hot-keys.js";
 
 const ROUNDS = 101;
 const BATCH = 100;

@@ -8,10 +8,10 @@
  */
 
 import { bench, describe } from "vitest";
-import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../src/storage/shard/scripts/script-runner.ts";
 import { heldBytes } from "./held-bytes.ts";
 import { redisMemory } from "./redis-memory.ts";
 

@@ -4,15 +4,15 @@
  */
 import { Buffer } from "node:buffer";
 import { bench, describe } from "vitest";
-import { bulkForm, okForm } from "../../src/commands/replies/reply-forms.ts";
-import type { Client } from "../../src/server/client.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import { CommandTable } from "../../src/server/command-table.ts";
-import { type RequestHandler, RequestQueue } from "../../src/server/pipeline/request-queue.ts";
-import { Request } from "../../src/server/request.ts";
-import { TurnAllowance } from "../../src/server/turn-allowance.ts";
-import { RespRequestParser } from "../../src/wire/resp/resp-request-parser.ts";
-import { RespWriter } from "../../src/wire/resp/resp-writer.ts";
+import { bulkForm, okForm } from "../../src/execution/commands/replies/reply-forms.ts";
+import { RespRequestParser } from "../../src/network/wire/resp/resp-request-parser.ts";
+import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
+import type { Client } from "../../src/runtime/server/client.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { CommandTable } from "../../src/runtime/server/command-table.ts";
+import { type RequestHandler, RequestQueue } from "../../src/runtime/server/pipeline/request-queue.ts";
+import { Request } from "../../src/runtime/server/request.ts";
+import { TurnAllowance } from "../../src/runtime/server/turn-allowance.ts";
 
 const COUNT = 1_000;
 

@@ -4,18 +4,18 @@
  * long it takes. Each table is made once, whatever vitest repeats; what it prints of rates at the end means nothing.
  */
 import { bench, describe } from "vitest";
-import { type ChurnOptions, type ChurnResult, runChurn } from "../../src/sim/swim-fleet/churn.ts";
-import { detectionOf } from "../../src/sim/swim-fleet/detection.ts";
-import { disseminationOf } from "../../src/sim/swim-fleet/dissemination.ts";
-import type { Distribution } from "../../src/sim/swim-fleet/distribution.ts";
-import { FIRST_PROBE_PERIODS_LIMIT } from "../../src/sim/swim-fleet/expectations.ts";
+import { type ChurnOptions, type ChurnResult, runChurn } from "../sim/swim-fleet/churn.ts";
+import { detectionOf } from "../sim/swim-fleet/detection.ts";
+import { disseminationOf } from "../sim/swim-fleet/dissemination.ts";
+import type { Distribution } from "../sim/swim-fleet/distribution.ts";
+import { FIRST_PROBE_PERIODS_LIMIT } from "../sim/swim-fleet/expectations.ts";
 import {
   ALL_OF_LIFEGUARD,
   type LifeguardParts,
   NOTHING_OF_LIFEGUARD,
   runFalsePositives,
   type SlownessOptions,
-} from "../../src/sim/swim-fleet/false-positives.ts";
+} from "../sim/swim-fleet/false-positives.ts";
 
 const SEED = 2_026n;
 const ONCE = { iterations: 1, time: 0, warmupIterations: 0, warmupTime: 0, throws: true } as const;

@@ -1,8 +1,8 @@
 /** Every change of a cluster, as nodes tell their clients of them, in virtual time. */
 import { describe, expect, test } from "vitest";
-import type { ShardId } from "../../src/base/ids.ts";
-import { CATCH_UP_MS, ChangeTap } from "../../src/changes/change-tap.ts";
-import { UNPROVEN_MS_MAX } from "../../src/changes/flow-liveness.ts";
+import type { ShardId } from "../../src/foundation/base/ids.ts";
+import { CATCH_UP_MS, ChangeTap } from "../../src/streams/changes/change-tap.ts";
+import { UNPROVEN_MS_MAX } from "../../src/streams/changes/flow-liveness.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 async function openCluster(

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { PrefixIndex } from "../../src/changes/prefix-index.ts";
+import { PrefixIndex } from "../../src/streams/changes/prefix-index.ts";
 
 const text = fc.string({ unit: fc.constantFrom("a", "b"), maxLength: 5 });
 const step = fc.record({ adds: fc.boolean(), prefix: text, item: fc.nat(3) });

@@ -1,22 +1,22 @@
 /** What a node tells the watchers on others, over a link that may be full. */
 
 import { beforeEach, expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { LINK_BYTES_MAX, ServedWatches } from "../../src/changes/served-watches.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import type { Channel } from "../../src/network/transport/channel.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import type { ShardService } from "../../src/storage/replica/shard-service.ts";
+import type { Change } from "../../src/storage/shard/change.ts";
+import { NO_MERGES } from "../../src/storage/shard/merge/merge-state.ts";
+import { NO_SPLITS } from "../../src/storage/shard/split/split-state.ts";
+import { LINK_BYTES_MAX, ServedWatches } from "../../src/streams/changes/served-watches.ts";
 import {
   OP_CHANGE,
   OP_ENDED,
   OP_PREFIX_ADDED,
   OP_PROGRESS,
   OP_STARTED,
-} from "../../src/changes/watch-frames.ts";
-import type { ShardService } from "../../src/replica/shard-service.ts";
-import type { Change } from "../../src/shard/change.ts";
-import { NO_MERGES } from "../../src/shard/merge/merge-state.ts";
-import { NO_SPLITS } from "../../src/shard/split/split-state.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
+} from "../../src/streams/changes/watch-frames.ts";
 
 const SHARD = shardId(0);
 let isFull: boolean;

@@ -1,10 +1,10 @@
 /** Many watchers of one prefix: what they share, and how much they read between two turns of the event loop. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { type WatchChange, WatchFeed } from "../../src/changes/watch-feed.ts";
-import { CHANGES_PER_TURN_MAX, WatchPace } from "../../src/changes/watch-pace.ts";
-import { WatchReader } from "../../src/changes/watch-reader.ts";
-import type { Clock } from "../../src/ports/clock.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import type { Clock } from "../../src/foundation/ports/clock.ts";
+import { type WatchChange, WatchFeed } from "../../src/streams/changes/watch-feed.ts";
+import { CHANGES_PER_TURN_MAX, WatchPace } from "../../src/streams/changes/watch-pace.ts";
+import { WatchReader } from "../../src/streams/changes/watch-reader.ts";
 
 const SHARD = shardId(3);
 let deferred: (() => void)[];

@@ -1,13 +1,13 @@
 /** What programs that watch are told, and what those inside a node are. */
 
 import { expect, test } from "vitest";
-import { nameIn } from "../../src/base/databases.ts";
-import { shardId } from "../../src/base/ids.ts";
-import { type WatchDeps, Watches } from "../../src/changes/watches.ts";
-import { ShardMap } from "../../src/placement/shard-map.ts";
-import type { Change } from "../../src/shard/change.ts";
-import { NO_MERGES } from "../../src/shard/merge/merge-state.ts";
-import { NO_SPLITS } from "../../src/shard/split/split-state.ts";
+import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import type { Change } from "../../src/storage/shard/change.ts";
+import { NO_MERGES } from "../../src/storage/shard/merge/merge-state.ts";
+import { NO_SPLITS } from "../../src/storage/shard/split/split-state.ts";
+import { type WatchDeps, Watches } from "../../src/streams/changes/watches.ts";
 
 const SHARD = shardId(0);
 

@@ -1,7 +1,7 @@
 /**
  * A made-up cluster status for tests of what people are shown.
  */
-import { clusterId, nodeId, shardId } from "../../src/base/ids.ts";
+import { clusterId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import type { ClusterStatus, GroupStatus, MemberStatus, RebalanceStatus } from "../../src/index.ts";
 
 export const NODE_A = nodeId("aaaa000000000001");

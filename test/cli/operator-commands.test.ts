@@ -11,7 +11,7 @@ import type { CommandContext } from "../../cli/operator/command.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { PLAIN } from "../../cli/terminal/colours.ts";
 import { UsageError } from "../../cli/usage-error.ts";
-import { groupId } from "../../src/base/ids.ts";
+import { groupId } from "../../src/foundation/base/ids.ts";
 import type { OldMember, RecoveryPlan, UpgradePlan } from "../../src/index.ts";
 import { exampleRebalance, exampleStatus, NODE_A, NODE_B } from "./example-status.ts";
 

@@ -13,7 +13,7 @@ import {
 import { rebalanceLines } from "../../cli/operator/rebalance-view.ts";
 import { shardLines, statusLines } from "../../cli/operator/status-view.ts";
 import { PLAIN } from "../../cli/terminal/colours.ts";
-import { clusterId, groupId, shardId } from "../../src/base/ids.ts";
+import { clusterId, groupId, shardId } from "../../src/foundation/base/ids.ts";
 import { describeEvent, type MemberStatus, type NodeEvent } from "../../src/index.ts";
 import {
   exampleGroup,

@@ -8,7 +8,7 @@ import { runInNewContext } from "node:vm";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
 import { CremaNode } from "../../src/index.ts";
-import { LocalStore } from "../../src/local/index.ts";
+import { LocalStore } from "../../src/library/local/index.ts";
 
 const TTL_MS = 600_000;
 /** A kind of argument: the values that must work, the first of which is the ordinary one, and those that must be refused. */

@@ -2,14 +2,14 @@
  * A client on a cluster of four in virtual time: what it is answered, what it survives, and what it may not do.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
-import type { ClusterClient } from "../../src/client/cluster-client.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { Rpc } from "../../src/transport/rpc.ts";
-import { FRAME_RAFT } from "../../src/wire/frame-types.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../src/foundation/base/ids.ts";
+import type { ClusterClient } from "../../src/library/client/cluster-client.ts";
+import type { Channel } from "../../src/network/transport/channel.ts";
+import { PeerLinks } from "../../src/network/transport/peer-links.ts";
+import { Rpc } from "../../src/network/transport/rpc.ts";
+import { FRAME_RAFT } from "../../src/network/wire/frame-types.ts";
 import { testCacheCalls } from "../api/cache-calls.ts";
 import { connected, newClient } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";

@@ -1,8 +1,8 @@
 /** A client that is created while its cluster is down, and the events that report outages. In virtual time. */
 import { expect, test } from "vitest";
-import { RejoiningClient } from "../../src/client/rejoining-client.ts";
 import { CremaCache } from "../../src/crema-cache.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { RejoiningClient } from "../../src/library/client/rejoining-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const keyHash = await loadKeyHash();

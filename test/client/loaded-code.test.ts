@@ -27,13 +27,13 @@ const rooms = (files: ReadonlySet<string>): readonly string[] =>
 it("a program that only might connect loads little", () => {
   const loaded = loadedWith("src/client-index.ts");
   expect(loaded.size).toBeLessThan(78);
-  expect(loaded).not.toContain("src/shard/log-op-table.ts");
+  expect(loaded).not.toContain("src/storage/shard/log-op-table.ts");
   expect(rooms(loaded)).not.toContain("client");
 });
 
 it("a client that connects loads neither doors nor disks nor Raft", () => {
-  const loaded = loadedWith("src/run/open-client.ts");
-  expect(loaded).toContain("src/routing/router.ts");
+  const loaded = loadedWith("src/runtime/run/open-client.ts");
+  expect(loaded).toContain("src/requests/routing/router.ts");
   for (const room of ["server", "disk", "raft", "swim", "sim", "access"])
     expect(rooms(loaded)).not.toContain(room);
 });

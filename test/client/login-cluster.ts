@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Redis } from "ioredis";
-import { formatAddress } from "../../src/base/address.ts";
 import { CremaClient } from "../../src/crema-client.ts";
-import { RunningNode } from "../../src/run/running-node.ts";
+import { formatAddress } from "../../src/foundation/base/address.ts";
+import { RunningNode } from "../../src/runtime/run/running-node.ts";
 import { Authority } from "../support/certificates.ts";
 
 export const SECRET = "0123456789abcdef".repeat(4);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

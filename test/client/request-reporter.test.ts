@@ -1,9 +1,9 @@
 /** A client's reports of its requests: when they leave, to whom, and which of them a member accepts. */
 import { expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { RequestReporter } from "../../src/client/request-reporter.ts";
-import { isClientReport } from "../../src/traffic/client-report.ts";
-import { recordOutcome } from "../../src/traffic/request-meter.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { RequestReporter } from "../../src/library/client/request-reporter.ts";
+import { isClientReport } from "../../src/requests/traffic/client-report.ts";
+import { recordOutcome } from "../../src/requests/traffic/request-meter.ts";
 
 /** `protocols`: of the connected members. */
 function open(protocols: Record<string, number>) {

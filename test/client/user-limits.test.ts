@@ -6,37 +6,37 @@ import { connect as connectPlainly, createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { clientIds } from "../../src/access/client-ids.ts";
-import { Users } from "../../src/access/users.ts";
-import { guardKeyOf } from "../../src/base/computed-keys.ts";
-import { nameIn } from "../../src/base/databases.ts";
-import { Random } from "../../src/base/random.ts";
-import { METHOD_CHANGES } from "../../src/changes/stream/protocol.ts";
-import type { ClusterClient } from "../../src/client/cluster-client.ts";
-import { USER_METHODS } from "../../src/client-access/call-rights.ts";
-import { USER_OPS, USER_QUERIES } from "../../src/client-access/request-rights.ts";
-import { groupKey } from "../../src/crdt/group-key.ts";
-import { METHODS } from "../../src/eventual-api/keyspace-calls.ts";
-import type { ClusterNode } from "../../src/node/cluster-node.ts";
-import { openClient } from "../../src/run/open-client.ts";
-import { ClientLogins } from "../../src/server/client-logins.ts";
-import { logOpSpecOfTag } from "../../src/shard/log-op-table.ts";
-import { querySpecOfTag } from "../../src/shard/query-table.ts";
-import { decodeReply } from "../../src/shard/reply-codec.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { beginFrame, endFrame } from "../../src/wire/frame.ts";
-import * as FRAMES from "../../src/wire/frame-types.ts";
-import { NO_PROOF, writeHello } from "../../src/wire/handshake-codec.ts";
-import { encodeSessionOp } from "../../src/wire/log-op-codec.ts";
-import { encodeLogin } from "../../src/wire/login-codec.ts";
-import { encodeQuery } from "../../src/wire/query-codec.ts";
-import { readCallResult, writeCall } from "../../src/wire/rpc-codec.ts";
+import { clientIds } from "../../src/execution/access/client-ids.ts";
+import { Users } from "../../src/execution/access/users.ts";
+import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import { guardKeyOf } from "../../src/foundation/base/computed-keys.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { groupKey } from "../../src/keyspaces/crdt/group-key.ts";
+import { METHODS } from "../../src/keyspaces/eventual-api/keyspace-calls.ts";
+import type { ClusterClient } from "../../src/library/client/cluster-client.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { beginFrame, endFrame } from "../../src/network/wire/frame.ts";
+import * as FRAMES from "../../src/network/wire/frame-types.ts";
+import { NO_PROOF, writeHello } from "../../src/network/wire/handshake-codec.ts";
+import { encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import { encodeLogin } from "../../src/network/wire/login-codec.ts";
+import { encodeQuery } from "../../src/network/wire/query-codec.ts";
+import { readCallResult, writeCall } from "../../src/network/wire/rpc-codec.ts";
+import { USER_METHODS } from "../../src/requests/client-access/call-rights.ts";
+import { USER_OPS, USER_QUERIES } from "../../src/requests/client-access/request-rights.ts";
+import { openClient } from "../../src/runtime/run/open-client.ts";
+import { ClientLogins } from "../../src/runtime/server/client-logins.ts";
+import { logOpSpecOfTag } from "../../src/storage/shard/log-op-table.ts";
+import { querySpecOfTag } from "../../src/storage/shard/query-table.ts";
+import { decodeReply } from "../../src/storage/shard/reply-codec.ts";
+import { METHOD_CHANGES } from "../../src/streams/changes/stream/protocol.ts";
 import { amount } from "../support/amount.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
-/** A new operation, query or method belongs either here or in the rules of `src/client-access`. */
+/** A new operation, query or method belongs either here or in the rules of `src/requests/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script merge persist publish put-value raise-counters

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { CremaClient } from "../../src/crema-client.ts";
-import { openClient } from "../../src/run/open-client.ts";
+import { openClient } from "../../src/runtime/run/open-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { Authority } from "../support/certificates.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";

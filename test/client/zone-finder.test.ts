@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { Random } from "../../src/base/random.ts";
-import { nearestZone, ZoneFinder } from "../../src/client/zone-finder.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { nearestZone, ZoneFinder } from "../../src/library/client/zone-finder.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 test.each([

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { capacityStatus } from "../../src/cluster/capacity/capacity-status.ts";
-import { fleetUsage } from "../../src/cluster/capacity/fleet-usage.ts";
-import { decodeUsage, encodeUsage } from "../../src/cluster/capacity/member-usage.ts";
-import { MoveBudget } from "../../src/cluster/capacity/move-budget.ts";
+import { capacityStatus } from "../../src/fleet/cluster/capacity/capacity-status.ts";
+import { fleetUsage } from "../../src/fleet/cluster/capacity/fleet-usage.ts";
+import { decodeUsage, encodeUsage } from "../../src/fleet/cluster/capacity/member-usage.ts";
+import { MoveBudget } from "../../src/fleet/cluster/capacity/move-budget.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
 const MAP = mapOf(4);

@@ -1,9 +1,9 @@
 /** The measurement of wall clocks between members. */
 import { expect, test } from "vitest";
-import { randomNodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { ClockSkew } from "../../src/cluster/clock-skew.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { ClockSkew } from "../../src/fleet/cluster/clock-skew.ts";
+import { randomNodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

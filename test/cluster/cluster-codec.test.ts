@@ -1,11 +1,16 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/base/cluster-version.ts";
-import { bootNonce, clusterId, nodeId, shardId } from "../../src/base/ids.ts";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import type { ClusterMap, MapMemberState, MemberIdentity } from "../../src/cluster/cluster-map.ts";
-import type { MapCommand } from "../../src/cluster/map-command.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import type { ClusterMap, MapMemberState, MemberIdentity } from "../../src/fleet/cluster/cluster-map.ts";
+import type { MapCommand } from "../../src/fleet/cluster/map-command.ts";
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/foundation/base/cluster-version.ts";
+import { bootNonce, clusterId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
 const hex64 = fc

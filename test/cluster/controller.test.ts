@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { bootNonce, groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../src/base/ids.ts";
-import type { MapMember } from "../../src/cluster/cluster-map.ts";
-import { planControl } from "../../src/cluster/controller.ts";
-import { isMember } from "../../src/raft/configuration.ts";
+import { isMember } from "../../src/consensus/raft/configuration.ts";
+import type { MapMember } from "../../src/fleet/cluster/cluster-map.ts";
+import { planControl } from "../../src/fleet/cluster/controller.ts";
+import { bootNonce, groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../src/foundation/base/ids.ts";
 import { addressOf, bootOf, identity, TICK_MS, VirtualCluster } from "./virtual-cluster.ts";
 import { node, nodes, settledConfiguration, type VirtualGroup } from "./virtual-group.ts";
 

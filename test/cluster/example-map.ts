@@ -1,8 +1,9 @@
 /** Members and maps for the tests of this room. */
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { bootNonce, clusterId, type NodeId, nodeId } from "../../src/base/ids.ts";
-import type { ClusterMap, MemberIdentity } from "../../src/cluster/cluster-map.ts";
-import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
+
+import type { ClusterMap, MemberIdentity } from "../../src/fleet/cluster/cluster-map.ts";
+import { foundingMap } from "../../src/fleet/cluster/founding/initial-map.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { bootNonce, clusterId, type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 export const CLUSTER = clusterId("c1c1c1c1c1c1c1c1");
 

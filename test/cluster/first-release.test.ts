@@ -3,12 +3,17 @@
  * system log, snapshots and calls while a fleet is upgraded.
  */
 import { describe, expect, it } from "vitest";
-import { SINCE } from "../../src/base/cluster-version.ts";
-import { shardId } from "../../src/base/ids.ts";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import { decodeAcceptorState, encodeAcceptorState } from "../../src/cluster/founding/codec.ts";
-import { encodeFoundingMessage, type FoundingValue } from "../../src/cluster/founding/founding.ts";
-import type { MapCommand } from "../../src/cluster/map-command.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import { decodeAcceptorState, encodeAcceptorState } from "../../src/fleet/cluster/founding/codec.ts";
+import { encodeFoundingMessage, type FoundingValue } from "../../src/fleet/cluster/founding/founding.ts";
+import type { MapCommand } from "../../src/fleet/cluster/map-command.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
 import { CLUSTER, identityOf, idOf, mapOf } from "./example-map.ts";
 
 const MEMBERS = [1, 2, 3, 4].map(

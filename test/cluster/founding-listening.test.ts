@@ -2,7 +2,7 @@
  * What a node that would found hears of a cluster that knows its address, before it has founded anything.
  */
 import { expect, it } from "vitest";
-import { clusterId } from "../../src/base/ids.ts";
+import { clusterId } from "../../src/foundation/base/ids.ts";
 import { addressOf, FoundingWorld, type Process } from "./founding-world.ts";
 
 const LISTEN_MS = 1_000;

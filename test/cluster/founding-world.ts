@@ -2,11 +2,8 @@
  * A world of processes that only found and join, in virtual time: messages are lost, delayed and reordered, processes
  * crash and come back without memory. It plays the driver, and the part of the control plane that admits members.
  */
-import type { Address } from "../../src/base/address.ts";
-import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/base/cluster-version.ts";
-import { bootNonce, type ClusterId, isHex64, nodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import type { MemberIdentity } from "../../src/cluster/cluster-map.ts";
+
+import type { MemberIdentity } from "../../src/fleet/cluster/cluster-map.ts";
 import {
   type AcceptorState,
   decodeFoundingAnswer,
@@ -19,7 +16,11 @@ import {
   type FoundingMessage,
   type FoundingOptions,
   type FoundingValue,
-} from "../../src/cluster/founding/founding.ts";
+} from "../../src/fleet/cluster/founding/founding.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
+import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/foundation/base/cluster-version.ts";
+import { bootNonce, type ClusterId, isHex64, nodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { EventQueue } from "../../src/sim/event-queue.ts";
 
 const CALL_TIMEOUT_MS = 2_000;

@@ -1,7 +1,7 @@
 /** What a node says of a group arrives as it was said. */
 import { expect, test } from "vitest";
-import { groupId } from "../../src/base/ids.ts";
-import { decodeReport, encodeReport, type GroupReport } from "../../src/cluster/group-report.ts";
+import { decodeReport, encodeReport, type GroupReport } from "../../src/fleet/cluster/group-report.ts";
+import { groupId } from "../../src/foundation/base/ids.ts";
 import { node, nodes } from "./virtual-group.ts";
 
 test("a report arrives with every field it was sent with, and none too few is taken for one", () => {

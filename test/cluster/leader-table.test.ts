@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { groupId, nodeId } from "../../src/base/ids.ts";
-import { LeaderTable } from "../../src/cluster/leader-table.ts";
+import { LeaderTable } from "../../src/fleet/cluster/leader-table.ts";
+import { groupId, nodeId } from "../../src/foundation/base/ids.ts";
 
 const GROUP = groupId(3);
 const [A, B] = [nodeId("00000000000000aa"), nodeId("00000000000000bb")];

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { LossWitness } from "../../src/cluster/recovery/loss-witness.ts";
-import { SeedPoller } from "../../src/cluster/seeds/seed-poller.ts";
-import { resolveNodeOptions } from "../../src/config/options.ts";
+import { LossWitness } from "../../src/fleet/cluster/recovery/loss-witness.ts";
+import { SeedPoller } from "../../src/fleet/cluster/seeds/seed-poller.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const [SURVIVOR, LOST] = ["10.0.0.1", "10.0.0.2"];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type GroupId, groupId, type NodeId, nodeId } from "../../src/base/ids.ts";
-import type { GroupReport } from "../../src/cluster/group-report.ts";
-import { type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../src/cluster/loss.ts";
+import type { GroupReport } from "../../src/fleet/cluster/group-report.ts";
+import { type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../src/fleet/cluster/loss.ts";
+import { type GroupId, groupId, type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 const SHARD = groupId(4);
 

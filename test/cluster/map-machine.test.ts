@@ -1,16 +1,16 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { bootNonce, shardId } from "../../src/base/ids.ts";
-import { MEMBERS_MAX, REMOVED_MEMBERS_MAX } from "../../src/base/limits.ts";
 import {
   type ClusterMap,
   findMember,
   isWantedAnywhere,
   type MemberIdentity,
-} from "../../src/cluster/cluster-map.ts";
-import type { MapCommand, MapResult } from "../../src/cluster/map-command.ts";
-import { applyMapCommand, MapMachine, RECOVERY_VERSION_STEP } from "../../src/cluster/map-machine.ts";
+} from "../../src/fleet/cluster/cluster-map.ts";
+import type { MapCommand, MapResult } from "../../src/fleet/cluster/map-command.ts";
+import { applyMapCommand, MapMachine, RECOVERY_VERSION_STEP } from "../../src/fleet/cluster/map-machine.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { bootNonce, shardId } from "../../src/foundation/base/ids.ts";
+import { MEMBERS_MAX, REMOVED_MEMBERS_MAX } from "../../src/foundation/base/limits.ts";
 import { identityOf, idOf, mapOf } from "./example-map.ts";
 
 const OTHER_BOOT = bootNonce("ffffffffffffffff");

@@ -1,11 +1,11 @@
 /** How the map reaches the members of a fleet that is too large to be told one by one. */
 import { expect, test } from "vitest";
-import type { NodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { encodeMap } from "../../src/cluster/cluster-codec.ts";
-import type { ClusterMap } from "../../src/cluster/cluster-map.ts";
-import { MAP_RUMOUR, MapSpread, type MapSpreadParts } from "../../src/cluster/map-spread.ts";
-import { MapStore } from "../../src/cluster/map-store.ts";
+import { encodeMap } from "../../src/fleet/cluster/cluster-codec.ts";
+import type { ClusterMap } from "../../src/fleet/cluster/cluster-map.ts";
+import { MAP_RUMOUR, MapSpread, type MapSpreadParts } from "../../src/fleet/cluster/map-spread.ts";
+import { MapStore } from "../../src/fleet/cluster/map-store.ts";
+import type { NodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { identityOf, idOf, mapOf } from "./example-map.ts";
 

@@ -1,10 +1,10 @@
 import { expect, it, vi } from "vitest";
-import { bootNonce } from "../../src/base/ids.ts";
-import { FORMER_BOOTS_MAX } from "../../src/base/limits.ts";
-import { Random } from "../../src/base/random.ts";
-import { decodeAcceptorState } from "../../src/cluster/founding/codec.ts";
-import { NodeMemory } from "../../src/cluster/node-memory.ts";
-import { StoreVersion } from "../../src/cluster/store-version.ts";
+import { decodeAcceptorState } from "../../src/fleet/cluster/founding/codec.ts";
+import { NodeMemory } from "../../src/fleet/cluster/node-memory.ts";
+import { StoreVersion } from "../../src/fleet/cluster/store-version.ts";
+import { bootNonce } from "../../src/foundation/base/ids.ts";
+import { FORMER_BOOTS_MAX } from "../../src/foundation/base/limits.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";

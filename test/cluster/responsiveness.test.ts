@@ -1,19 +1,19 @@
 import { describe, expect, test } from "vitest";
-import { mapForClient } from "../../src/cluster/client-map.ts";
+import { mapForClient } from "../../src/fleet/cluster/client-map.ts";
 import {
   decodeMap,
   decodeMapCommand,
   encodeMap,
   encodeMapCommand,
   versionOf,
-} from "../../src/cluster/cluster-codec.ts";
-import { leaderOrder } from "../../src/cluster/leader-order.ts";
-import { fromLeadershipFlags } from "../../src/cluster/leadership-flags.ts";
-import { HORIZONS } from "../../src/cluster/responsiveness/delay-history.ts";
-import { DelayMeter } from "../../src/cluster/responsiveness/delay-meter.ts";
-import { HoldBack } from "../../src/cluster/responsiveness/hold-back.ts";
-import { slowVerdict } from "../../src/cluster/responsiveness/slow-verdict.ts";
-import { inZone, zoneFirst } from "../../src/cluster/zone-members.ts";
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import { leaderOrder } from "../../src/fleet/cluster/leader-order.ts";
+import { fromLeadershipFlags } from "../../src/fleet/cluster/leadership-flags.ts";
+import { HORIZONS } from "../../src/fleet/cluster/responsiveness/delay-history.ts";
+import { DelayMeter } from "../../src/fleet/cluster/responsiveness/delay-meter.ts";
+import { HoldBack } from "../../src/fleet/cluster/responsiveness/hold-back.ts";
+import { slowVerdict } from "../../src/fleet/cluster/responsiveness/slow-verdict.ts";
+import { inZone, zoneFirst } from "../../src/fleet/cluster/zone-members.ts";
 import { identityOf, idOf, mapOf } from "./example-map.ts";
 
 const delays = (eventLoop, disk, link) => ({ "event-loop": eventLoop, disk, link });

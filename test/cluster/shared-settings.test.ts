@@ -1,11 +1,16 @@
 /** The shared settings as part of the cluster map: their commands, their bytes, and who receives them. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import { applyMapCommand } from "../../src/cluster/map-machine.ts";
-import { METHOD_FETCH } from "../../src/cluster/map-spread.ts";
-import { ballotOf } from "../../src/cluster/recovery/recovery.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import { applyMapCommand } from "../../src/fleet/cluster/map-machine.ts";
+import { METHOD_FETCH } from "../../src/fleet/cluster/map-spread.ts";
+import { ballotOf } from "../../src/fleet/cluster/recovery/recovery.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 import { mapOf } from "./example-map.ts";
 

@@ -1,10 +1,15 @@
 /** Splits and workers in the cluster map: its commands, its encoding, and the copy for clients of earlier releases. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { mapForClient } from "../../src/cluster/client-map.ts";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import { doubleShards, endDoubling, setShardTarget } from "../../src/cluster/split-commands.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { mapForClient } from "../../src/fleet/cluster/client-map.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import { doubleShards, endDoubling, setShardTarget } from "../../src/fleet/cluster/split-commands.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 import { damaged } from "../wire/arbitrary-bytes.ts";
 import { idOf, mapOf } from "./example-map.ts";
 

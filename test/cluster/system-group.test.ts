@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { nodeId } from "../../src/base/ids.ts";
-import { SystemGroup } from "../../src/cluster/system-group.ts";
+import { SystemGroup } from "../../src/fleet/cluster/system-group.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 test.each([true, false])(

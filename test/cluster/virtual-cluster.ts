@@ -3,8 +3,22 @@
  * the real map machine; the groups take the steps of the real `nextShardStep`.
  */
 import { expect } from "vitest";
-import type { Address } from "../../src/base/address.ts";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
+import { type ClusterMap, findMember, type MemberIdentity } from "../../src/fleet/cluster/cluster-map.ts";
+import {
+  type ControlOptions,
+  type ControlSituation,
+  DEFAULT_CONTROL_OPTIONS,
+  type GossipView,
+} from "../../src/fleet/cluster/control-situation.ts";
+import { planControl } from "../../src/fleet/cluster/controller.ts";
+import { foundingMap } from "../../src/fleet/cluster/founding/initial-map.ts";
+import type { GroupReport } from "../../src/fleet/cluster/group-report.ts";
+import type { MapCommand } from "../../src/fleet/cluster/map-command.ts";
+import { MapMachine } from "../../src/fleet/cluster/map-machine.ts";
+import { withoutLost } from "../../src/fleet/cluster/rebalancing/electorate.ts";
+import type { ShardMemberState } from "../../src/fleet/cluster/rebalancing/shard-situation.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import {
   type BootNonce,
   bootNonce,
@@ -12,21 +26,7 @@ import {
   type GroupId,
   groupId,
   type NodeId,
-} from "../../src/base/ids.ts";
-import { type ClusterMap, findMember, type MemberIdentity } from "../../src/cluster/cluster-map.ts";
-import {
-  type ControlOptions,
-  type ControlSituation,
-  DEFAULT_CONTROL_OPTIONS,
-  type GossipView,
-} from "../../src/cluster/control-situation.ts";
-import { planControl } from "../../src/cluster/controller.ts";
-import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
-import type { GroupReport } from "../../src/cluster/group-report.ts";
-import type { MapCommand } from "../../src/cluster/map-command.ts";
-import { MapMachine } from "../../src/cluster/map-machine.ts";
-import { withoutLost } from "../../src/cluster/rebalancing/electorate.ts";
-import type { ShardMemberState } from "../../src/cluster/rebalancing/shard-situation.ts";
+} from "../../src/foundation/base/ids.ts";
 import { node, VirtualGroup, type World } from "./virtual-group.ts";
 
 export const TICK_MS = 100;

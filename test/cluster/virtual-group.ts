@@ -3,14 +3,17 @@
  * `nextShardStep` answers; every step is checked against what must hold of any membership change.
  */
 import { expect } from "vitest";
-import { groupId, logIndex, type NodeId, nodeId } from "../../src/base/ids.ts";
-import type { GroupReport } from "../../src/cluster/group-report.ts";
-import { isPair } from "../../src/cluster/rebalancing/electorate.ts";
-import type { ShardMemberState, ShardSituation } from "../../src/cluster/rebalancing/shard-situation.ts";
-import { nextShardStep, type ShardStep } from "../../src/cluster/rebalancing/shard-steps.ts";
-import { type Configuration, configurationOf, isJoint } from "../../src/raft/configuration.ts";
-import { changeConfiguration, type MembershipChange } from "../../src/raft/configuration-change.ts";
-import type { MemberProgress } from "../../src/raft/status.ts";
+import { type Configuration, configurationOf, isJoint } from "../../src/consensus/raft/configuration.ts";
+import { changeConfiguration, type MembershipChange } from "../../src/consensus/raft/configuration-change.ts";
+import type { MemberProgress } from "../../src/consensus/raft/status.ts";
+import type { GroupReport } from "../../src/fleet/cluster/group-report.ts";
+import { isPair } from "../../src/fleet/cluster/rebalancing/electorate.ts";
+import type {
+  ShardMemberState,
+  ShardSituation,
+} from "../../src/fleet/cluster/rebalancing/shard-situation.ts";
+import { nextShardStep, type ShardStep } from "../../src/fleet/cluster/rebalancing/shard-steps.ts";
+import { groupId, logIndex, type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 /** A node id for people: `node("a")`, `node(3)`. */
 export function node(name: string | number): NodeId {

@@ -1,16 +1,16 @@
 /** The byte path of each command against its `run`: whatever the path accepts, both send the same bytes and reply in the same way. */
 import { expect, test } from "vitest";
-import { ArgumentBytes } from "../../src/base/argument-bytes.ts";
-import { Random } from "../../src/base/random.ts";
-import { argumentsIn } from "../../src/commands/database-arguments.ts";
-import { missingPermission } from "../../src/commands/permission-check.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import { arityAllows } from "../../src/shard/execution/command-metadata.ts";
-import { logOpSpec } from "../../src/shard/log-op-table.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { encodeQuery } from "../../src/wire/query-codec.ts";
-import { scanRequest } from "../../src/wire/resp/request-scan.ts";
-import { RespWriter } from "../../src/wire/resp/resp-writer.ts";
+import { argumentsIn } from "../../src/execution/commands/database-arguments.ts";
+import { missingPermission } from "../../src/execution/commands/permission-check.ts";
+import { ArgumentBytes } from "../../src/foundation/base/argument-bytes.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { encodeQuery } from "../../src/network/wire/query-codec.ts";
+import { scanRequest } from "../../src/network/wire/resp/request-scan.ts";
+import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { arityAllows } from "../../src/storage/shard/execution/command-metadata.ts";
+import { logOpSpec } from "../../src/storage/shard/log-op-table.ts";
 import { generate, mutate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { encodeRequest } from "../server/resp-client.ts";
 

@@ -1,8 +1,8 @@
 /** Asks a shard with Redis' own arguments, and shows its answers in one line. */
 
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
+import { ErrorReply, type Reply } from "../../src/storage/shard/reply.ts";
 import { ShardDriver } from "../shard/shard-driver.ts";
 
 export class CallDriver extends ShardDriver {

@@ -1,6 +1,6 @@
 /** What all calls have in common: expiry, growth, refusals, and the marks that they leave. */
 import { expect, it } from "vitest";
-import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
+import { ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
 import { CallDriver } from "./call-driver.ts";
 
 it("a leader asks for the removal of an expired collection before it calls it absent", () => {

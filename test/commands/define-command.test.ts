@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { KeyEventNames } from "../../src/changes/key-event-names.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { UNTOLD } from "../../src/shard/change.ts";
-import { COMMON_EVENTS } from "../../src/shard/effects/key-events.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { UNTOLD } from "../../src/storage/shard/change.ts";
+import { COMMON_EVENTS } from "../../src/storage/shard/effects/key-events.ts";
+import { KeyEventNames } from "../../src/streams/changes/key-event-names.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { OrdinaryValues } from "../fuzz/commands/values.ts";
 import { watchMachine } from "../support/watch-machine.ts";

@@ -1,13 +1,13 @@
 /** Calls that write a whole value anew. Their answers are in test/server/redis-transcript.txt; here is what a shard must know of them. */
 
 import { describe, expect, it } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Reply } from "../../src/shard/reply.ts";
-import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
-import { HeatMeter, USES_MAX } from "../../src/store/heat.ts";
-import { ENGINE_COSTS, entryBytes } from "../../src/store/memory-cost.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
+import { NO_RUNNER } from "../../src/storage/shard/scripts/script-runner.ts";
+import { HeatMeter, USES_MAX } from "../../src/storage/store/heat.ts";
+import { ENGINE_COSTS, entryBytes } from "../../src/storage/store/memory-cost.ts";
 import { faultOf, setCommand } from "../shard/shard-driver.ts";
 import { CallDriver } from "./call-driver.ts";
 

@@ -3,9 +3,9 @@
  * throws an `AssertionError`. What is NOT claimed: that a batch is stored whole or not at all when it fails.
  */
 import assert from "node:assert/strict";
-import type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
+import type { EventualStorage, StoredChange } from "../../src/keyspaces/eventual/storage.ts";
 
-export type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
+export type { EventualStorage, StoredChange } from "../../src/keyspaces/eventual/storage.ts";
 
 /** The storage under test, on a new, empty medium. */
 export interface EventualStorageSubject {

@@ -1,5 +1,5 @@
-import { DividedKeyspace } from "../../src/store/engine/divided-keyspace.ts";
-import { SegmentKeyspace } from "../../src/store/engine/segment-keyspace.ts";
+import { DividedKeyspace } from "../../src/storage/store/engine/divided-keyspace.ts";
+import { SegmentKeyspace } from "../../src/storage/store/engine/segment-keyspace.ts";
 import { keyspaceSuite } from "./keyspace.ts";
 
 keyspaceSuite("SegmentKeyspace", () => new SegmentKeyspace([1, 2]));

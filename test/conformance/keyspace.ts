@@ -1,13 +1,13 @@
 /** What every implementation of the storage interface must do. The last test compares it with a plain `Map` under random operations. */
 
 import { describe, expect, test } from "vitest";
-import { databaseOf, nameIn } from "../../src/base/databases.ts";
-import { Random } from "../../src/base/random.ts";
-import { NO_MOMENT } from "../../src/store/clock-marks.ts";
-import { countLiving, type Keyspace, NEVER_MS } from "../../src/store/keyspace.ts";
-import { ENGINE_COSTS, entryBytes } from "../../src/store/memory-cost.ts";
-import { bytesOf as bytesOfValue } from "../../src/store/value-table.ts";
-import { hashKind } from "../../src/store/values/hash.ts";
+import { databaseOf, nameIn } from "../../src/foundation/base/databases.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { NO_MOMENT } from "../../src/storage/store/clock-marks.ts";
+import { countLiving, type Keyspace, NEVER_MS } from "../../src/storage/store/keyspace.ts";
+import { ENGINE_COSTS, entryBytes } from "../../src/storage/store/memory-cost.ts";
+import { bytesOf as bytesOfValue } from "../../src/storage/store/value-table.ts";
+import { hashKind } from "../../src/storage/store/values/hash.ts";
 
 export function keyspaceSuite(name: string, create: () => Keyspace): void {
   const filled = (...keys: string[]) => {

@@ -3,6 +3,10 @@
  * that does not hold throws an `AssertionError`. What is NOT claimed: that anything survives which was not confirmed.
  */
 import assert from "node:assert/strict";
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { HardState } from "../../src/consensus/raft/ready.ts";
+import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
 import {
   bootNonce,
   clusterId,
@@ -12,7 +16,7 @@ import {
   type NodeId,
   nodeId,
   term,
-} from "../../src/base/ids.ts";
+} from "../../src/foundation/base/ids.ts";
 import type {
   GroupWrite,
   KeptCheckpoint,
@@ -21,12 +25,11 @@ import type {
   NodeRecord,
   StoredGroup,
   StoredPast,
-} from "../../src/ports/log-store.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { HardState } from "../../src/raft/ready.ts";
-import type { Tombstone } from "../../src/raft/tombstone.ts";
+} from "../../src/foundation/ports/log-store.ts";
 
+export type { Entry } from "../../src/consensus/raft/entry.ts";
+export type { HardState } from "../../src/consensus/raft/ready.ts";
+export type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
 export type {
   Checkpoint,
   CheckpointWriter,
@@ -38,10 +41,7 @@ export type {
   NodeRecord,
   StoredGroup,
   StoredPast,
-} from "../../src/ports/log-store.ts";
-export type { Entry } from "../../src/raft/entry.ts";
-export type { HardState } from "../../src/raft/ready.ts";
-export type { Tombstone } from "../../src/raft/tombstone.ts";
+} from "../../src/foundation/ports/log-store.ts";
 
 /** The log store under test: one medium, with controls for faults. */
 export interface LogStoreSubject {

@@ -3,7 +3,9 @@
  * over, and a life that crashes loses what it had not written by then. To be read by whoever writes another one, and to be used
  * where a test wants a durable node without a disk.
  */
-import type { GroupId } from "../../src/base/ids.ts";
+
+import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
+import type { GroupId } from "../../src/foundation/base/ids.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
@@ -14,10 +16,9 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../../src/ports/log-store.ts";
-import type { Tombstone } from "../../src/raft/tombstone.ts";
-import { type StoreChange, StoreRecordEncoder } from "../../src/wire/log-store/store-record.ts";
-import { StoreReplay } from "../../src/wire/log-store/store-replay.ts";
+} from "../../src/foundation/ports/log-store.ts";
+import { type StoreChange, StoreRecordEncoder } from "../../src/network/wire/log-store/store-record.ts";
+import { StoreReplay } from "../../src/network/wire/log-store/store-replay.ts";
 
 /** The simulated disk of a {@link MemoryLogStore}, which survives restarts. */
 export class MemoryMedium {

@@ -7,7 +7,7 @@ import {
   SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
 import { beforeAll, beforeEach, expect, test } from "vitest";
-import { groupOfShard } from "../../src/base/ids.ts";
+import { groupOfShard } from "../../src/foundation/base/ids.ts";
 import { traceCalls } from "../../src/opentelemetry.ts";
 import { SharedCache } from "../api/shared-cache.ts";
 import { connected } from "../support/virtual-client.ts";

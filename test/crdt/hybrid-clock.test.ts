@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { DRIFT_MS_MAX, HybridClock } from "../../src/crdt/hybrid-clock.ts";
-import { compareStamps, STAMP_COUNT_MAX, type Stamp } from "../../src/crdt/stamp.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { DRIFT_MS_MAX, HybridClock } from "../../src/keyspaces/crdt/hybrid-clock.ts";
+import { compareStamps, STAMP_COUNT_MAX, type Stamp } from "../../src/keyspaces/crdt/stamp.ts";
 import { stamp, writer } from "./stamps.ts";
 
 describe("a hybrid clock", () => {

@@ -1,8 +1,8 @@
 /** The laws of merging, and what purging may not do. */
 import { describe, expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { LwwMap, type LwwRecord } from "../../src/crdt/lww-map.ts";
-import { RangeDigests } from "../../src/crdt/range-digests.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { LwwMap, type LwwRecord } from "../../src/keyspaces/crdt/lww-map.ts";
+import { RangeDigests } from "../../src/keyspaces/crdt/range-digests.ts";
 import { stamp } from "./stamps.ts";
 
 const SEEDS = 200;

@@ -1,6 +1,6 @@
 /** Writers and stamps for tests. */
-import { type BootNonce, bootNonce } from "../../src/base/ids.ts";
-import type { Stamp } from "../../src/crdt/stamp.ts";
+import { type BootNonce, bootNonce } from "../../src/foundation/base/ids.ts";
+import type { Stamp } from "../../src/keyspaces/crdt/stamp.ts";
 
 export function writer(number: number): BootNonce {
   return bootNonce(number.toString(16).padStart(16, "0"));

@@ -6,9 +6,9 @@ import { createServer as createTlsServer } from "node:https";
 import { join } from "node:path";
 import * as sdk from "@aws-sdk/client-s3";
 import { beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
-import { openS3Clients } from "../../src/buckets/s3-clients.ts";
-import { s3Store } from "../../src/buckets/s3-store.ts";
-import { awsProvider } from "../../src/discovery/aws-provider.ts";
+import { awsProvider } from "../../src/network/discovery/aws-provider.ts";
+import { openS3Clients } from "../../src/streams/buckets/s3-clients.ts";
+import { s3Store } from "../../src/streams/buckets/s3-store.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { Authority } from "../support/certificates.ts";
 

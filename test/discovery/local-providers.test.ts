@@ -6,10 +6,10 @@ import fc from "fast-check";
 import { afterAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { environmentName, SECRET_FLAGS } from "../../cli/daemon/flags.ts";
 import { CremaClient } from "../../src/client-index.ts";
-import { readAddressList } from "../../src/discovery/address-list.ts";
-import { execProvider } from "../../src/discovery/exec-provider.ts";
-import { fileProvider } from "../../src/discovery/file-provider.ts";
 import { CremaNode, formatAddress } from "../../src/index.ts";
+import { readAddressList } from "../../src/network/discovery/address-list.ts";
+import { execProvider } from "../../src/network/discovery/exec-provider.ts";
+import { fileProvider } from "../../src/network/discovery/file-provider.ts";
 import { freePorts } from "../support/free-ports.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "crema-seeds-"));

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
-import { LmdbStorage } from "../../src/disk/lmdb-eventual-storage.ts";
-import { SqliteStorage } from "../../src/disk/sqlite-eventual-storage.ts";
 import { CremaNode } from "../../src/index.ts";
+import { LmdbStorage } from "../../src/storage/disk/lmdb-eventual-storage.ts";
+import { SqliteStorage } from "../../src/storage/disk/sqlite-eventual-storage.ts";
 import { EVENTUAL_STORAGE_CLAIMS } from "../conformance/eventual-storage.ts";
 import { lacks, succeeds } from "../support/requirements.ts";
 

@@ -1,13 +1,28 @@
 /**
  * A history of calls of a store, and what they add up to: a plain model beside the real one.
  */
-import { bootNonce, type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
-import type { Random } from "../../src/base/random.ts";
-import type { GroupWrite, LogBase, LogStore, NodeRecord, StoredPast } from "../../src/ports/log-store.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { HardState } from "../../src/raft/ready.ts";
-import type { Tombstone } from "../../src/raft/tombstone.ts";
+
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { HardState } from "../../src/consensus/raft/ready.ts";
+import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
+import {
+  bootNonce,
+  type GroupId,
+  groupId,
+  logIndex,
+  type NodeId,
+  nodeId,
+  term,
+} from "../../src/foundation/base/ids.ts";
+import type { Random } from "../../src/foundation/base/random.ts";
+import type {
+  GroupWrite,
+  LogBase,
+  LogStore,
+  NodeRecord,
+  StoredPast,
+} from "../../src/foundation/ports/log-store.ts";
 
 export const SELF: NodeId = nodeId("1111111111111111");
 

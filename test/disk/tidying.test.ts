@@ -3,7 +3,7 @@
  */
 import { readdirSync } from "node:fs";
 import { afterEach, expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";
 

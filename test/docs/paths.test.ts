@@ -54,7 +54,7 @@ describe("a source comment", () => {
   it("names only files and decision records that exist", () => {
     // This file has wrong names as test data.
     const sources = PATHS.filter((path) => /\.(ts|mjs)$/.test(path) && path !== "test/docs/paths.test.ts");
-    expect(sources).toContain("src/base/limits.ts");
+    expect(sources).toContain("src/foundation/base/limits.ts");
     const broken = sources.flatMap((file) =>
       brokenNamesIn(file, readSource(file)).map((name) => [file, name]),
     );
@@ -65,10 +65,10 @@ describe("a source comment", () => {
     ["/** @see calls/nothing.ts */", ["calls/nothing.ts"]],
     ["run(); // as in `nothing.test.ts`", ["nothing.test.ts"]],
     [" * (docs/decisions/0099), and decision 0098", ["0099", "0098"]],
-    [" * @see raft/standby.ts, ../base/ids.ts, decisions/0030, https://example.com/spec.md", []],
+    [" * @see raft/standby.ts, ../swim/swim.ts, decisions/0030, https://example.com/spec.md", []],
     ['import { nothing } from "./nothing.ts";', []],
   ])("is checked in %s", (line, broken) => {
-    expect(brokenNamesIn("src/raft/raft.ts", line)).toEqual(broken);
+    expect(brokenNamesIn("src/consensus/raft/raft.ts", line)).toEqual(broken);
   });
 });
 
@@ -92,7 +92,7 @@ describe("the check for paths", () => {
   });
 
   it.each([
-    "src/raft/",
+    "src/consensus/raft/",
     "test/raft/paper-*.test.ts",
     "src/<module>/",
     "package.json",

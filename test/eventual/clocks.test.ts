@@ -1,11 +1,11 @@
 /** Wrong wall clocks, on whole nodes in virtual time. The scenario `eventual-clocks` covers all levels and placements. */
 import { describe, expect, test } from "vitest";
-import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
-import { Replica, TOMBSTONES_KEPT_MS } from "../../src/eventual/replica.ts";
-import { EventualKeyspace } from "../../src/eventual-api/eventual-keyspace.ts";
-import { Keyspaces } from "../../src/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../src/eventual-api/local-keyspaces.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
+import { Replica, TOMBSTONES_KEPT_MS } from "../../src/keyspaces/eventual/replica.ts";
+import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "../../src/keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";

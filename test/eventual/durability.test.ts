@@ -1,12 +1,12 @@
 /** What must not be lost, undone or applied twice when owners, settings and disks change under a keyspace. */
 import { describe, expect, test } from "vitest";
-import { Keeping } from "../../src/eventual/keeping.ts";
-import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
-import { Replica, TOMBSTONES_KEPT_MS } from "../../src/eventual/replica.ts";
-import { EventualKeyspace } from "../../src/eventual-api/eventual-keyspace.ts";
-import { Keyspaces } from "../../src/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../src/eventual-api/local-keyspaces.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { Keeping } from "../../src/keyspaces/eventual/keeping.ts";
+import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
+import { Replica, TOMBSTONES_KEPT_MS } from "../../src/keyspaces/eventual/replica.ts";
+import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "../../src/keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
 import { VirtualEventualDisk } from "../../src/sim/eventual-fleet/virtual-eventual-disk.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";

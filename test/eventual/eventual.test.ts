@@ -1,12 +1,12 @@
 /** Eventual keyspaces of whole nodes in virtual time. */
 import { beforeEach, describe, expect, test } from "vitest";
-import type { TooFewAnswersError } from "../../src/eventual/consistency.ts";
-import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
-import { Replica } from "../../src/eventual/replica.ts";
-import { EventualKeyspace } from "../../src/eventual-api/eventual-keyspace.ts";
-import { LocalKeyspaces } from "../../src/eventual-api/local-keyspaces.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import { textFromBinary } from "../../src/wire/binary-text.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import type { TooFewAnswersError } from "../../src/keyspaces/eventual/consistency.ts";
+import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
+import { Replica } from "../../src/keyspaces/eventual/replica.ts";
+import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
+import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
+import { textFromBinary } from "../../src/network/wire/binary-text.ts";
 import { writer } from "../crdt/stamps.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

@@ -1,14 +1,14 @@
 /** Keyspaces with settings of their own, counters, sets, and the ways in, on whole nodes in virtual time. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { Keeping } from "../../src/eventual/keeping.ts";
-import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
-import { Replica } from "../../src/eventual/replica.ts";
-import type { KeyspaceSettings } from "../../src/eventual/settings.ts";
-import type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
-import { EventualKeyspace } from "../../src/eventual-api/eventual-keyspace.ts";
-import type { KeyspaceApi } from "../../src/eventual-api/keyspace-api.ts";
-import { Keyspaces } from "../../src/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../src/eventual-api/local-keyspaces.ts";
+import { Keeping } from "../../src/keyspaces/eventual/keeping.ts";
+import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
+import { Replica } from "../../src/keyspaces/eventual/replica.ts";
+import type { KeyspaceSettings } from "../../src/keyspaces/eventual/settings.ts";
+import type { EventualStorage, StoredChange } from "../../src/keyspaces/eventual/storage.ts";
+import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi } from "../../src/keyspaces/eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../src/keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";

@@ -1,11 +1,11 @@
 /** Counters and sets come out the same whatever order their records arrive in, and as often as they do. */
 import { describe, expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { groupKey } from "../../src/crdt/group-key.ts";
-import type { LwwRecord } from "../../src/crdt/lww-map.ts";
-import { Replica } from "../../src/eventual/replica.ts";
-import { countOf } from "../../src/eventual-api/counters.ts";
-import { membersOf } from "../../src/eventual-api/sets.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { groupKey } from "../../src/keyspaces/crdt/group-key.ts";
+import type { LwwRecord } from "../../src/keyspaces/crdt/lww-map.ts";
+import { Replica } from "../../src/keyspaces/eventual/replica.ts";
+import { countOf } from "../../src/keyspaces/eventual-api/counters.ts";
+import { membersOf } from "../../src/keyspaces/eventual-api/sets.ts";
 import { writer } from "../crdt/stamps.ts";
 
 const SEEDS = 60;

@@ -1,7 +1,7 @@
 /** A program that keeps eventual keyspaces where it wants to. */
 import { expect, test } from "vitest";
 import { CremaNode } from "../../src/crema-node.ts";
-import type { EventualStorage, StoredChange } from "../../src/eventual/storage.ts";
+import type { EventualStorage, StoredChange } from "../../src/keyspaces/eventual/storage.ts";
 
 class MapStorage implements EventualStorage {
   readonly medium: Map<string, Uint8Array>;

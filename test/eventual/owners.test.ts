@@ -1,10 +1,10 @@
 /** Which members hold what, and how many of them a call waits for. */
 import { describe, expect, test } from "vitest";
-import { type NodeId, nodeId } from "../../src/base/ids.ts";
-import { CONSISTENCIES, type Consistency } from "../../src/eventual/consistency.ts";
-import { needsOf } from "../../src/eventual/needs.ts";
-import { BRANCHES, type EventualMember, Owners } from "../../src/eventual/owners.ts";
-import { DEFAULT_SETTINGS, type KeyspaceSettings } from "../../src/eventual/settings.ts";
+import { type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
+import { CONSISTENCIES, type Consistency } from "../../src/keyspaces/eventual/consistency.ts";
+import { needsOf } from "../../src/keyspaces/eventual/needs.ts";
+import { BRANCHES, type EventualMember, Owners } from "../../src/keyspaces/eventual/owners.ts";
+import { DEFAULT_SETTINGS, type KeyspaceSettings } from "../../src/keyspaces/eventual/settings.ts";
 
 function member(number: number, zone = "", isLiving = true): EventualMember {
   return { id: nodeId(number.toString(16).padStart(16, "0")), zone, weight: 1, isLiving };

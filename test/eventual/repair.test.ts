@@ -1,7 +1,7 @@
 /** How replicas find and fetch what they have missed, on real links in virtual time. */
 import { describe, expect, test } from "vitest";
-import { REPAIR_INTERVAL_MS } from "../../src/eventual/repair.ts";
-import { Replica } from "../../src/eventual/replica.ts";
+import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
+import { Replica } from "../../src/keyspaces/eventual/replica.ts";
 import { EventualFleet, type FleetMember } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
 import { writer } from "../crdt/stamps.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { StallWatch } from "../../src/eventual/stall-watch.ts";
+import { StallWatch } from "../../src/keyspaces/eventual/stall-watch.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 test("a stall is reported right after it, to requests whose timeout it exceeded", async () => {

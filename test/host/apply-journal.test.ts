@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ApplyJournal } from "../../src/host/quarantine/apply-journal.ts";
+import { ApplyJournal } from "../../src/consensus/host/quarantine/apply-journal.ts";
 import { VirtualJournal } from "../../src/sim/virtual-journal.ts";
 
 const MARK = { group: 3, index: 70, step: 0, skips: 0 };

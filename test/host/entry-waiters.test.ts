@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { EntryWaiters } from "../../src/host/entry-waiters.ts";
+import { EntryWaiters } from "../../src/consensus/host/entry-waiters.ts";
 
 function abandoned() {
   const waiters = new EntryWaiters();

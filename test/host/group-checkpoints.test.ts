@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { CheckpointQueue } from "../../src/host/checkpoint-queue.ts";
-import { GroupCheckpoints } from "../../src/host/group-checkpoints.ts";
-import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
+import { CheckpointQueue } from "../../src/consensus/host/checkpoint-queue.ts";
+import { GroupCheckpoints } from "../../src/consensus/host/group-checkpoints.ts";
+import { DEFAULT_HOST_OPTIONS } from "../../src/consensus/host/options.ts";
 
 const MIB = 2 ** 20;
 

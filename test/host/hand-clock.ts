@@ -1,5 +1,5 @@
 /** Time that passes as the test says: where it matters how long work takes. */
-import type { Clock, Timer } from "../../src/ports/clock.ts";
+import type { Clock, Timer } from "../../src/foundation/ports/clock.ts";
 
 export class HandClock implements Clock {
   now = 0;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { cutOfLog, type TailedLog, type TailLimits } from "../../src/host/log-tail.ts";
+import { cutOfLog, type TailedLog, type TailLimits } from "../../src/consensus/host/log-tail.ts";
 
 const LIMITS: TailLimits = { logEntriesMax: 1_000, logBytesMax: 16_000, logBytesMin: 2_000 };
 const NOBODY = new Map<string, number>();

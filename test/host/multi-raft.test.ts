@@ -3,22 +3,22 @@
  */
 
 import { expect, test } from "vitest";
-import { groupId, logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { MultiRaft } from "../../src/host/multi-raft.ts";
-import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { SnapshotSink, StateMachine } from "../../src/host/state-machine.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import type { LogStore } from "../../src/ports/log-store.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
-import { resolveRaftOptions } from "../../src/raft/options.ts";
-import { Background } from "../../src/scheduler/background.ts";
+import { MultiRaft } from "../../src/consensus/host/multi-raft.ts";
+import { DEFAULT_HOST_OPTIONS } from "../../src/consensus/host/options.ts";
+import type { SnapshotSink, StateMachine } from "../../src/consensus/host/state-machine.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { resolveRaftOptions } from "../../src/consensus/raft/options.ts";
+import { groupId, logIndex, type NodeId, nodeId, term } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { LogStore } from "../../src/foundation/ports/log-store.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { encodeRaftMessage } from "../../src/network/wire/raft-codec.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { encodeRaftMessage } from "../../src/wire/raft-codec.ts";
 
 const SELF = nodeId("1111111111111111");
 const LEADER = nodeId("2222222222222222");

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { groupId, type NodeId, nodeId } from "../../src/base/ids.ts";
-import { PeerWatch } from "../../src/host/peer-watch.ts";
+import { PeerWatch } from "../../src/consensus/host/peer-watch.ts";
+import { groupId, type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 const A = nodeId("aaaaaaaaaaaaaaaa");
 const B = nodeId("bbbbbbbbbbbbbbbb");

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { groupId, logIndex, nodeId, term } from "../../src/base/ids.ts";
-import { RaftOutbox } from "../../src/host/raft-outbox.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
-import type { FrameManner } from "../../src/transport/frame-stream.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteSlab } from "../../src/wire/byte-slab.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { readRaftMessage } from "../../src/wire/raft-codec.ts";
+import { RaftOutbox } from "../../src/consensus/host/raft-outbox.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { groupId, logIndex, nodeId, term } from "../../src/foundation/base/ids.ts";
+import type { FrameManner } from "../../src/network/transport/frame-stream.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteSlab } from "../../src/network/wire/byte-slab.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { readRaftMessage } from "../../src/network/wire/raft-codec.ts";
 
 const SELF = nodeId("1".repeat(16));
 const PEER = nodeId("2".repeat(16));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RepeatedAcks } from "../../src/host/repeated-acks.ts";
+import { RepeatedAcks } from "../../src/consensus/host/repeated-acks.ts";
 
 const ACK = { type: "append-response", term: 3, session: 2, rejected: false, index: 10 };
 

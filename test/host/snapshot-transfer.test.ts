@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupId, nodeId } from "../../src/base/ids.ts";
-import { SliceCutter } from "../../src/host/slice-stream.ts";
-import { SnapshotTransfer, type SnapshotTransferParts } from "../../src/host/snapshot-transfer.ts";
-import type { CheckpointWriter } from "../../src/ports/log-store.ts";
-import { Background } from "../../src/scheduler/background.ts";
+import { SliceCutter } from "../../src/consensus/host/slice-stream.ts";
+import { SnapshotTransfer, type SnapshotTransferParts } from "../../src/consensus/host/snapshot-transfer.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupId, nodeId } from "../../src/foundation/base/ids.ts";
+import type { CheckpointWriter } from "../../src/foundation/ports/log-store.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
+import type { BulkAdmission } from "../../src/network/transport/bulk.ts";
+import type { BulkSink } from "../../src/network/transport/bulk-stream.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
-import type { BulkAdmission } from "../../src/transport/bulk.ts";
-import type { BulkSink } from "../../src/transport/bulk-stream.ts";
 import { HandClock } from "./hand-clock.ts";
 
 const HEADER = [

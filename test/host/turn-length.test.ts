@@ -2,16 +2,16 @@
  * How much work of many groups one turn of the event loop holds. On this clock work takes time, as on a real one.
  */
 import { expect, test } from "vitest";
-import { type GroupId, groupId, nodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { MultiRaft } from "../../src/host/multi-raft.ts";
-import type { MultiRaftEvents } from "../../src/host/multi-raft-events.ts";
-import { DEFAULT_HOST_OPTIONS } from "../../src/host/options.ts";
-import type { StateMachine } from "../../src/host/state-machine.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import type { Clock } from "../../src/ports/clock.ts";
-import { resolveRaftOptions } from "../../src/raft/options.ts";
-import { Background } from "../../src/scheduler/background.ts";
+import { MultiRaft } from "../../src/consensus/host/multi-raft.ts";
+import type { MultiRaftEvents } from "../../src/consensus/host/multi-raft-events.ts";
+import { DEFAULT_HOST_OPTIONS } from "../../src/consensus/host/options.ts";
+import type { StateMachine } from "../../src/consensus/host/state-machine.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { resolveRaftOptions } from "../../src/consensus/raft/options.ts";
+import { type GroupId, groupId, nodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { Clock } from "../../src/foundation/ports/clock.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const SELF = nodeId("1111111111111111");

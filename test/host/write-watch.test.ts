@@ -1,6 +1,6 @@
 /** When a store is taken for one that stalls, and when it is believed again. */
 import { expect, test } from "vitest";
-import { WriteWatch } from "../../src/host/write-watch.ts";
+import { WriteWatch } from "../../src/consensus/host/write-watch.ts";
 
 const STALL_TICKS = 10;
 const CALM_TICKS = 50;

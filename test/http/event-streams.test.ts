@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { SYSTEM_GROUP } from "../../src/base/ids.ts";
-import { EVENT_STREAMS_MAX } from "../../src/http/event-streams.ts";
+import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
+import { EVENT_STREAMS_MAX } from "../../src/runtime/http/event-streams.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 
 let fixture: HttpDoorFixture;

@@ -4,15 +4,15 @@
 
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import { DiskUse } from "../../src/http/disk-use.ts";
-import { FleetHistory } from "../../src/http/fleet-history.ts";
-import { History } from "../../src/http/history.ts";
-import { quantile } from "../../src/http/history-steps.ts";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import { RespStats } from "../../src/server/resp-stats.ts";
-import { RequestMeter } from "../../src/traffic/request-meter.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
+import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
+import { DiskUse } from "../../src/runtime/http/disk-use.ts";
+import { FleetHistory } from "../../src/runtime/http/fleet-history.ts";
+import { History } from "../../src/runtime/http/history.ts";
+import { quantile } from "../../src/runtime/http/history-steps.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { RespStats } from "../../src/runtime/server/resp-stats.ts";
 import { FakeAdmin } from "../server/fake-door.ts";
 
 const BEGUN_MS = 1_000_000;

@@ -1,12 +1,12 @@
 /** Users at the HTTP door: how they say who they are, and what they may do. */
 
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { Users } from "../../src/access/users.ts";
-import { NO_REQUEST_NOTES } from "../../src/logging/request-log.ts";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import { rightsOf } from "../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
-import { RequestMeter } from "../../src/traffic/request-meter.ts";
+import { Users } from "../../src/execution/access/users.ts";
+import { NO_REQUEST_NOTES } from "../../src/foundation/logging/request-log.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
+import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
+import { rightsOf } from "../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
 import { ROUTES } from "../docs/routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

@@ -1,9 +1,14 @@
 /**
  * An HTTP door over a fake request door, on a free port of this machine.
  */
-import { type HttpServer, type HttpServerOptions, openHttpServer } from "../../src/http/http-server.ts";
-import type { TurnNotes } from "../../src/scheduler/turn-watch.ts";
-import type { RespStats } from "../../src/server/resp-stats.ts";
+
+import type { TurnNotes } from "../../src/foundation/scheduler/turn-watch.ts";
+import {
+  type HttpServer,
+  type HttpServerOptions,
+  openHttpServer,
+} from "../../src/runtime/http/http-server.ts";
+import type { RespStats } from "../../src/runtime/server/resp-stats.ts";
 import { FakeAdmin, FakeDoor, type FakeDoorOptions } from "../server/fake-door.ts";
 
 export interface HttpFixtureOptions extends FakeDoorOptions {

@@ -1,9 +1,9 @@
 /** An id joins what a client was answered to a line in the log of the node. */
 
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { RequestNotes } from "../../src/logging/request-log.ts";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import { RequestMeter } from "../../src/traffic/request-meter.ts";
+import type { RequestNotes } from "../../src/foundation/logging/request-log.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
+import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
 import { clusterError } from "../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

@@ -3,10 +3,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { openFiles } from "../../src/import/input/file-input.ts";
-import { fileRecords, TruncatedLog } from "../../src/import/input/file-records.ts";
-import { filesInManifest } from "../../src/import/input/manifest.ts";
-import { requestText } from "../../src/wire/resp/request-text.ts";
+import { requestText } from "../../src/network/wire/resp/request-text.ts";
+import { openFiles } from "../../src/streams/import/input/file-input.ts";
+import { fileRecords, TruncatedLog } from "../../src/streams/import/input/file-records.ts";
+import { filesInManifest } from "../../src/streams/import/input/manifest.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 
 const RDB = "REDIS0004\x00\x01k\x01v\xff";

@@ -1,5 +1,5 @@
 /** Fills a source with every kind of value, by every kind of command. */
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { drawCommands } from "../integration/drawn-commands.ts";
 import { RespClient } from "../integration/resp-client.ts";
 

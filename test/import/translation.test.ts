@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { held, released } from "../../src/import/held-expiry.ts";
-import { translated, UnsupportedWrite } from "../../src/import/translation.ts";
-import { dumpOf } from "../../src/rdb/dump-payload.ts";
+import { dumpOf } from "../../src/storage/rdb/dump-payload.ts";
+import { held, released } from "../../src/streams/import/held-expiry.ts";
+import { translated, UnsupportedWrite } from "../../src/streams/import/translation.ts";
 
 const NOW_MS = 1_000_000;
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { Selection } from "../../src/import/selection.ts";
-import { WriteScreen } from "../../src/import/write-screen.ts";
+import { Selection } from "../../src/streams/import/selection.ts";
+import { WriteScreen } from "../../src/streams/import/write-screen.ts";
 
 // Selected are the keys of databases 0 and 1 that begin with k, and `kx` is left out. A `!` marks an unsupported write.
 it.each([

@@ -5,7 +5,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { createConnection, createServer } from "node:net";
 import { expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { freePorts, TestCluster } from "./harness.ts";
 import { RespClient } from "./resp-client.ts";
 import { waitUntil } from "./wait-until.ts";

@@ -3,7 +3,7 @@
  * sent over it on other keys, must get the same bytes back.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { encodeRequest, RespTestClient } from "../server/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";

@@ -1,5 +1,5 @@
 /** Writes of every kind that a Redis client has, drawn over few keys so that they meet. Many are refused, or change nothing. */
-import type { Random } from "../../src/base/random.ts";
+import type { Random } from "../../src/foundation/base/random.ts";
 
 /** A capital letter alone stands for what {@link fillIn} draws. */
 const FORMS = `

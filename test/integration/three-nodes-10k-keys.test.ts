@@ -2,7 +2,7 @@
  * Any node answers any request: what is written through one is read through another, all of it.
  */
 import { expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { amount } from "../support/amount.ts";
 import { leaderCounts, TestCluster } from "./harness.ts";
 import { RespClient, type RespValue } from "./resp-client.ts";

@@ -1,6 +1,6 @@
 /** What `getOrSet` adds to the common contract (test/api/computed/contract.test.ts), the default time to live and the eviction callback. */
 import { afterEach, expect, test, vi } from "vitest";
-import { LocalStore, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, SharedStore } from "../../src/library/local/index.ts";
 import { checkInvariants } from "./invariants.ts";
 
 const MIB = 1 << 20;

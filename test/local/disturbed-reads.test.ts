@@ -3,7 +3,7 @@
  * time after it has found the record and before it copies the value, and the write happens then.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { SharedStore } from "../../src/local/index.ts";
+import { SharedStore } from "../../src/library/local/index.ts";
 
 const TTL = { ttlMs: 3_600_000 };
 const text = (bytes) => (bytes === null ? null : Buffer.from(bytes).toString());

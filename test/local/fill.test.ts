@@ -1,6 +1,6 @@
 /** How much of `maxBytes` holds data, whatever the sizes of the values. */
 import { describe, expect, test } from "vitest";
-import { LocalStore, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, SharedStore } from "../../src/library/local/index.ts";
 import { checkInvariants } from "./invariants.ts";
 
 const maxBytes = 4 << 20;

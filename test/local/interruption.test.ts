@@ -5,10 +5,10 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { Field, StripeState } from "../../src/local/engine/control.ts";
-import { NONE } from "../../src/local/engine/layout.ts";
-import { Memory } from "../../src/local/engine/memory.ts";
-import { SharedStore } from "../../src/local/index.ts";
+import { Field, StripeState } from "../../src/library/local/engine/control.ts";
+import { NONE } from "../../src/library/local/engine/layout.ts";
+import { Memory } from "../../src/library/local/engine/memory.ts";
+import { SharedStore } from "../../src/library/local/index.ts";
 import { amount } from "../support/amount.ts";
 import { checkInvariants } from "./invariants.ts";
 import { contentsOfStore } from "./model.ts";

@@ -1,7 +1,7 @@
 /** Checks the memory of a store against itself: every block has one purpose, and all counters and indexes are exact. */
 import assert from "node:assert/strict";
-import { Counter, Field } from "../../src/local/engine/control.ts";
-import { Block, NONE, offsetOf, PAYLOAD_BYTES, Queue } from "../../src/local/engine/layout.ts";
+import { Counter, Field } from "../../src/library/local/engine/control.ts";
+import { Block, NONE, offsetOf, PAYLOAD_BYTES, Queue } from "../../src/library/local/engine/layout.ts";
 import {
   expiryOf,
   extentsOf,
@@ -9,7 +9,7 @@ import {
   isFragment,
   keyLengthOf,
   sizeOf,
-} from "../../src/local/engine/record.ts";
+} from "../../src/library/local/engine/record.ts";
 
 export function checkInvariants(store): void {
   const { engine } = store.core;

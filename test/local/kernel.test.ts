@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 import fc from "fast-check";
 import { afterEach, expect, test, vi } from "vitest";
 import { BINARIES_FILE, compileKernel } from "../../packaging/kernel-build.ts";
-import { LocalStore, PackedValues, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, PackedValues, SharedStore } from "../../src/library/local/index.ts";
 import { checkInvariants } from "./invariants.ts";
 
 const MIB = 1 << 20;

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { LocalStore } from "../../src/local/index.ts";
+import { LocalStore } from "../../src/library/local/index.ts";
 import { amount } from "../support/amount.ts";
 import { applyStep } from "./kill-program.mjs";
 import { contentsOfStore } from "./model.ts";

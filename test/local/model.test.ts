@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import { afterAll, afterEach, beforeEach, test, vi } from "vitest";
-import { LocalStore, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, SharedStore } from "../../src/library/local/index.ts";
 import { amount } from "../support/amount.ts";
 import { checkInvariants } from "./invariants.ts";
 import {

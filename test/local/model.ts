@@ -1,6 +1,6 @@
 /** What an embedded store does, in plain JavaScript, and random calls that run on both. */
 import fc from "fast-check";
-import { PackedValues } from "../../src/local/index.ts";
+import { PackedValues } from "../../src/library/local/index.ts";
 
 export const KEYS = ["a", "b", "ключ", "😀", "k".repeat(300), "a\0"];
 const WRONG_TYPE = Object.assign(new Error(), { code: "CREMA_WRONG_TYPE" });

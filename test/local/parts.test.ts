@@ -1,6 +1,6 @@
 /** Routing keys to parts, and splitting a filled store. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { LocalStore, partOf, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, partOf, SharedStore } from "../../src/library/local/index.ts";
 import { fillWithAllTypes } from "./all-types.ts";
 import { contentsOfStore } from "./model.ts";
 

@@ -13,7 +13,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { LocalStore, partOf } from "../../src/local/index.ts";
+import { LocalStore, partOf } from "../../src/library/local/index.ts";
 import { folderBytes } from "../support/folder-bytes.ts";
 import { fillWithAllTypes } from "./all-types.ts";
 import { checkInvariants } from "./invariants.ts";

@@ -3,10 +3,10 @@ import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import Keyv from "keyv";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { HASH_FORMAT } from "../../src/local/collections/member-log.ts";
-import { KeyHash } from "../../src/local/engine/key-hash.ts";
-import { KeyvLocal, LocalStore, PackedValues, partOf, SharedStore } from "../../src/local/index.ts";
-import { KeyHasher } from "../../src/store/engine/key-hasher.ts";
+import { HASH_FORMAT } from "../../src/library/local/collections/member-log.ts";
+import { KeyHash } from "../../src/library/local/engine/key-hash.ts";
+import { KeyvLocal, LocalStore, PackedValues, partOf, SharedStore } from "../../src/library/local/index.ts";
+import { KeyHasher } from "../../src/storage/store/engine/key-hasher.ts";
 import { checkInvariants } from "./invariants.ts";
 
 const MIB = 1 << 20;

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";
-import { SharedStore } from "../../src/local/index.ts";
-import { hasEnded } from "../../src/local/threads/thread-identity.ts";
+import { SharedStore } from "../../src/library/local/index.ts";
+import { hasEnded } from "../../src/library/local/threads/thread-identity.ts";
 import { amount } from "../support/amount.ts";
 import { CALLS_MAX, callsIn, DELETE, GET, newHistory, SET, unexplainedCall } from "./history.mjs";
 import { checkInvariants } from "./invariants.ts";
@@ -170,7 +170,7 @@ test("the parent of a terminated lock holder goes on without returning to its ev
 });
 
 test("without /proc, a marker file tells whether a thread has ended, also after its descriptor is reused", async () => {
-  const program = `import(${JSON.stringify(new URL("../../dist/src/local/threads/thread-identity.js", import.meta.url).href)})
+  const program = `import(${JSON.stringify(new URL("../../dist/src/library/local/threads/thread-identity.js", import.meta.url).href)})
     .then(({ descriptorIdentity }) => require("node:worker_threads").parentPort.on("message", () => {}).postMessage(descriptorIdentity()));`;
   const first = start(program, null, { eval: true });
   const [firstIdentity] = await once(first, "message");

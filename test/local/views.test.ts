@@ -1,6 +1,6 @@
 /** Views of batches and sessions, and the descriptor of a packed batch. The model checks their contents. */
 import { expect, test } from "vitest";
-import { LocalStore, PackedValues, SharedStore } from "../../src/local/index.ts";
+import { LocalStore, PackedValues, SharedStore } from "../../src/library/local/index.ts";
 
 const MIB = 1 << 20;
 const text = (view) => Buffer.from(view).toString();

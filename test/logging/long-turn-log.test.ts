@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LongTurnLog } from "../../src/logging/long-turn-log.ts";
+import { LongTurnLog } from "../../src/foundation/logging/long-turn-log.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 function opened(garbageMs = 0) {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { CremaError, type CremaErrorCode } from "../../src/base/errors.ts";
-import { shardId } from "../../src/base/ids.ts";
-import { RequestLog } from "../../src/logging/request-log.ts";
+import { CremaError, type CremaErrorCode } from "../../src/foundation/base/errors.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import { RequestLog } from "../../src/foundation/logging/request-log.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 const noShard = () => null;

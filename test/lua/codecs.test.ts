@@ -1,8 +1,8 @@
 /** What `cjson`, `cmsgpack` and `struct` write, they read back. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { LuaEngine } from "../../src/lua/engine.ts";
-import { LuaTable, type LuaValue } from "../../src/lua/runtime/value.ts";
+import { LuaEngine } from "../../src/execution/lua/engine.ts";
+import { LuaTable, type LuaValue } from "../../src/execution/lua/runtime/value.ts";
 import { LIMITS } from "./run-program.ts";
 
 const engine = new LuaEngine();

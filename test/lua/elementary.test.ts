@@ -1,7 +1,7 @@
 /** Powers, logarithms and angles agree with those of the engine, but for the last digits. */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import * as own from "../../src/lua/runtime/elementary.ts";
+import * as own from "../../src/execution/lua/runtime/elementary.ts";
 
 function expectClose(actual: number, expected: number): void {
   if (!Number.isFinite(expected) || expected === 0) expect(actual).toBe(expected);

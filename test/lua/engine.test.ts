@@ -1,7 +1,7 @@
 /** Every replica gets the same result: nothing stays from one script to the next, and nothing comes from the machine. */
 import { describe, expect, it } from "vitest";
-import { LuaEngine } from "../../src/lua/engine.ts";
-import { LuaTable } from "../../src/lua/runtime/value.ts";
+import { LuaEngine } from "../../src/execution/lua/engine.ts";
+import { LuaTable } from "../../src/execution/lua/runtime/value.ts";
 import { LIMITS } from "./run-program.ts";
 
 function run(engine: LuaEngine, program: string, seed = 1): unknown {

@@ -1,7 +1,7 @@
 /** No script can hold a turn for long or take all memory, and each ends at the same step on every replica. */
 import { describe, expect, it } from "vitest";
-import { LuaEngine } from "../../src/lua/engine.ts";
-import { LimitError } from "../../src/lua/runtime/lua-error.ts";
+import { LuaEngine } from "../../src/execution/lua/engine.ts";
+import { LimitError } from "../../src/execution/lua/runtime/lua-error.ts";
 import { runProgram } from "./run-program.ts";
 
 const LIMIT = /used all its/;

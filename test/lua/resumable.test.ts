@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ResumableEngine } from "../../src/lua/resumable-engine.ts";
+import { ResumableEngine } from "../../src/execution/lua/resumable-engine.ts";
 import { LIMITS } from "./run-program.ts";
 
 /** `w` returns its arguments, and suspends the script where it can. */

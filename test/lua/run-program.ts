@@ -1,8 +1,8 @@
 /** Runs small programs, and writes their results in one line. */
-import { LuaEngine, type RunLimits } from "../../src/lua/engine.ts";
-import { ResumableEngine } from "../../src/lua/resumable-engine.ts";
-import { LimitError, LuaError } from "../../src/lua/runtime/lua-error.ts";
-import { LuaSyntaxError } from "../../src/lua/syntax/syntax-error.ts";
+import { LuaEngine, type RunLimits } from "../../src/execution/lua/engine.ts";
+import { ResumableEngine } from "../../src/execution/lua/resumable-engine.ts";
+import { LimitError, LuaError } from "../../src/execution/lua/runtime/lua-error.ts";
+import { LuaSyntaxError } from "../../src/execution/lua/syntax/syntax-error.ts";
 
 export const LIMITS: RunLimits = Object.freeze({ steps: 20_000_000, bytes: 200_000_000, isMetered: true });
 

@@ -6,7 +6,7 @@ import { DEEP } from "./heavy-programs.ts";
 /** Code that is not optimized has the largest frames. */
 const PROGRAM = `
   import { readFileSync } from "node:fs";
-  import { LuaEngine } from "${new URL("../../dist/src/lua/engine.js", import.meta.url)}";
+  import { LuaEngine } from "${new URL("../../dist/src/execution/lua/engine.js", import.meta.url)}";
   const { programs, isMetered } = JSON.parse(readFileSync(0, "utf8"));
   const engine = new LuaEngine();
   console.log(JSON.stringify(programs.filter((program) => {

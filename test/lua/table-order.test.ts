@@ -1,9 +1,9 @@
 /** A table that switches from a `Map` to linked fields keeps the order of a `Map`, also for walks that are under way. */
 import { expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { LinkedFields } from "../../src/lua/runtime/linked-fields.ts";
-import { TableWalk } from "../../src/lua/runtime/table-walk.ts";
-import { LuaTable } from "../../src/lua/runtime/value.ts";
+import { LinkedFields } from "../../src/execution/lua/runtime/linked-fields.ts";
+import { TableWalk } from "../../src/execution/lua/runtime/table-walk.ts";
+import { LuaTable } from "../../src/execution/lua/runtime/value.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 
 const LONG = "x".repeat(16_383);
 

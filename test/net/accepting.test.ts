@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { Accepting } from "../../src/net/accepting.ts";
+import { Accepting } from "../../src/network/net/accepting.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 
 const emfile = (): Error => Object.assign(new Error("accept EMFILE"), { code: "EMFILE" });

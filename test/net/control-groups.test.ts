@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memoryLimit } from "../../src/net/control-groups.ts";
+import { memoryLimit } from "../../src/network/net/control-groups.ts";
 
 test.each([
   ["no limit", "0::/a/b", { "a/b/memory.max": "max\n" }, Infinity],

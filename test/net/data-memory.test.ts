@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { boundsOfData, boundsUnlessLimited } from "../../src/net/data-memory.ts";
+import { boundsOfData, boundsUnlessLimited } from "../../src/network/net/data-memory.ts";
 
 const MIB = 1_024 ** 2;
 

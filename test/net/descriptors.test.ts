@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, it } from "vitest";
-import { connectionShares, descriptorsMax } from "../../src/net/descriptors.ts";
-import { OwnInterfaces } from "../../src/net/own-interfaces.ts";
+import { connectionShares, descriptorsMax } from "../../src/network/net/descriptors.ts";
+import { OwnInterfaces } from "../../src/network/net/own-interfaces.ts";
 
 it.each([
   [256, { links: 48, http: 24, redis: 120 }],

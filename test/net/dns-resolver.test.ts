@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type DnsQueries, DnsResolver, type SrvRecord } from "../../src/net/dns-resolver.ts";
+import { type DnsQueries, DnsResolver, type SrvRecord } from "../../src/network/net/dns-resolver.ts";
 
 describe("a seed", () => {
   it.each(["10.0.0.1", "::1"])("that is the IP literal %s is itself, and nobody is asked", async (host) => {

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { HostNames } from "../../src/net/host-names.ts";
-import type { NameDone } from "../../src/transport/name-cache.ts";
+import { HostNames } from "../../src/network/net/host-names.ts";
+import type { NameDone } from "../../src/network/transport/name-cache.ts";
 
 const FAILED = Object.assign(new Error("getaddrinfo EAI_AGAIN"), { code: "EAI_AGAIN" });
 const GONE = Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" });

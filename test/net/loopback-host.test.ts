@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
-import { isLoopbackHost, parseAddress } from "../../src/base/address.ts";
+import { isLoopbackHost, parseAddress } from "../../src/foundation/base/address.ts";
 import { CremaNode } from "../../src/index.ts";
-import { DnsResolver } from "../../src/net/dns-resolver.ts";
-import { refuseLoopbackHost } from "../../src/net/loopback-host.ts";
-import type { Interfaces } from "../../src/net/own-interfaces.ts";
+import { DnsResolver } from "../../src/network/net/dns-resolver.ts";
+import { refuseLoopbackHost } from "../../src/network/net/loopback-host.ts";
+import type { Interfaces } from "../../src/network/net/own-interfaces.ts";
 
 const HERE: Interfaces = {
   lo: [{ address: "127.0.0.1", internal: true, netmask: "", mac: "", cidr: null, family: "IPv4" }],

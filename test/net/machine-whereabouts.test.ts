@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { expect, it } from "vitest";
-import { MachineWhereabouts } from "../../src/net/machine-whereabouts.ts";
+import { MachineWhereabouts } from "../../src/network/net/machine-whereabouts.ts";
 
 function addressed(...addresses: readonly string[]): NetworkInterfaceInfo[] {
   return addresses.map((address) => ({

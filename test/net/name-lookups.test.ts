@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { NameLookups } from "../../src/net/name-lookups.ts";
-import type { NameDone } from "../../src/transport/name-cache.ts";
+import { NameLookups } from "../../src/network/net/name-lookups.ts";
+import type { NameDone } from "../../src/network/transport/name-cache.ts";
 
 it("names are looked up two at a time, each once for all who ask", () => {
   const asked = new Map<string, NameDone>();

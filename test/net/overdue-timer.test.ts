@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SystemClock } from "../../src/net/system-clock.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
 
 test("a timer that is overdue before it is armed gets no negative delay, about which Node.js warns", () => {
   onTestFinished(() => vi.restoreAllMocks());

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { SharedInput } from "../../src/net/shared-input.ts";
+import { SharedInput } from "../../src/network/net/shared-input.ts";
 
 let server: Server;
 let clients: Socket[] = [];

@@ -1,14 +1,14 @@
 import { connect as netConnect } from "node:net";
 import { afterEach, describe, expect, test } from "vitest";
-import { bootNonce, clusterId, nodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { openStreams, type StreamsOptions } from "../../src/net/streams.ts";
-import type { Clock } from "../../src/ports/clock.ts";
-import type { Connection, Streams } from "../../src/ports/network.ts";
-import { Background } from "../../src/scheduler/background.ts";
-import { Bulk } from "../../src/transport/bulk.ts";
-import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { Rpc } from "../../src/transport/rpc.ts";
+import { bootNonce, clusterId, nodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { Clock } from "../../src/foundation/ports/clock.ts";
+import type { Connection, Streams } from "../../src/foundation/ports/network.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
+import { openStreams, type StreamsOptions } from "../../src/network/net/streams.ts";
+import { Bulk } from "../../src/network/transport/bulk.ts";
+import { PeerLinks } from "../../src/network/transport/peer-links.ts";
+import { Rpc } from "../../src/network/transport/rpc.ts";
 
 const opened: Streams[] = [];
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SuspendedTime } from "../../src/net/suspended-time.ts";
+import { SuspendedTime } from "../../src/network/net/suspended-time.ts";
 
 test.each([
   ["a suspend", { monotonic: 10, wall: 60_010, uptime: 60_010 }, 59_000],

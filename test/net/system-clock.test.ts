@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { SystemClock } from "../../src/net/system-clock.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
 
 afterEach(() => {
   vi.useRealTimers();

@@ -3,8 +3,8 @@
  * release is played by the program at hand, told to speak the first version only.
  */
 import { expect, test } from "vitest";
-import { CLUSTER_VERSION_MAX, type VersionRange } from "../../src/base/cluster-version.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { CLUSTER_VERSION_MAX, type VersionRange } from "../../src/foundation/base/cluster-version.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const OLD: VersionRange = { min: 1, max: 1 };

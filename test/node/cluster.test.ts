@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 describe("a cluster in virtual time", () => {

@@ -1,8 +1,9 @@
 /** Three nodes in virtual time, with ways to send cross-shard requests. */
-import { ANY_SHARD } from "../../src/base/ids.ts";
-import { sha1 } from "../../src/base/sha1.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { ANY_SHARD } from "../../src/foundation/base/ids.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

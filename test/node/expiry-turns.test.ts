@@ -1,7 +1,7 @@
 /** Keys of many shards that expire at once: each request waits for a removal or two, not for those of all shards. */
 import { expect, test, vi } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const KEYS = 30_000;

@@ -2,9 +2,9 @@
  * What a fleet does to its nodes, on whole nodes in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupId, groupOfShard } from "../../src/base/ids.ts";
-import type { NodeOptions } from "../../src/config/options.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupId, groupOfShard } from "../../src/foundation/base/ids.ts";
+import type { NodeOptions } from "../../src/runtime/config/options.ts";
 import type { VirtualMember } from "../support/virtual-cluster.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

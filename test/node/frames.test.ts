@@ -3,10 +3,10 @@
  */
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
+import type { Channel } from "../../src/network/transport/channel.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const cluster = new VirtualCluster(31);

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { HeldChanges } from "../../src/replica/quarantine/held-changes.ts";
-import { PagedString } from "../../src/store/collections/paged-string.ts";
+import { HeldChanges } from "../../src/storage/replica/quarantine/held-changes.ts";
+import { PagedString } from "../../src/storage/store/collections/paged-string.ts";
 
 const put = (revision, key, value = "v") => ({ revision, type: "put", key, value });
 

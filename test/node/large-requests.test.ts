@@ -1,7 +1,7 @@
 /** Requests that exceed one log entry, one query or the usual timeouts. */
 import { describe, expect, test, vi } from "vitest";
-import { STRING_BYTES_MAX } from "../../src/base/limits.ts";
-import { isLimitReply } from "../../src/shard/metering/limit-replies.ts";
+import { STRING_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { isLimitReply } from "../../src/storage/shard/metering/limit-replies.ts";
 import { fleet, members } from "./cross-shard-fleet.ts";
 
 const SMALL_PARTS = { partBytesMax: 48_000 };

@@ -2,16 +2,16 @@
  * Reads that this node's replica answers by itself: `get` and `getBytes` where there is one, `peek` and `peekBytes` always.
  */
 import { beforeAll, describe, expect, test, vi } from "vitest";
-import type { AbortSignalLike } from "../../src/base/abort-signal.ts";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupOfShard, type ShardId } from "../../src/base/ids.ts";
-import { RaftGroup } from "../../src/host/raft-group.ts";
-import type { ClusterNode } from "../../src/node/cluster-node.ts";
-import { OUTSTANDING_MAX } from "../../src/routing/router.ts";
-import type { Query } from "../../src/shard/query.ts";
-import { encodeReply } from "../../src/shard/reply-codec.ts";
-import { binaryFromText } from "../../src/wire/binary-text.ts";
-import { FRAME_RESPONSES } from "../../src/wire/frame-types.ts";
+import { RaftGroup } from "../../src/consensus/host/raft-group.ts";
+import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import type { AbortSignalLike } from "../../src/foundation/base/abort-signal.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupOfShard, type ShardId } from "../../src/foundation/base/ids.ts";
+import { binaryFromText } from "../../src/network/wire/binary-text.ts";
+import { FRAME_RESPONSES } from "../../src/network/wire/frame-types.ts";
+import { OUTSTANDING_MAX } from "../../src/requests/routing/router.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
+import { encodeReply } from "../../src/storage/shard/reply-codec.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const cluster = new VirtualCluster(71);

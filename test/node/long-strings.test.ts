@@ -1,9 +1,9 @@
 /** Strings that change in place, on whole nodes in virtual time. */
 import { expect, test, vi } from "vitest";
-import { writeKeys } from "../../src/backup/restore/restore-writer.ts";
-import { SINCE } from "../../src/base/cluster-version.ts";
 import { CremaCache } from "../../src/crema-cache.ts";
-import { PagedString } from "../../src/store/collections/paged-string.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { PagedString } from "../../src/storage/store/collections/paged-string.ts";
+import { writeKeys } from "../../src/streams/backup/restore/restore-writer.ts";
 import { fleet as splitFleet } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 import { fleet } from "./cross-shard-fleet.ts";

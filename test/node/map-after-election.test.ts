@@ -2,8 +2,8 @@
  * A version of the cluster map whose leader never told anybody of it.
  */
 import { afterEach, expect, test, vi } from "vitest";
-import { SYSTEM_GROUP } from "../../src/base/ids.ts";
-import { MapSpread } from "../../src/cluster/map-spread.ts";
+import { MapSpread } from "../../src/fleet/cluster/map-spread.ts";
+import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,8 +2,8 @@
  * A shard whose majority is gone says so at once, tells nothing stale meanwhile, and goes on when the majority is back.
  */
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { memberSilent } from "../../src/routing/group-quorum.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { memberSilent } from "../../src/requests/routing/group-quorum.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Clients would wait for so long. */

@@ -2,10 +2,10 @@
  * Whole nodes in virtual time with a command that fails while it is applied: who halts, who recovers by itself, and what a skip does.
  */
 import { describe, expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import { SKIPPED } from "../../src/shard/entry-steps.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
 import { FAILING_KEY, failingCommand, plantFailure } from "../../src/sim/failing-script.ts";
+import { SKIPPED } from "../../src/storage/shard/entry-steps.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const SHARD = shardId(0);

@@ -2,9 +2,9 @@
  * A majority that is lost for good, and what an operator can do about it, on whole nodes in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { SYSTEM_GROUP } from "../../src/base/ids.ts";
-import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
+import type { RecoveryPlan } from "../../src/fleet/cluster/recovery/recovery-plan.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const KEYS = 60;

@@ -1,7 +1,7 @@
 /** Whole fleets in virtual time. The simulator's episode `slow-member` bounds latencies and moves. */
 import { expect, test } from "vitest";
+import { memberState, troublesIn } from "../../src/fleet/status/health/status-problems.ts";
 import { whatIsUneven } from "../../src/sim/balance.ts";
-import { memberState, troublesIn } from "../../src/status/health/status-problems.ts";
 import { SimulatedFleet } from "../support/simulated-fleet.ts";
 
 const led = ({ life }) => [...life.node.groups.groups()].filter(({ isLeader }) => isLeader).length;

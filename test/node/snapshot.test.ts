@@ -2,9 +2,9 @@
  * A node that joins late, behind the cut of the log, while writes go on.
  */
 import { expect, test } from "vitest";
-import { groupId, shardId } from "../../src/base/ids.ts";
-import type { RaftGroup } from "../../src/host/raft-group.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import type { RaftGroup } from "../../src/consensus/host/raft-group.ts";
+import { groupId, shardId } from "../../src/foundation/base/ids.ts";
+import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const SHARD = groupId(1);

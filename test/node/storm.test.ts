@@ -4,11 +4,11 @@
  * none is there twice, and all replicas are equal. `STORM_SEEDS=100 STORM_FIRST=5000` runs more of them.
  */
 import { expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import type { RaftGroup } from "../../src/host/raft-group.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import type { RaftGroup } from "../../src/consensus/host/raft-group.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Seeds that once found something. 3022: a node isolated until it was removed. 7039: one removed before it knew it was in. */

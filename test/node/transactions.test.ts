@@ -2,12 +2,12 @@
  * Transactions through the door of a node, wherever their shards are led.
  */
 import { expect, test } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
-import type { Router } from "../../src/routing/router.ts";
-import type { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Reply } from "../../src/shard/reply.ts";
-import type { TransactionCondition, TransactionStep } from "../../src/shard/shard-api.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import type { Router } from "../../src/requests/routing/router.ts";
+import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
+import type { TransactionCondition, TransactionStep } from "../../src/storage/shard/shard-api.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

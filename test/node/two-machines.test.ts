@@ -3,7 +3,7 @@
  * stopped in order, and what the first had acknowledged is on the second when the first is lost for good.
  */
 import { describe, expect, test } from "vitest";
-import { SYSTEM_GROUP } from "../../src/base/ids.ts";
+import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** A request that waits for longer was not answered by a cluster that works. */

@@ -1,6 +1,6 @@
 /** Strings of more than 16 MiB in single requests, on whole nodes in virtual time. */
 import { expect, test, vi } from "vitest";
-import { SINCE } from "../../src/base/cluster-version.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
 import { fleet as splitFleet } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 import { fleet } from "./cross-shard-fleet.ts";

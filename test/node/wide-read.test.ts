@@ -1,8 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { CrossShardRead, type KnownEntries } from "../../src/routing/transactions/cross-shard-read.ts";
-import type { Query } from "../../src/shard/query.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import {
+  CrossShardRead,
+  type KnownEntries,
+} from "../../src/requests/routing/transactions/cross-shard-read.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 
 const QUESTIONS = [0, 1].map((shard) => ({
   shard: shardId(shard),

@@ -1,11 +1,11 @@
 /** Members of weight 0 in upgrades and recoveries. The simulator's scenarios cover their ordinary life. In virtual time. */
 
 import { expect, test, vi } from "vitest";
-import { readEventual } from "../../src/backup/eventual-pages.ts";
-import { findMember } from "../../src/cluster/cluster-map.ts";
-import { failingTexts } from "../../src/contracts/problems.ts";
-import { NodeSupervisor } from "../../src/node/lifecycle/node-supervisor.ts";
-import { keyspacesOf } from "../../src/node/node-keyspaces.ts";
+import { findMember } from "../../src/fleet/cluster/cluster-map.ts";
+import { NodeSupervisor } from "../../src/fleet/node/lifecycle/node-supervisor.ts";
+import { keyspacesOf } from "../../src/fleet/node/node-keyspaces.ts";
+import { failingTexts } from "../../src/requests/contracts/problems.ts";
+import { readEventual } from "../../src/streams/backup/eventual-pages.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const replicasOn = ({ node }) => [...node.groups.groups()].length;

@@ -1,9 +1,9 @@
 /** Changes of placement rules that race with requests, in virtual time. */
 import { expect, it } from "vitest";
-import { ruleChange, ruleStateOf } from "../../src/cluster/settings/rule-state.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
-import { installing } from "../../src/placement-rules/rule-changes.ts";
-import { NO_TTL } from "../../src/shard/log-op.ts";
+import { ruleChange, ruleStateOf } from "../../src/fleet/cluster/settings/rule-state.ts";
+import { installing } from "../../src/fleet/placement-rules/rule-changes.ts";
+import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
+import { NO_TTL } from "../../src/storage/shard/log-op.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { planReplicas } from "../../src/placement/plan.ts";
-import { planSystemVoters } from "../../src/placement/system-voters.ts";
+import { planReplicas } from "../../src/fleet/placement/plan.ts";
+import { planSystemVoters } from "../../src/fleet/placement/system-voters.ts";
 import { idOf } from "../cluster/example-map.ts";
 
 /** `processes`: how many members each host has. */

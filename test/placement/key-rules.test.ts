@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { guardKeyOf } from "../../src/base/computed-keys.ts";
-import { nameIn } from "../../src/base/databases.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { KeyRules, patternProblem } from "../../src/placement/key-rules.ts";
-import { ShardMap } from "../../src/placement/shard-map.ts";
-import { suggestionsFrom } from "../../src/placement-rules/rule-suggestions.ts";
-import { CrossShardPrefixes } from "../../src/routing/cross-shard-prefixes.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { KeyRules, patternProblem } from "../../src/fleet/placement/key-rules.ts";
+import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import { suggestionsFrom } from "../../src/fleet/placement-rules/rule-suggestions.ts";
+import { guardKeyOf } from "../../src/foundation/base/computed-keys.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import { CrossShardPrefixes } from "../../src/requests/routing/cross-shard-prefixes.ts";
 
 const { modulo } = await loadKeyHash();
 

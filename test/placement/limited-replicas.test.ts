@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { planReplicas, planWithinLimits } from "../../src/placement/plan.ts";
-import { NO_USAGE } from "../../src/placement/usage.ts";
+import { planReplicas, planWithinLimits } from "../../src/fleet/placement/plan.ts";
+import { NO_USAGE } from "../../src/fleet/placement/usage.ts";
 import { idOf } from "../cluster/example-map.ts";
 import { amount } from "../support/amount.ts";
 

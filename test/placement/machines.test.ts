@@ -1,14 +1,19 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import type { ClusterMap, MapMember } from "../../src/cluster/cluster-map.ts";
-import { machineOfNode } from "../../src/cluster/machine-members.ts";
-import { MemberFacts } from "../../src/cluster/rebalancing/member-facts.ts";
-import { placementPlan } from "../../src/cluster/rebalancing/placement-plan.ts";
-import { repairOnly } from "../../src/cluster/rebalancing/replica-lists.ts";
-import { BRANCHES, Owners } from "../../src/eventual/owners.ts";
-import { DEFAULT_SETTINGS } from "../../src/eventual/settings.ts";
-import { workerShare } from "../../src/replica/capacity/worker-share.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import type { ClusterMap, MapMember } from "../../src/fleet/cluster/cluster-map.ts";
+import { machineOfNode } from "../../src/fleet/cluster/machine-members.ts";
+import { MemberFacts } from "../../src/fleet/cluster/rebalancing/member-facts.ts";
+import { placementPlan } from "../../src/fleet/cluster/rebalancing/placement-plan.ts";
+import { repairOnly } from "../../src/fleet/cluster/rebalancing/replica-lists.ts";
+import { BRANCHES, Owners } from "../../src/keyspaces/eventual/owners.ts";
+import { DEFAULT_SETTINGS } from "../../src/keyspaces/eventual/settings.ts";
+import { workerShare } from "../../src/storage/replica/capacity/worker-share.ts";
 import { identityOf, idOf, mapOf } from "../cluster/example-map.ts";
 
 /** Worker `number` of machine `machine` is member `machine * 16 + number`. */

@@ -2,20 +2,21 @@
  * A fleet without Raft, for tests of the planner. The cluster map, the controller and the planner are real. Data is a list of sizes,
  * and a move completes after a few ticks, during which both the old and the new replica take memory.
  */
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { clusterId, SHARDS_MAX } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { FleetHistory } from "../../src/cluster/capacity/fleet-history.ts";
-import { fleetUsage } from "../../src/cluster/capacity/fleet-usage.ts";
-import { DEFAULT_CONTROL_OPTIONS } from "../../src/cluster/control-situation.ts";
-import { planControl } from "../../src/cluster/controller.ts";
-import { foundingMap } from "../../src/cluster/founding/initial-map.ts";
-import { applyMapCommand } from "../../src/cluster/map-machine.ts";
-import { placementPlan, policyOf } from "../../src/cluster/rebalancing/placement-plan.ts";
-import { shardLimitsChanges, shardModeChange } from "../../src/cluster/settings/shard-mode.ts";
-import { withShards } from "../../src/cluster/split-commands.ts";
-import { NO_USAGE } from "../../src/placement/usage.ts";
-import { ReshardTimer } from "../../src/reshard/reshard-timer.ts";
+
+import { FleetHistory } from "../../src/fleet/cluster/capacity/fleet-history.ts";
+import { fleetUsage } from "../../src/fleet/cluster/capacity/fleet-usage.ts";
+import { DEFAULT_CONTROL_OPTIONS } from "../../src/fleet/cluster/control-situation.ts";
+import { planControl } from "../../src/fleet/cluster/controller.ts";
+import { foundingMap } from "../../src/fleet/cluster/founding/initial-map.ts";
+import { applyMapCommand } from "../../src/fleet/cluster/map-machine.ts";
+import { placementPlan, policyOf } from "../../src/fleet/cluster/rebalancing/placement-plan.ts";
+import { shardLimitsChanges, shardModeChange } from "../../src/fleet/cluster/settings/shard-mode.ts";
+import { withShards } from "../../src/fleet/cluster/split-commands.ts";
+import { NO_USAGE } from "../../src/fleet/placement/usage.ts";
+import { ReshardTimer } from "../../src/fleet/reshard/reshard-timer.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { clusterId, SHARDS_MAX } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { identity } from "../cluster/virtual-cluster.ts";
 
 const TICK_MS = 4_000;

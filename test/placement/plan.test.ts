@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type NodeId, nodeId } from "../../src/base/ids.ts";
-import type { PlacementMember } from "../../src/placement/placement-member.ts";
-import { planReplicas, type ReplicaPlan } from "../../src/placement/plan.ts";
+import type { PlacementMember } from "../../src/fleet/placement/placement-member.ts";
+import { planReplicas, type ReplicaPlan } from "../../src/fleet/placement/plan.ts";
+import { type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 function id(number: number): NodeId {
   // Scattered, so that the order of ids is not the order of creation.

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { placementPlan } from "../../src/cluster/rebalancing/placement-plan.ts";
+import { placementPlan } from "../../src/fleet/cluster/rebalancing/placement-plan.ts";
 import { amount } from "../support/amount.ts";
 import { LIMITS, ModelFleet } from "./model-fleet.ts";
 

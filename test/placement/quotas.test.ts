@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { quotasOf, type Vessel } from "../../src/placement/quotas.ts";
+import { quotasOf, type Vessel } from "../../src/fleet/placement/quotas.ts";
 
 const vessel = (weight: number, cap = 100, zone = 0): Vessel => ({ weight, cap, zone });
 

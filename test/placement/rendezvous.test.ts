@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import { nodeSeed, rendezvousScore } from "../../src/placement/rendezvous.ts";
+import { nodeSeed, rendezvousScore } from "../../src/fleet/placement/rendezvous.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
 
 const seeds = Array.from({ length: 10 }, (_, at) =>
   nodeSeed(nodeId((at + 1).toString(16).padStart(16, "0"))),

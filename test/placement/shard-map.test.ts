@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { nameIn } from "../../src/base/databases.ts";
-import { SLOTS } from "../../src/base/slots.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { ShardMap, ShardMapCache, shardsOf } from "../../src/placement/shard-map.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { ShardMap, ShardMapCache, shardsOf } from "../../src/fleet/placement/shard-map.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import { SLOTS } from "../../src/foundation/base/slots.ts";
 
 const { modulo } = await loadKeyHash();
 const mapOf = (shardCount: number, keyHash?: "crc16") => new ShardMap({ shardCount, keyHash }, modulo);

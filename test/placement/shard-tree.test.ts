@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { ShardMap } from "../../src/placement/shard-map.ts";
-import { heirsOf, holdersOf, isDoubled, parentOf, treeOrder } from "../../src/placement/shard-tree.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import { heirsOf, holdersOf, isDoubled, parentOf, treeOrder } from "../../src/fleet/placement/shard-tree.ts";
 
 const keyHash = await loadKeyHash();
 const KEYS = Array.from({ length: 2_000 }, (_, at) => `key:${at}`);

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type NodeId, nodeId } from "../../src/base/ids.ts";
-import type { PlacementMember } from "../../src/placement/placement-member.ts";
-import { planSystemVoters } from "../../src/placement/system-voters.ts";
+import type { PlacementMember } from "../../src/fleet/placement/placement-member.ts";
+import { planSystemVoters } from "../../src/fleet/placement/system-voters.ts";
+import { type NodeId, nodeId } from "../../src/foundation/base/ids.ts";
 
 const id = (number: number): NodeId => nodeId(number.toString(16).padStart(16, "0"));
 

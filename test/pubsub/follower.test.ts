@@ -1,7 +1,7 @@
 /** The follower of logged messages, with responses in orders that a cluster rarely produces. */
 import { expect, test } from "vitest";
-import { layoutVersionOf } from "../../src/placement/layout-version.ts";
-import { LogFollower } from "../../src/pubsub/logged/follower.ts";
+import { layoutVersionOf } from "../../src/fleet/placement/layout-version.ts";
+import { LogFollower } from "../../src/requests/pubsub/logged/follower.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const MERGED = layoutVersionOf(1, 1);

@@ -1,7 +1,7 @@
 /** Messages of scripts and transactions, between Redis clients of whole nodes in virtual time. */
 import { expect, test } from "vitest";
-import { groupOfShard } from "../../src/base/ids.ts";
-import { BACKLOG_MS } from "../../src/pubsub/logged/backlog.ts";
+import { groupOfShard } from "../../src/foundation/base/ids.ts";
+import { BACKLOG_MS } from "../../src/requests/pubsub/logged/backlog.ts";
 import { connectTo } from "../support/simulated-redis.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** Messages between whole nodes in virtual time. */
 import { beforeEach, describe, expect, test } from "vitest";
-import type { Message } from "../../src/pubsub/listeners.ts";
-import type { Topic } from "../../src/pubsub/topic-table.ts";
+import type { Message } from "../../src/requests/pubsub/listeners.ts";
+import type { Topic } from "../../src/requests/pubsub/topic-table.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 let cluster: VirtualCluster;
@@ -126,7 +126,7 @@ describe("who listens", () => {
   });
 
   test("is told to nobody while the cluster has to do without what is new", async () => {
-    const { VolatileLogStore } = await import("../../src/host/volatile-log-store.ts");
+    const { VolatileLogStore } = await import("../../src/consensus/host/volatile-log-store.ts");
     cluster = new VirtualCluster(7);
     members = [1, 2].map((machine) =>
       cluster.start(

@@ -2,7 +2,7 @@
  * Requests for votes that are lost, or find no link, are sent again while the campaign lasts. @see Raft §5.5
  */
 import { expect, test } from "vitest";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
 import { Cluster, type Host, nodeOf } from "./cluster.ts";
 import { answers, heartbeat, preVoted, voted } from "./messages.ts";
 

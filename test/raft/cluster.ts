@@ -2,16 +2,21 @@
  * A handful of replicas in one test: a virtual disk each, a network that the test controls message by message, and a state
  * machine that only remembers what it applied. Persisting and delivering happen when the test says so.
  */
-import { assert } from "../../src/base/assert.ts";
-import { logIndex, type NodeId, nodeId, term } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { RaftMessage, SnapshotMetadata } from "../../src/raft/messages.ts";
-import { type RaftOptions, resolveRaftOptions } from "../../src/raft/options.ts";
-import { Raft, type RaftStart } from "../../src/raft/raft.ts";
-import type { HardState, PersistRequest, ReadGrant, Ready } from "../../src/raft/ready.ts";
-import type { Tombstone } from "../../src/raft/tombstone.ts";
+
+import {
+  type Configuration,
+  configurationOf,
+  EMPTY_CONFIGURATION,
+} from "../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { RaftMessage, SnapshotMetadata } from "../../src/consensus/raft/messages.ts";
+import { type RaftOptions, resolveRaftOptions } from "../../src/consensus/raft/options.ts";
+import { Raft, type RaftStart } from "../../src/consensus/raft/raft.ts";
+import type { HardState, PersistRequest, ReadGrant, Ready } from "../../src/consensus/raft/ready.ts";
+import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
+import { assert } from "../../src/foundation/base/assert.ts";
+import { logIndex, type NodeId, nodeId, term } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 
 /** The node that tests call `number`: 1 is 0000000000000001. */
 export function nodeOf(number: number): NodeId {

@@ -1,13 +1,17 @@
 import { readdirSync, readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../src/base/ids.ts";
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
+import {
+  type Configuration,
+  configurationOf,
+  EMPTY_CONFIGURATION,
+} from "../../src/consensus/raft/configuration.ts";
 import {
   changeConfiguration,
   type MembershipChange,
   type MembershipStep,
-} from "../../src/raft/configuration-change.ts";
+} from "../../src/consensus/raft/configuration-change.ts";
+import type { NodeId } from "../../src/foundation/base/ids.ts";
 import { nodeOf, numberOf } from "./cluster.ts";
 import { parseVectors, type VectorCase } from "./vectors.ts";
 

@@ -1,8 +1,8 @@
 /** What an operator may force when a majority is lost for good, and what it costs. */
 import { describe, expect, test } from "vitest";
-import { logIndex, term } from "../../src/base/ids.ts";
-import { EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
-import { FORCED_TERM_STEP } from "../../src/raft/forced.ts";
+import { EMPTY_CONFIGURATION } from "../../src/consensus/raft/configuration.ts";
+import { FORCED_TERM_STEP } from "../../src/consensus/raft/forced.ts";
+import { logIndex, term } from "../../src/foundation/base/ids.ts";
 import { Cluster, dataApplied, nodeOf } from "./cluster.ts";
 import { answers, append, heartbeat } from "./messages.ts";
 

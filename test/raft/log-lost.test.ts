@@ -3,7 +3,7 @@
  * change of the configuration.
  */
 import { expect, test } from "vitest";
-import { EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
+import { EMPTY_CONFIGURATION } from "../../src/consensus/raft/configuration.ts";
 import { Cluster, Disk, type Host, nodeOf } from "./cluster.ts";
 
 /** The disk of `host` is empty from now on, but for what record headers say. */

@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { logIndex, term } from "../../src/base/ids.ts";
-import { configurationOf, EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
-import { ConfigurationHistory } from "../../src/raft/configuration-history.ts";
-import { Inflights } from "../../src/raft/inflights.ts";
-import { ENTRY_OVERHEAD_BYTES, RaftLog } from "../../src/raft/log.ts";
-import { resolveRaftOptions } from "../../src/raft/options.ts";
-import { Persistence } from "../../src/raft/persistence.ts";
-import { Progress } from "../../src/raft/progress.ts";
+import { configurationOf, EMPTY_CONFIGURATION } from "../../src/consensus/raft/configuration.ts";
+import { ConfigurationHistory } from "../../src/consensus/raft/configuration-history.ts";
+import { Inflights } from "../../src/consensus/raft/inflights.ts";
+import { ENTRY_OVERHEAD_BYTES, RaftLog } from "../../src/consensus/raft/log.ts";
+import { resolveRaftOptions } from "../../src/consensus/raft/options.ts";
+import { Persistence } from "../../src/consensus/raft/persistence.ts";
+import { Progress } from "../../src/consensus/raft/progress.ts";
+import { logIndex, term } from "../../src/foundation/base/ids.ts";
 import { nodeOf } from "./cluster.ts";
 import { entriesOf } from "./messages.ts";
 

@@ -1,7 +1,7 @@
 /** §6 of the paper and §4 of the dissertation: changing the members of a group that works. */
 import { describe, expect, test } from "vitest";
-import { logIndex, type NodeId, term } from "../../src/base/ids.ts";
-import type { MembershipChange, MembershipStep } from "../../src/raft/configuration-change.ts";
+import type { MembershipChange, MembershipStep } from "../../src/consensus/raft/configuration-change.ts";
+import { logIndex, type NodeId, term } from "../../src/foundation/base/ids.ts";
 import { bytesOf, Cluster, dataApplied, nodeOf } from "./cluster.ts";
 import { answers, append, appended, heartbeatAnswer } from "./messages.ts";
 

@@ -1,8 +1,8 @@
 /**
  * Short ways to write down what another replica says, for tests that play the others by hand.
  */
-import { logIndex, term } from "../../src/base/ids.ts";
-import type { Entry } from "../../src/raft/entry.ts";
+
+import type { Entry } from "../../src/consensus/raft/entry.ts";
 import type {
   AppendRequest,
   AppendResponse,
@@ -11,7 +11,8 @@ import type {
   PreVoteRequest,
   RaftMessage,
   VoteRequest,
-} from "../../src/raft/messages.ts";
+} from "../../src/consensus/raft/messages.ts";
+import { logIndex, term } from "../../src/foundation/base/ids.ts";
 import { bytesOf, type Host, nodeOf } from "./cluster.ts";
 
 /** Data entries after `previousIndex`, one per term given. */

@@ -3,8 +3,8 @@
  * request that reaches so far, whatever of its log it still holds, and acknowledges nothing that it does not have.
  */
 import { expect, test } from "vitest";
-import { logIndex } from "../../src/base/ids.ts";
-import { OverruledError } from "../../src/raft/overruled.ts";
+import { OverruledError } from "../../src/consensus/raft/overruled.ts";
+import { logIndex } from "../../src/foundation/base/ids.ts";
 import { Cluster, type Host } from "./cluster.ts";
 import { append } from "./messages.ts";
 

@@ -3,9 +3,9 @@
  * §5.3, §5.4.2, §5.5, §7, Figures 2, 7 and 8. One test per sentence that safety rests on.
  */
 import { describe, expect, test } from "vitest";
-import { logIndex, term } from "../../src/base/ids.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { logIndex, term } from "../../src/foundation/base/ids.ts";
 import { bytesOf, Cluster, dataApplied, type Host, nodeOf } from "./cluster.ts";
 import { answers, append, appended, heartbeat, heartbeatAnswer, logOf, vote } from "./messages.ts";
 

@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../src/base/ids.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
 import {
   jointIndex,
   jointVote,
   majorityIndex,
   majorityVote,
   type QuorumMeasure,
-} from "../../src/raft/quorum.ts";
+} from "../../src/consensus/raft/quorum.ts";
+import type { NodeId } from "../../src/foundation/base/ids.ts";
 import { nodeOf } from "./cluster.ts";
 import { listOf, parseVectors, type VectorCase } from "./vectors.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { logIndex } from "../../src/base/ids.ts";
+import { logIndex } from "../../src/foundation/base/ids.ts";
 import { bytesOf, Cluster, dataApplied, nodeOf } from "./cluster.ts";
 
 describe("a group of three", () => {

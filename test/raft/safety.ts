@@ -2,10 +2,11 @@
  * The five properties of Raft Figure 3, checked from outside over everything that ever happened in one history.
  * It keeps its own idea of every log, from what the replicas asked to persist.
  */
-import { assert } from "../../src/base/assert.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
-import type { Ready } from "../../src/raft/ready.ts";
+
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import type { Ready } from "../../src/consensus/raft/ready.ts";
+import { assert } from "../../src/foundation/base/assert.ts";
 import type { Applied, Host } from "./cluster.ts";
 import { textOf } from "./cluster.ts";
 

@@ -3,12 +3,13 @@
  * partitions, changes of membership, snapshots, transfers, reads. Safety is checked after every step; then everything
  * is healed and the group must make progress.
  */
-import { assert, unreachable } from "../../src/base/assert.ts";
-import type { NodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { isJoint, isMember } from "../../src/raft/configuration.ts";
-import type { MembershipStep } from "../../src/raft/configuration-change.ts";
-import { type RaftOptions, resolveRaftOptions } from "../../src/raft/options.ts";
+
+import { isJoint, isMember } from "../../src/consensus/raft/configuration.ts";
+import type { MembershipStep } from "../../src/consensus/raft/configuration-change.ts";
+import { type RaftOptions, resolveRaftOptions } from "../../src/consensus/raft/options.ts";
+import { assert, unreachable } from "../../src/foundation/base/assert.ts";
+import type { NodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { bytesOf, Cluster, type Envelope, type Host, numberOf } from "./cluster.ts";
 import { Safety } from "./safety.ts";
 

@@ -1,7 +1,7 @@
 /** A group with one voter and a learner that keeps up: what is acknowledged is on both, and the loss of the learner stops nothing. */
 import { describe, expect, test } from "vitest";
-import type { MembershipChange, MembershipStep } from "../../src/raft/configuration-change.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+import type { MembershipChange, MembershipStep } from "../../src/consensus/raft/configuration-change.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
 import { bytesOf, Cluster, type ClusterOptions, dataApplied, type Host, nodeOf } from "./cluster.ts";
 
 const ELECTION_TIMEOUT_TICKS = 10;

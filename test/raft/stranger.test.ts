@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { InvariantError } from "../../src/base/assert.ts";
-import { logIndex, term } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { configurationOf } from "../../src/raft/configuration.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+import { configurationOf } from "../../src/consensus/raft/configuration.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { InvariantError } from "../../src/foundation/base/assert.ts";
+import { logIndex, term } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { bytesOf, Cluster, nodeOf } from "./cluster.ts";
 import { append, appended, heartbeat, heartbeatAnswer, preVote, preVoted, vote, voted } from "./messages.ts";
 

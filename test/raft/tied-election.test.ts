@@ -2,7 +2,7 @@
  * Elections that elect nobody: how soon the next one begins, and that none is disturbed or cut short for ever by it.
  */
 import { describe, expect, test } from "vitest";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
 import { Cluster, type Host } from "./cluster.ts";
 import { answers, heartbeat, preVote, preVoted, vote, voted } from "./messages.ts";
 

@@ -2,12 +2,17 @@
  * Runs a readable scenario: a command, optional comments before it, `----`, and exactly what happens. The scenarios live in
  * `test/scenarios/raft-*.txt`; what each command means is the switch in {@link Transcript.run}.
  */
-import type { NodeId } from "../../src/base/ids.ts";
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../src/raft/configuration.ts";
-import type { MembershipChange, MembershipStep } from "../../src/raft/configuration-change.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
-import type { Ready } from "../../src/raft/ready.ts";
+
+import {
+  type Configuration,
+  configurationOf,
+  EMPTY_CONFIGURATION,
+} from "../../src/consensus/raft/configuration.ts";
+import type { MembershipChange, MembershipStep } from "../../src/consensus/raft/configuration-change.ts";
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import type { Ready } from "../../src/consensus/raft/ready.ts";
+import type { NodeId } from "../../src/foundation/base/ids.ts";
 import { bytesOf, Cluster, type Envelope, type Host, nodeOf, numberOf, textOf } from "./cluster.ts";
 
 export interface Block {

@@ -1,10 +1,10 @@
 /** Dumps of collections, against those that Redis 6.2 and 7.2 have written. */
 import { Buffer } from "node:buffer";
 import { describe, expect, it } from "vitest";
-import { crc64 } from "../../src/rdb/crc64.ts";
-import { dumpOf, restoredFrom } from "../../src/rdb/dump-payload.ts";
-import { NO_TTL } from "../../src/shard/log-op.ts";
-import type { StoredValue } from "../../src/store/value-table.ts";
+import { crc64 } from "../../src/storage/rdb/crc64.ts";
+import { dumpOf, restoredFrom } from "../../src/storage/rdb/dump-payload.ts";
+import { NO_TTL } from "../../src/storage/shard/log-op.ts";
+import type { StoredValue } from "../../src/storage/store/value-table.ts";
 import { CallDriver } from "../commands/call-driver.ts";
 
 const TEXTS = `["0" "12" "127" "-128" "-4096" "4096" "-32768" "40000" "-8388608" "2147483647" "9223372036854775807" "007" "1.5" "" "${"y".repeat(70)}"]`;

@@ -1,11 +1,11 @@
 /** A small payload cannot expand without bound. */
 import { expect, it } from "vitest";
-import { sealed } from "../../src/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom, restoringFrom } from "../../src/rdb/dump-payload.ts";
-import { librariesFrom } from "../../src/rdb/libraries-dump.ts";
-import { Stream } from "../../src/store/collections/stream.ts";
-import { streamId } from "../../src/store/collections/stream-id.ts";
-import { finish } from "../../src/store/work.ts";
+import { sealed } from "../../src/storage/rdb/dump-footer.ts";
+import { dumpOf, restoredFrom, restoringFrom } from "../../src/storage/rdb/dump-payload.ts";
+import { librariesFrom } from "../../src/storage/rdb/libraries-dump.ts";
+import { Stream } from "../../src/storage/store/collections/stream.ts";
+import { streamId } from "../../src/storage/store/collections/stream-id.ts";
+import { finish } from "../../src/storage/store/work.ts";
 import { compressed, repeatedList, streamWithName } from "../fuzz/inputs/dump-payloads.ts";
 
 const MEGABYTE = "a".repeat(1_000_000);

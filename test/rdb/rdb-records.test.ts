@@ -1,17 +1,17 @@
 /** RDB files that real servers have saved after the same commands, read as a stream. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import { Random } from "../../src/base/random.ts";
-import { sealed } from "../../src/rdb/dump-footer.ts";
-import { dumpOf, restoredFrom, restoringFrom } from "../../src/rdb/dump-payload.ts";
-import { lengthText, stringText } from "../../src/rdb/rdb-encoding.ts";
-import { type RdbRecord, readRdb, UnreadableRdb } from "../../src/rdb/rdb-records.ts";
-import { streamCommands } from "../../src/rdb/stream-commands.ts";
-import type { Hash } from "../../src/store/collections/hash.ts";
-import { packLzf } from "../../src/store/collections/lzf.ts";
-import type { Stream } from "../../src/store/collections/stream.ts";
-import { finish } from "../../src/store/work.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { sealed } from "../../src/storage/rdb/dump-footer.ts";
+import { dumpOf, restoredFrom, restoringFrom } from "../../src/storage/rdb/dump-payload.ts";
+import { lengthText, stringText } from "../../src/storage/rdb/rdb-encoding.ts";
+import { type RdbRecord, readRdb, UnreadableRdb } from "../../src/storage/rdb/rdb-records.ts";
+import { streamCommands } from "../../src/storage/rdb/stream-commands.ts";
+import type { Hash } from "../../src/storage/store/collections/hash.ts";
+import { packLzf } from "../../src/storage/store/collections/lzf.ts";
+import type { Stream } from "../../src/storage/store/collections/stream.ts";
+import { finish } from "../../src/storage/store/work.ts";
 import { amount } from "../support/amount.ts";
 
 const LONG = "x".repeat(70);

@@ -2,9 +2,9 @@
 import { readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { decodeBatch } from "../../src/changes/stream/batch-codec.ts";
-import { INHERITED, parsePosition } from "../../src/changes/stream/position.ts";
-import { FRAME_KINDS, FrameSplitter, openFrame } from "../../src/wire/changes/change-frame.ts";
+import { FRAME_KINDS, FrameSplitter, openFrame } from "../../src/network/wire/changes/change-frame.ts";
+import { decodeBatch } from "../../src/streams/changes/stream/batch-codec.ts";
+import { INHERITED, parsePosition } from "../../src/streams/changes/stream/position.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { newFolder, openNode, openReplica, redisOf } from "./sources.ts";
 

@@ -1,15 +1,15 @@
 /** What the section of a shard holds besides keys. */
 
 import { expect, test } from "vitest";
-import { bootNonce, clusterId, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { BackupSource } from "../../src/replica/backup-source.ts";
-import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
-import { decodeBackupEntries } from "../../src/wire/backup/backup-codec.ts";
-import { decodeBackupLibraries } from "../../src/wire/backup/backup-libraries.ts";
-import { BackupReader } from "../../src/wire/backup/backup-reader.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
+import { bootNonce, clusterId, logIndex, nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import { decodeBackupEntries } from "../../src/network/wire/backup/backup-codec.ts";
+import { decodeBackupLibraries } from "../../src/network/wire/backup/backup-libraries.ts";
+import { BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
+import { BackupSource } from "../../src/storage/replica/backup-source.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
 
 /** Larger than a part of a snapshot, so that they need several blocks. */
 const COMMENT = `-- ${"x".repeat(200_000)}`;

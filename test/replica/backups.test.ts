@@ -3,20 +3,20 @@
  */
 
 import { afterEach, expect, test, vi } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
-import { groupOfShard, type NodeId, type ShardId, shardId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import type { BackupSink } from "../../src/contracts/admin-api.ts";
-import type { ReadSink } from "../../src/host/state-machine.ts";
-import { BACKUP_STREAMS_MAX, Backups } from "../../src/replica/backups.ts";
-import { Background } from "../../src/scheduler/background.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
+import type { ReadSink } from "../../src/consensus/host/state-machine.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
+import { groupOfShard, type NodeId, type ShardId, shardId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
+import type { RpcHandler } from "../../src/network/transport/rpc-server.ts";
+import { type BackupEntry, decodeBackupEntries } from "../../src/network/wire/backup/backup-codec.ts";
+import { BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
+import type { BackupSink } from "../../src/requests/contracts/admin-api.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
-import type { RpcHandler } from "../../src/transport/rpc-server.ts";
-import { type BackupEntry, decodeBackupEntries } from "../../src/wire/backup/backup-codec.ts";
-import { BackupReader } from "../../src/wire/backup/backup-reader.ts";
+import { BACKUP_STREAMS_MAX, Backups } from "../../src/storage/replica/backups.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../src/storage/shard/scripts/script-runner.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -2,10 +2,10 @@
  * Many keys that expire at once: they go as fast as the nodes can remove them, and questions about all keys are answered meanwhile.
  */
 import { beforeAll, expect, test } from "vitest";
-import type { ShardId } from "../../src/base/ids.ts";
-import { promisedReply } from "../../src/contracts/promised-reply.ts";
-import type { Query } from "../../src/shard/query.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import type { ShardId } from "../../src/foundation/base/ids.ts";
+import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 /** More than a hundred removals, each of which is an entry. */

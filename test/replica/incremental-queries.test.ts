@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { IncrementalQueries } from "../../src/replica/incremental-queries.ts";
-import { NO_TURN_NOTES } from "../../src/scheduler/turn-watch.ts";
-import type { IncrementalQuery } from "../../src/shard/execution/incremental-query.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import { NO_TURN_NOTES } from "../../src/foundation/scheduler/turn-watch.ts";
+import { IncrementalQueries } from "../../src/storage/replica/incremental-queries.ts";
+import type { IncrementalQuery } from "../../src/storage/shard/execution/incremental-query.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import { HandClock } from "../host/hand-clock.ts";
 import { ShardDriver } from "../shard/shard-driver.ts";
 

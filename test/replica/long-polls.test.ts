@@ -1,7 +1,7 @@
 /** Whose calls a leader ends because their node asks for no news any more. */
 import { expect, it } from "vitest";
-import { LongPolls } from "../../src/replica/long-polls.ts";
-import type { CacheMachine } from "../../src/shard/cache-machine.ts";
+import { LongPolls } from "../../src/storage/replica/long-polls.ts";
+import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import { BOOT } from "../shard/shard-driver.ts";
 
 const QUIET = { waits: { news: () => [] }, appliedIndex: 1 } as unknown as CacheMachine;

@@ -2,8 +2,8 @@
  * What the slices of a snapshot lie in, and for how long.
  */
 import { expect, test } from "vitest";
-import { logIndex } from "../../src/base/ids.ts";
-import { ShardMachine } from "../../src/replica/shard-machine.ts";
+import { logIndex } from "../../src/foundation/base/ids.ts";
+import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, open, set } from "../sim/checkers/batches.ts";
 
 /** A shard with keys of so many characters. */

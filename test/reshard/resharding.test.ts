@@ -1,8 +1,13 @@
 import { expect, test } from "vitest";
-import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "../../src/cluster/cluster-codec.ts";
-import { applyMapCommand } from "../../src/cluster/map-machine.ts";
-import { METHOD_FETCH } from "../../src/cluster/map-spread.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import {
+  decodeMap,
+  decodeMapCommand,
+  encodeMap,
+  encodeMapCommand,
+} from "../../src/fleet/cluster/cluster-codec.ts";
+import { applyMapCommand } from "../../src/fleet/cluster/map-machine.ts";
+import { METHOD_FETCH } from "../../src/fleet/cluster/map-spread.ts";
 import { mapOf } from "../cluster/example-map.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** Splits of whole nodes in virtual time, interrupted at every step. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { groupOfShard } from "../../src/base/ids.ts";
-import { MapFollower } from "../../src/client/map-follower.ts";
+import { groupOfShard } from "../../src/foundation/base/ids.ts";
+import { MapFollower } from "../../src/library/client/map-follower.ts";
 import { connected } from "../support/virtual-client.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
 

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 export const KEYS = Array.from({ length: 200 }, (_, at) => `key-${at}`);

@@ -1,6 +1,6 @@
 /** Splits and merges under random crashes, after which some machines never return. `CREMA_SPLIT_SEEDS=500` runs more seeds. */
 import { expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { expectKeys, fleet, KEYS } from "./split-fleet.ts";
 
 const SEEDS = Array.from({ length: Number(process.env.CREMA_SPLIT_SEEDS ?? 2) }, (_, at) => at + 1);

@@ -1,6 +1,6 @@
 /** Batches of requests on whole nodes: one frame for many, and the guarantees of single requests when anything goes wrong. */
 import { expect, test } from "vitest";
-import { groupOfShard, shardId } from "../../src/base/ids.ts";
+import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 async function openCluster(seed: number, options = {}) {

@@ -2,17 +2,17 @@
  * Requests on their way to another node, where the bytes are written straight into the frame that carries them.
  */
 import { describe, expect, test } from "vitest";
-import { nodeId, shardId } from "../../src/base/ids.ts";
-import { LeaderTable } from "../../src/cluster/leader-table.ts";
-import type { AttemptSink } from "../../src/contracts/attempt.ts";
-import type { ShardService } from "../../src/replica/shard-service.ts";
-import { Forwarding, type RequestEncoder } from "../../src/routing/forwarding.ts";
-import { PendingRequest } from "../../src/routing/pending-request.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
-import { encodeQuery } from "../../src/wire/query-codec.ts";
+import { LeaderTable } from "../../src/fleet/cluster/leader-table.ts";
+import { nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import type { Channel } from "../../src/network/transport/channel.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { decodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import { encodeQuery } from "../../src/network/wire/query-codec.ts";
+import type { AttemptSink } from "../../src/requests/contracts/attempt.ts";
+import { Forwarding, type RequestEncoder } from "../../src/requests/routing/forwarding.ts";
+import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
+import type { ShardService } from "../../src/storage/replica/shard-service.ts";
 
 /** A channel that keeps its frames. */
 class KeepingChannel {

@@ -1,8 +1,8 @@
 /** Whose silence counts against a quorum, and from when on. */
 import { expect, test } from "vitest";
-import { groupId, nodeId } from "../../src/base/ids.ts";
-import type { ClusterNode } from "../../src/node/cluster-node.ts";
-import { quorumLoss } from "../../src/routing/group-quorum.ts";
+import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import { groupId, nodeId } from "../../src/foundation/base/ids.ts";
+import { quorumLoss } from "../../src/requests/routing/group-quorum.ts";
 
 const VOTERS = ["1111111111111111", "2222222222222222", "3333333333333333"].map(nodeId);
 

@@ -1,8 +1,8 @@
 /** Read leases on whole nodes in virtual time. The scenario `read-leases` covers holders that are cut off or stall. */
 import { expect, test } from "vitest";
-import { groupOfShard, shardId } from "../../src/base/ids.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import { choosePrimary } from "../../src/server/sentinel/primary-choice.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
+import { choosePrimary } from "../../src/runtime/server/sentinel/primary-choice.ts";
 import { driftingClockOf } from "../../src/sim/drifting-clock.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
 import { becomesWhole } from "../../src/sim/liveness.ts";

@@ -4,9 +4,9 @@
 import { strictEqual } from "node:assert/strict";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { OutstandingRequests } from "../../src/routing/outstanding-requests.ts";
-import { PendingRequest } from "../../src/routing/pending-request.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import { OutstandingRequests } from "../../src/requests/routing/outstanding-requests.ts";
+import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
 
 const OWNER = { onReply: () => {}, onAttemptFailed: () => {} };
 const SINK = { reply: () => {}, fail: () => {} };

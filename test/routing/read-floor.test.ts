@@ -1,6 +1,6 @@
 /** How new a replica must be for local reads, told by what callers have heard. */
 import { describe, expect, test } from "vitest";
-import { NOT_TOLD, ReadFloor } from "../../src/routing/read-floor.ts";
+import { NOT_TOLD, ReadFloor } from "../../src/requests/routing/read-floor.ts";
 
 describe("the floor of local reads", () => {
   test("is the newest entry that acknowledged a write, in whatever order callers hear of them", () => {

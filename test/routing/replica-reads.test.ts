@@ -1,7 +1,7 @@
 /** Linearizable reads that the local replica answers, on whole nodes. */
 import { expect, test } from "vitest";
-import { groupOfShard, shardId } from "../../src/base/ids.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 async function openCluster(seed: number, { size = 3, options = {}, speaks = undefined } = {}) {

@@ -4,9 +4,9 @@
 import { ok, strictEqual } from "node:assert/strict";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { PendingRequest } from "../../src/routing/pending-request.ts";
-import { RequestList } from "../../src/routing/request-list.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
+import { RequestList } from "../../src/requests/routing/request-list.ts";
 
 const OWNER = { onReply: () => {}, onAttemptFailed: () => {} };
 const SINK = { reply: () => {}, fail: () => {} };

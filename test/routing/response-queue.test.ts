@@ -2,8 +2,8 @@
  * Large answers wait for their link one after the other, and whoever only reads is told when that takes too long.
  */
 import { beforeEach, expect, test } from "vitest";
-import { shardId } from "../../src/base/ids.ts";
-import { type Answer, ResponseQueue } from "../../src/routing/response-queue.ts";
+import { shardId } from "../../src/foundation/base/ids.ts";
+import { type Answer, ResponseQueue } from "../../src/requests/routing/response-queue.ts";
 
 const MIB = 1024 * 1024;
 let sent: string[];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { NO_ROUND, RoundFences } from "../../src/routing/round-fences.ts";
+import { NO_ROUND, RoundFences } from "../../src/requests/routing/round-fences.ts";
 
 test("the rest of a round in which a write failed is refused, until a later round arrives", () => {
   const fences = new RoundFences();

@@ -4,7 +4,7 @@
 import { strictEqual } from "node:assert/strict";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { OUTSTANDING_PER_SESSION_MAX, SenderSession } from "../../src/routing/sender-session.ts";
+import { OUTSTANDING_PER_SESSION_MAX, SenderSession } from "../../src/requests/routing/sender-session.ts";
 
 describe("a session", () => {
   test("answers in any order move the low-water mark to the oldest sequence without an answer", () => {

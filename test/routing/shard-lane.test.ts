@@ -4,17 +4,17 @@
  */
 
 import { expect, test } from "vitest";
-import type { CremaError } from "../../src/base/errors.ts";
-import { bootNonce, nodeId, type ShardId, shardId } from "../../src/base/ids.ts";
-import type { AttemptSink } from "../../src/contracts/attempt.ts";
-import { proposeSingly } from "../../src/replica/batched-requests.ts";
-import { Batcher } from "../../src/routing/batches/batcher.ts";
-import type { LaneDeps } from "../../src/routing/lane-deps.ts";
-import { PendingRequest } from "../../src/routing/pending-request.ts";
-import { ShardLane } from "../../src/routing/shard-lane.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { decodeSessionOp } from "../../src/wire/log-op-codec.ts";
+import type { CremaError } from "../../src/foundation/base/errors.ts";
+import { bootNonce, nodeId, type ShardId, shardId } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { decodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import type { AttemptSink } from "../../src/requests/contracts/attempt.ts";
+import { Batcher } from "../../src/requests/routing/batches/batcher.ts";
+import type { LaneDeps } from "../../src/requests/routing/lane-deps.ts";
+import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
+import { ShardLane } from "../../src/requests/routing/shard-lane.ts";
+import { proposeSingly } from "../../src/storage/replica/batched-requests.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
 
 const DEADLINE_MS = 5_000;
 

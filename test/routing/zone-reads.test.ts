@@ -1,7 +1,7 @@
 /** Local reads stay in the zone, on whole nodes: six in three zones, so each zone has one replica of the shard and one node without it. */
 import { expect, test, vi } from "vitest";
-import { groupOfShard, shardId } from "../../src/base/ids.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
 import { newClient } from "../support/virtual-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { resolveNodeOptions } from "../../src/config/options.ts";
-import { inheritFiles } from "../../src/run/accepted-files.ts";
-import { Access } from "../../src/run/access.ts";
+import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { inheritFiles } from "../../src/runtime/run/accepted-files.ts";
+import { Access } from "../../src/runtime/run/access.ts";
 
 test.each([
   ["aclFile", "user default on >right ~* +@all", "user default +@raed"],

@@ -3,12 +3,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { CloseStack } from "../../src/base/close-stack.ts";
-import { resolveNodeOptions } from "../../src/config/options.ts";
+import { CloseStack } from "../../src/foundation/base/close-stack.ts";
 import { CremaNode } from "../../src/index.ts";
-import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { Access } from "../../src/run/access.ts";
-import { openWorld } from "../../src/run/world.ts";
+import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
+import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { Access } from "../../src/runtime/run/access.ts";
+import { openWorld } from "../../src/runtime/run/world.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { newKey } from "../support/secret-file.ts";

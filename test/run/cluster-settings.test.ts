@@ -3,7 +3,7 @@ import { readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { User } from "../../src/access/user.ts";
+import { User } from "../../src/execution/access/user.ts";
 import { CremaNode } from "../../src/index.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { RespClient } from "../integration/resp-client.ts";

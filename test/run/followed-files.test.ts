@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { FollowedFiles, warnIfOthersRead } from "../../src/run/followed-files.ts";
+import { FollowedFiles, warnIfOthersRead } from "../../src/runtime/run/followed-files.ts";
 
 function newFile(text: string): string {
   const folder = mkdtempSync(join(tmpdir(), "crema-followed-"));

@@ -1,10 +1,10 @@
 /** Whatever removes data, releases a lock or ends a job works on a node that refuses all other growth, through every interface. */
 import { Queue, Worker } from "bullmq";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { CountedWindows } from "../../src/adapters/counted-windows.ts";
-import { NextTags } from "../../src/adapters/next-tags.ts";
-import { SessionRecords } from "../../src/adapters/session-records.ts";
 import { CremaClient } from "../../src/client-index.ts";
+import { CountedWindows } from "../../src/library/adapters/counted-windows.ts";
+import { NextTags } from "../../src/library/adapters/next-tags.ts";
+import { SessionRecords } from "../../src/library/adapters/session-records.ts";
 import { http, openNode, redisOf } from "../read-replica/sources.ts";
 
 const MIB = 2 ** 20;

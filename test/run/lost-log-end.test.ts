@@ -2,7 +2,7 @@
 import { readdirSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { LocalStore } from "../../src/local/index.ts";
+import { LocalStore } from "../../src/library/local/index.ts";
 import { newFolder, openNode, openReplica } from "../read-replica/sources.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, at) => `key-${at}`);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import { BY_PROGRAM } from "../../src/contracts/settings-api.ts";
-import { ORDERS, OrderLog } from "../../src/run/order-log.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
+import { BY_PROGRAM } from "../../src/requests/contracts/settings-api.ts";
+import { ORDERS, OrderLog } from "../../src/runtime/run/order-log.ts";
 
 const NODE = nodeId("00000000000000aa");
 

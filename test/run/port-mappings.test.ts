@@ -2,9 +2,9 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
-import { resolveNodeOptions } from "../../src/config/options.ts";
 import { CremaClient } from "../../src/crema-client.ts";
 import { CremaNode } from "../../src/index.ts";
+import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { DEFAULT_NODE_OPTIONS } from "../../src/config/options.ts";
-import { plainFlags, processFacts, withoutSecrets } from "../../src/run/process-facts.ts";
-import { RecentPast } from "../../src/run/recent-past.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/runtime/config/options.ts";
+import { plainFlags, processFacts, withoutSecrets } from "../../src/runtime/run/process-facts.ts";
+import { RecentPast } from "../../src/runtime/run/recent-past.ts";
 
 test("an option that is secret, or that nobody knows, is named without its value", () => {
   const table = { secret: { isSecret: true }, port: {} } as const;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RecentPast } from "../../src/run/recent-past.ts";
+import { RecentPast } from "../../src/runtime/run/recent-past.ts";
 
 test("lines and events are told in their order, with their time, and without lines for debugging", () => {
   const past = new RecentPast();

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { RunningNode } from "../../src/run/running-node.ts";
+import { RunningNode } from "../../src/runtime/run/running-node.ts";
 
 const HOST = "127.0.0.1";
 

@@ -1,19 +1,19 @@
 /** ACL selectors on every interface. One set of rules must allow a whole command, so mixing two of them is refused everywhere. */
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { readUser } from "../../src/access/cluster-users.ts";
-import { Rights } from "../../src/access/rights.ts";
-import { readRightsOf } from "../../src/changes/stream/read-rights.ts";
-import { denialOfMethod } from "../../src/client-access/call-rights.ts";
+import { readUser } from "../../src/execution/access/cluster-users.ts";
+import { Rights } from "../../src/execution/access/rights.ts";
+import { CremaNode } from "../../src/index.ts";
+import { METHOD_KEYSPACES } from "../../src/keyspaces/eventual-api/keyspace-calls.ts";
+import { denialOfMethod } from "../../src/requests/client-access/call-rights.ts";
 import {
   denialOfOp,
   denialOfQuery,
   needsChannel,
   needsPrefix,
-} from "../../src/client-access/request-rights.ts";
-import { METHOD_KEYSPACES } from "../../src/eventual-api/keyspace-calls.ts";
-import { CremaNode } from "../../src/index.ts";
-import { rightsOf } from "../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
+} from "../../src/requests/client-access/request-rights.ts";
+import { rightsOf } from "../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { readRightsOf } from "../../src/streams/changes/stream/read-rights.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 
 const RULES =

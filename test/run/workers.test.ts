@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { resolveDaemonSettings } from "../../cli/daemon/settings.ts";
 import { planWorkers } from "../../cli/workers/worker-plan.ts";
-import { Supervisor } from "../../src/run/workers/supervisor.ts";
-import { autoWorkerCount } from "../../src/run/workers/worker-count.ts";
-import { workerOptions } from "../../src/run/workers/worker-options.ts";
-import { machineInfo } from "../../src/server/workers/machine-info.ts";
+import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
+import { autoWorkerCount } from "../../src/runtime/run/workers/worker-count.ts";
+import { workerOptions } from "../../src/runtime/run/workers/worker-options.ts";
+import { machineInfo } from "../../src/runtime/server/workers/machine-info.ts";
 
 const GIB = 2 ** 30;
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Background } from "../../src/scheduler/background.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 /** Steps that take `stepMs` each, and when they were done. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SoonestTimer } from "../../src/scheduler/soonest-timer.ts";
+import { SoonestTimer } from "../../src/foundation/scheduler/soonest-timer.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 test("the soonest wish counts, fires once, and nothing fires after the end", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type LongTurn, TurnWatch } from "../../src/scheduler/turn-watch.ts";
+import { type LongTurn, TurnWatch } from "../../src/foundation/scheduler/turn-watch.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 const LIMIT_MS = 50;

@@ -1,8 +1,8 @@
 /** Scripts that exhausted the stack, the heap or the processor in release 0.2.0 end with a result or an error. */
 import { describe, expect, it } from "vitest";
-import { LuaEngine } from "../../src/lua/engine.ts";
-import { sealed } from "../../src/rdb/dump-footer.ts";
-import { CompiledCache } from "../../src/scripts/compiled-cache.ts";
+import { LuaEngine } from "../../src/execution/lua/engine.ts";
+import { CompiledCache } from "../../src/execution/scripts/compiled-cache.ts";
+import { sealed } from "../../src/storage/rdb/dump-footer.ts";
 import { repeatedList } from "../fuzz/inputs/dump-payloads.ts";
 import { runProgram } from "../lua/run-program.ts";
 import { createRunner, ScriptReplica } from "../support/script-replica.ts";

@@ -1,6 +1,6 @@
 /** A replica never lets a script see anything that only its own node knows. */
 import { expect, it } from "vitest";
-import { NEEDS_OTHER_SHARDS } from "../../src/shard/reply.ts";
+import { NEEDS_OTHER_SHARDS } from "../../src/storage/shard/reply.ts";
 import { createRunner, ScriptReplica } from "../support/script-replica.ts";
 
 it.each([

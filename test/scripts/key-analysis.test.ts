@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { usesOnlyDeclaredKeys } from "../../src/scripts/key-analysis.ts";
+import { usesOnlyDeclaredKeys } from "../../src/execution/scripts/key-analysis.ts";
 
 test.each([
   "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end",

@@ -3,12 +3,12 @@
  */
 
 import { describe, expect, it } from "vitest";
-import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
-import { sha1 } from "../../src/base/sha1.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
+import { bootNonce, logIndex, nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 
 const NODE = nodeId("00000000000000aa");

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { sha1 } from "../../src/base/sha1.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
 
 test("scripts get the names that clients compute", () => {
   const sum = (text: string) => createHash("sha1").update(text, "latin1").digest("hex");

@@ -1,9 +1,9 @@
 /** CLUSTER: what cluster clients of Redis learn of the members. */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import { slotOf } from "../../src/base/slots.ts";
-import type { MemberState, MemberStatus } from "../../src/contracts/status.ts";
-import { spreadSlots } from "../../src/server/cluster/slots.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
+import { slotOf } from "../../src/foundation/base/slots.ts";
+import type { MemberState, MemberStatus } from "../../src/requests/contracts/status.ts";
+import { spreadSlots } from "../../src/runtime/server/cluster/slots.ts";
 import { fakeShardMap } from "./fake-door.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 

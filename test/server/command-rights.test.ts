@@ -1,9 +1,9 @@
 /** What the commands say about the rights they need, against what Redis says. */
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { keyAccessOf } from "../../src/commands/command-facts.ts";
-import { rightsOf } from "../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/server/command-specs.ts";
+import { keyAccessOf } from "../../src/execution/commands/command-facts.ts";
+import { rightsOf } from "../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
 
 interface Recorded {
   readonly categories: readonly string[];

@@ -1,9 +1,9 @@
 /** What tells people how a node is: MONITOR, LATENCY, MEMORY and DEBUG. */
 
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import { type LongTurn, TurnWatch } from "../../src/scheduler/turn-watch.ts";
-import { RequestMeter } from "../../src/traffic/request-meter.ts";
+import { type LongTurn, TurnWatch } from "../../src/foundation/scheduler/turn-watch.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
+import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 let fixture: RespDoorFixture;

@@ -4,11 +4,16 @@
  * replaced by failures.
  */
 
-import type { AbortSignalLike } from "../../src/base/abort-signal.ts";
-import type { Address } from "../../src/base/address.ts";
-import { CLUSTER_VERSION_MAX, SINCE } from "../../src/base/cluster-version.ts";
-import { keyOf } from "../../src/base/databases.ts";
-import { CremaError, type CremaErrorCode, type CremaErrorOptions } from "../../src/base/errors.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
+import type { RecoveryPlan } from "../../src/fleet/cluster/recovery/recovery-plan.ts";
+import type { UpgradePlan } from "../../src/fleet/cluster/upgrade.ts";
+import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import type { AbortSignalLike } from "../../src/foundation/base/abort-signal.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { keyOf } from "../../src/foundation/base/databases.ts";
+import { CremaError, type CremaErrorCode, type CremaErrorOptions } from "../../src/foundation/base/errors.ts";
 import {
   ANY_SHARD,
   bootNonce,
@@ -18,33 +23,27 @@ import {
   nodeId,
   type ShardId,
   shardId,
-} from "../../src/base/ids.ts";
-import { LateResult } from "../../src/base/late-result.ts";
-import { Random } from "../../src/base/random.ts";
-import type { ChangeApi, ChangeListener } from "../../src/changes/change-tap.ts";
-import type { RecoveryPlan } from "../../src/cluster/recovery/recovery-plan.ts";
-import type { UpgradePlan } from "../../src/cluster/upgrade.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/contracts/admin-api.ts";
-import type { NodeEvent } from "../../src/contracts/node-events.ts";
-import { type Finding, type Problem, problem } from "../../src/contracts/problems.ts";
-import type { RequestApi } from "../../src/contracts/request-api.ts";
+} from "../../src/foundation/base/ids.ts";
+import { LateResult } from "../../src/foundation/base/late-result.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/requests/contracts/admin-api.ts";
+import type { NodeEvent } from "../../src/requests/contracts/node-events.ts";
+import { type Finding, type Problem, problem } from "../../src/requests/contracts/problems.ts";
+import type { RequestApi } from "../../src/requests/contracts/request-api.ts";
 import type {
   ClusterStatus,
   MemberStatus,
   NodeMetrics,
   RebalanceStatus,
-} from "../../src/contracts/status.ts";
-import { ShardMap } from "../../src/placement/shard-map.ts";
-import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
-import { CacheMachine, ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import { Trial } from "../../src/shard/cross-shard/trial.ts";
-import { isSupported } from "../../src/shard/cross-shard/workspace.ts";
-import type { CommandInvocation } from "../../src/shard/execution/shard-context.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
-import { LimitExceeded } from "../../src/shard/metering/limit-replies.ts";
-import type { Query } from "../../src/shard/query.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+} from "../../src/requests/contracts/status.ts";
+import { CacheMachine, ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
+import { Trial } from "../../src/storage/shard/cross-shard/trial.ts";
+import { isSupported } from "../../src/storage/shard/cross-shard/workspace.ts";
+import type { CommandInvocation } from "../../src/storage/shard/execution/shard-context.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import { LimitExceeded } from "../../src/storage/shard/metering/limit-replies.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import type {
   Consistency,
   KeysQuestion,
@@ -52,8 +51,9 @@ import type {
   TransactionCondition,
   TransactionStep,
   WaitingCall,
-} from "../../src/shard/shard-api.ts";
-import { isScript } from "../../src/shard/transactions/step.ts";
+} from "../../src/storage/shard/shard-api.ts";
+import { isScript } from "../../src/storage/shard/transactions/step.ts";
+import type { ChangeApi, ChangeListener } from "../../src/streams/changes/change-tap.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { watchMachine } from "../support/watch-machine.ts";
 

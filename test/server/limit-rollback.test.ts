@@ -1,6 +1,6 @@
 /** Each limit that Redis does not have, in each form of transaction and script: the writes around the refused command must not stay. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { sha1 } from "../../src/base/sha1.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
 import { fleet } from "../reshard/split-fleet.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";
 import { ErrorReply } from "./resp-client.ts";

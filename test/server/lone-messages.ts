@@ -1,12 +1,12 @@
 /** What the Redis door hears of messages and changes on a node that is alone. */
 
-import type { ChangeApi } from "../../src/changes/change-tap.ts";
-import { KeyspaceEvents } from "../../src/changes/keyspace-events.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { SystemClock } from "../../src/net/system-clock.ts";
-import { Listeners, type Message } from "../../src/pubsub/listeners.ts";
-import { PubSub } from "../../src/pubsub/pubsub.ts";
-import type { CacheMachine } from "../../src/shard/cache-machine.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { SystemClock } from "../../src/network/net/system-clock.ts";
+import { Listeners, type Message } from "../../src/requests/pubsub/listeners.ts";
+import { PubSub } from "../../src/requests/pubsub/pubsub.ts";
+import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { ChangeApi } from "../../src/streams/changes/change-tap.ts";
+import { KeyspaceEvents } from "../../src/streams/changes/keyspace-events.ts";
 
 export interface LoneMessages {
   readonly messages: PubSub;

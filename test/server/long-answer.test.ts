@@ -7,10 +7,10 @@ import {
   type ReplyForm,
   scoresForm,
   setForm,
-} from "../../src/commands/replies/reply-forms.ts";
-import { LongAnswer } from "../../src/server/long-answer.ts";
-import type { Request } from "../../src/server/request.ts";
-import { RespWriter } from "../../src/wire/resp/resp-writer.ts";
+} from "../../src/execution/commands/replies/reply-forms.ts";
+import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
+import { LongAnswer } from "../../src/runtime/server/long-answer.ts";
+import type { Request } from "../../src/runtime/server/request.ts";
 
 const FORMS: Readonly<Record<string, ReplyForm>> = {
   mapForm,

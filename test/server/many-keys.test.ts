@@ -3,9 +3,9 @@
  * how long that takes: a busy machine changes nothing.
  */
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { KEYS_AT_ONCE_MAX } from "../../src/commands/command-facts.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
-import type { Query } from "../../src/shard/query.ts";
+import { KEYS_AT_ONCE_MAX } from "../../src/execution/commands/command-facts.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
 import { useDoor } from "./commands/use-door.ts";
 import { clusterError, fakeShardMap } from "./fake-door.ts";
 import { ErrorReply, encodeRequest, OK, type RespTestClient, type Value } from "./resp-client.ts";

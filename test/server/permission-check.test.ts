@@ -1,9 +1,9 @@
 /** Every path to a command gives the same access decision. */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { missingPermission } from "../../src/commands/permission-check.ts";
-import { scriptCommand, scriptCommandNames } from "../../src/scripts/script-commands.ts";
-import { ScriptRights } from "../../src/scripts/script-rights.ts";
+import { missingPermission } from "../../src/execution/commands/permission-check.ts";
+import { scriptCommand, scriptCommandNames } from "../../src/execution/scripts/script-commands.ts";
+import { ScriptRights } from "../../src/execution/scripts/script-rights.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 
 const LIBRARY = `#!lua name=relay

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import fc from "fast-check";
 import { afterEach, describe, expect, test } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
 import { clusterError } from "./fake-door.ts";
 import { ErrorReply, encodeRequest, OK, Status, type Value } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture, type RespFixtureOptions } from "./resp-fixture.ts";

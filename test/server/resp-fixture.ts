@@ -2,10 +2,14 @@
  * A RESP door over a fake request door, on a free port of this machine.
  */
 
-import type { TurnNotes } from "../../src/scheduler/turn-watch.ts";
-import type { RespLimits } from "../../src/server/resp-options.ts";
-import { openRespServer, type RespServer, type RespServerOptions } from "../../src/server/resp-server.ts";
-import type { NodeFacts } from "../../src/server/server-settings.ts";
+import type { TurnNotes } from "../../src/foundation/scheduler/turn-watch.ts";
+import type { RespLimits } from "../../src/runtime/server/resp-options.ts";
+import {
+  openRespServer,
+  type RespServer,
+  type RespServerOptions,
+} from "../../src/runtime/server/resp-server.ts";
+import type { NodeFacts } from "../../src/runtime/server/server-settings.ts";
 import { FakeAdmin, FakeDoor, type FakeDoorOptions, FakeTuning } from "./fake-door.ts";
 import { loneMessages } from "./lone-messages.ts";
 import { RespTestClient, type Value } from "./resp-client.ts";

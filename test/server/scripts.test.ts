@@ -1,12 +1,12 @@
 /** Scripts of Redis clients: the recorded answers of Redis, and what is different where there are several shards. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, it, test } from "vitest";
-import { SINCE } from "../../src/base/cluster-version.ts";
-import { ANY_SHARD } from "../../src/base/ids.ts";
-import { SCRIPT_BYTES_MAX } from "../../src/base/limits.ts";
-import { sha1 } from "../../src/base/sha1.ts";
-import { BoundKeys } from "../../src/eventual-api/bound-keys.ts";
-import { LocalKeyspaces } from "../../src/eventual-api/local-keyspaces.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { ANY_SHARD } from "../../src/foundation/base/ids.ts";
+import { SCRIPT_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { BoundKeys } from "../../src/keyspaces/eventual-api/bound-keys.ts";
+import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
 import { encodeRequest } from "./resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 import { printable, readTranscript } from "./transcript.ts";

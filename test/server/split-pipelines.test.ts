@@ -1,6 +1,6 @@
 /** While shards split or merge, a pipeline gets the replies that its commands get one at a time from a node with one shard. */
 import { describe, expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { fleet, halved } from "../reshard/split-fleet.ts";
 import { amount } from "../support/amount.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";

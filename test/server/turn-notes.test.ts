@@ -1,6 +1,6 @@
 /** What the doors say of the work that they begin: enough to find out who keeps the others waiting, and nothing of keys or values. */
 import { expect, onTestFinished, test } from "vitest";
-import type { TurnNotes } from "../../src/scheduler/turn-watch.ts";
+import type { TurnNotes } from "../../src/foundation/scheduler/turn-watch.ts";
 import { openHttpDoor } from "../http/http-fixture.ts";
 import { openRespDoor } from "./resp-fixture.ts";
 

@@ -1,8 +1,8 @@
 /** Services that programs offer each other over the links of the cluster, on whole nodes in virtual time. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { groupOfShard } from "../../src/base/ids.ts";
-import { Service } from "../../src/services/service.ts";
-import type { ServiceCall } from "../../src/services/service-types.ts";
+import { groupOfShard } from "../../src/foundation/base/ids.ts";
+import { Service } from "../../src/library/services/service.ts";
+import type { ServiceCall } from "../../src/library/services/service-types.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 let cluster: VirtualCluster;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ENGINE_COSTS } from "../../src/store/memory-cost.ts";
+import { ENGINE_COSTS } from "../../src/storage/store/memory-cost.ts";
 import { ShardDriver } from "./shard-driver.ts";
 
 function filled(): ShardDriver {

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { logIndex } from "../../src/base/ids.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import { logIndex } from "../../src/foundation/base/ids.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { LogOp, SessionOp } from "../../src/storage/shard/log-op.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import { BOOT, drained, NODE, outside, restored, ShardDriver, setCommand } from "./shard-driver.ts";
 
 const key = fc.integer({ min: 0, max: 8 }).map((number) => `key-${number}`);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ChangeHistory } from "../../src/shard/change-history.ts";
+import { ChangeHistory } from "../../src/storage/shard/change-history.ts";
 import { drained, restored, ShardDriver } from "./shard-driver.ts";
 
 describe("change history", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { nameIn } from "../../src/base/databases.ts";
-import type { OfDatabaseQuery } from "../../src/shard/queries/of-database.ts";
-import type { Reply } from "../../src/shard/reply.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import type { OfDatabaseQuery } from "../../src/storage/shard/queries/of-database.ts";
+import type { Reply } from "../../src/storage/shard/reply.ts";
 import { drained, restored, ShardDriver } from "./shard-driver.ts";
 
 const ALL = { type: "scan", position: 0, count: 100, pattern: null } as const;

@@ -1,13 +1,13 @@
 /** The version in a log entry decides its results, whatever else the replica has applied. */
 import { expect, test } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
-import { ScriptShardApi } from "../../src/scripts/script-shard-api.ts";
-import { createScratch } from "../../src/shard/cross-shard/scratch.ts";
-import { unlimitedRules } from "../../src/shard/current-entry.ts";
-import { SYNTAX_ERROR } from "../../src/shard/execution/arguments.ts";
-import { BatchBuilder } from "../../src/wire/batch-builder.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeBatch, encodeRules } from "../../src/wire/log-op-codec.ts";
+import { ScriptShardApi } from "../../src/execution/scripts/script-shard-api.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
+import { BatchBuilder } from "../../src/network/wire/batch-builder.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { decodeBatch, encodeRules } from "../../src/network/wire/log-op-codec.ts";
+import { createScratch } from "../../src/storage/shard/cross-shard/scratch.ts";
+import { unlimitedRules } from "../../src/storage/shard/current-entry.ts";
+import { SYNTAX_ERROR } from "../../src/storage/shard/execution/arguments.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 

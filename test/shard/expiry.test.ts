@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
-import type { Query } from "../../src/shard/query.ts";
+import { ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 describe("expiry", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { ExpireOp } from "../../src/shard/ops/expire.ts";
+import type { ExpireOp } from "../../src/storage/shard/ops/expire.ts";
 import { faultOf, outside, ShardDriver } from "./shard-driver.ts";
 
 function withKeys(...keys: string[]): ShardDriver {

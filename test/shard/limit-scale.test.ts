@@ -1,8 +1,8 @@
 /** A shard with a larger share of the keys has larger limits. */
 import { expect, test } from "vitest";
-import { SCRIPTS_KEPT_MAX } from "../../src/base/limits.ts";
-import { ChangeHistory } from "../../src/shard/change-history.ts";
-import { ScriptStore } from "../../src/shard/scripts/script-store.ts";
+import { SCRIPTS_KEPT_MAX } from "../../src/foundation/base/limits.ts";
+import { ChangeHistory } from "../../src/storage/shard/change-history.ts";
+import { ScriptStore } from "../../src/storage/shard/scripts/script-store.ts";
 import { fleet } from "../reshard/split-fleet.ts";
 import { ShardDriver } from "./shard-driver.ts";
 

@@ -1,10 +1,10 @@
 /** Strings that change in place: their limits, prices and errors. The fuzzer's target `strings` compares their contents with a model. */
 import { describe, expect, test } from "vitest";
-import { SINCE } from "../../src/base/cluster-version.ts";
-import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/base/limits.ts";
-import { unlimitedRules } from "../../src/shard/current-entry.ts";
-import { TOO_LONG_TO_READ } from "../../src/shard/metering/entry-meter.ts";
-import { PagedString } from "../../src/store/collections/paged-string.ts";
+import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { unlimitedRules } from "../../src/storage/shard/current-entry.ts";
+import { TOO_LONG_TO_READ } from "../../src/storage/shard/metering/entry-meter.ts";
+import { PagedString } from "../../src/storage/store/collections/paged-string.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { call, MeteredShard, MIB, outcome, script, setBit, transaction } from "./metering/metered-shard.ts";
 import { loaded, slicesOf } from "./snapshot/varied-shard.ts";

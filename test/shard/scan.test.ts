@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ExpiredFirst } from "../../src/shard/cache-machine.ts";
+import { ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 
 function scan(

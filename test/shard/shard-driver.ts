@@ -2,18 +2,18 @@
  * Drives one cache machine as a leader would: one entry per call, sequences counted, time given by the test.
  */
 
-import { bootNonce, logIndex, nodeId } from "../../src/base/ids.ts";
-import { LateResult } from "../../src/base/late-result.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import type { Change } from "../../src/shard/change.ts";
-import { type EntryRules, UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
-import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
-import type { SetOp } from "../../src/shard/ops/set.ts";
-import type { CacheOptions } from "../../src/shard/options.ts";
-import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
-import { NO_RUNNER } from "../../src/shard/scripts/script-runner.ts";
-import type { SnapshotChunk } from "../../src/shard/snapshot/snapshot-record.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
+import { LateResult } from "../../src/foundation/base/late-result.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import type { Change } from "../../src/storage/shard/change.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../../src/storage/shard/current-entry.ts";
+import type { LogOp, SessionOp } from "../../src/storage/shard/log-op.ts";
+import type { SetOp } from "../../src/storage/shard/ops/set.ts";
+import type { CacheOptions } from "../../src/storage/shard/options.ts";
+import { ErrorReply, type Reply } from "../../src/storage/shard/reply.ts";
+import { NO_RUNNER } from "../../src/storage/shard/scripts/script-runner.ts";
+import type { SnapshotChunk } from "../../src/storage/shard/snapshot/snapshot-record.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { watchMachine } from "../support/watch-machine.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { VALUE_BYTES_MAX } from "../../src/base/limits.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
 import { faultOf, ShardDriver } from "./shard-driver.ts";
 
 describe("set", () => {

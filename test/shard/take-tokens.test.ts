@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { TakeTokensOp } from "../../src/shard/ops/take-tokens.ts";
+import type { TakeTokensOp } from "../../src/storage/shard/ops/take-tokens.ts";
 import { faultOf, ShardDriver } from "./shard-driver.ts";
 
 const take = (change: Partial<TakeTokensOp>): TakeTokensOp => ({

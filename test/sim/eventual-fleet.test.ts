@@ -1,6 +1,6 @@
 /** More seeds with `CREMA_EVENTUAL_SEEDS=5000`, from `CREMA_EVENTUAL_FIRST` on. */
 import { expect, test } from "vitest";
-import { runEventualSeed } from "../../src/sim/eventual-fleet/run-eventual-seed.ts";
+import { runEventualSeed } from "./run-eventual-seed.ts";
 
 const SEEDS = Number(process.env.CREMA_EVENTUAL_SEEDS ?? 30);
 const FIRST = Number(process.env.CREMA_EVENTUAL_FIRST ?? 1);

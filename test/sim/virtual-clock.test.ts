@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { EventQueue } from "../../src/sim/event-queue.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 

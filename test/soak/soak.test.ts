@@ -4,7 +4,7 @@
  */
 import { randomInt } from "node:crypto";
 import { expect } from "vitest";
-import { Random } from "../../src/base/random.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { LONG, Stopwatch, tell } from "../chaos/figures.ts";
 import { itOnHosts } from "../chaos/hosts.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";

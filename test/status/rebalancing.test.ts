@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { SYSTEM_GROUP } from "../../src/base/ids.ts";
+import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 8, deadGraceMs: 2_000 };

@@ -1,6 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId, shardOfGroup } from "../../src/base/ids.ts";
-import type { NodeEvent } from "../../src/contracts/node-events.ts";
+import {
+  groupOfShard,
+  type NodeId,
+  SYSTEM_GROUP,
+  shardId,
+  shardOfGroup,
+} from "../../src/foundation/base/ids.ts";
+import type { NodeEvent } from "../../src/requests/contracts/node-events.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const SHARDS = 4;

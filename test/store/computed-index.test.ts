@@ -1,11 +1,11 @@
 /** What a shard does for load guards, tag marks and tag records. */
 import { expect, test } from "vitest";
-import { guardKeyOf, TAG_MARK_MS, tagScoreOf } from "../../src/base/computed-keys.ts";
-import { logIndex } from "../../src/base/ids.ts";
-import type { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { TagWalk } from "../../src/shard/tag-walk.ts";
-import { SortedSet } from "../../src/store/collections/sorted-set.ts";
-import { ENGINE_COSTS } from "../../src/store/memory-cost.ts";
+import { guardKeyOf, TAG_MARK_MS, tagScoreOf } from "../../src/foundation/base/computed-keys.ts";
+import { logIndex } from "../../src/foundation/base/ids.ts";
+import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import { TagWalk } from "../../src/storage/shard/tag-walk.ts";
+import { SortedSet } from "../../src/storage/store/collections/sorted-set.ts";
+import { ENGINE_COSTS } from "../../src/storage/store/memory-cost.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard/shard-driver.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 

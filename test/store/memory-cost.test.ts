@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { heapBytesOf } from "../../src/store/memory-cost.ts";
+import { heapBytesOf } from "../../src/storage/store/memory-cost.ts";
 
 it.each([
   ["a small one has its size", 64, 64],

@@ -1,7 +1,12 @@
 /** Raising one register of the encoded form gives the bytes of encoding all registers anew, which replicas of other releases compute. */
 import { expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { encodeRanks, isSparse, REGISTERS, withRank } from "../../src/store/collections/register-text.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import {
+  encodeRanks,
+  isSparse,
+  REGISTERS,
+  withRank,
+} from "../../src/storage/store/collections/register-text.ts";
 
 test.each([1_400, 2_000, 9_000])("with %i registers set", (count) => {
   const random = new Random(0, count);

@@ -3,17 +3,22 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { streamId } from "../../src/store/collections/stream-id.ts";
-import { TextHash } from "../../src/store/text-hash.ts";
-import { type AnyValueKind, kindOf, kindOfTag, type StoredValue } from "../../src/store/value-table.ts";
-import * as all from "../../src/store/values/all-values.ts";
-import { hashKind } from "../../src/store/values/hash.ts";
-import { listKind } from "../../src/store/values/list.ts";
-import { setKind } from "../../src/store/values/set.ts";
-import { sortedSetKind } from "../../src/store/values/sorted-set.ts";
-import { streamKind } from "../../src/store/values/stream.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { streamId } from "../../src/storage/store/collections/stream-id.ts";
+import { TextHash } from "../../src/storage/store/text-hash.ts";
+import {
+  type AnyValueKind,
+  kindOf,
+  kindOfTag,
+  type StoredValue,
+} from "../../src/storage/store/value-table.ts";
+import * as all from "../../src/storage/store/values/all-values.ts";
+import { hashKind } from "../../src/storage/store/values/hash.ts";
+import { listKind } from "../../src/storage/store/values/list.ts";
+import { setKind } from "../../src/storage/store/values/set.ts";
+import { sortedSetKind } from "../../src/storage/store/values/sorted-set.ts";
+import { streamKind } from "../../src/storage/store/values/stream.ts";
 
 const text = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes).toString("latin1"));
 

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { finish, orderOf, PIECE_MEMBERS } from "../../src/store/work.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { finish, orderOf, PIECE_MEMBERS } from "../../src/storage/store/work.ts";
 
 it.each([0, 1, 2, PIECE_MEMBERS, PIECE_MEMBERS + 1, 10_000])(
   "sorts %i numbers as an array does, and leaves equal ones in their order",

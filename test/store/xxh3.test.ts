@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { xxh3 } from "../../src/store/xxh3.ts";
+import { xxh3 } from "../../src/storage/store/xxh3.ts";
 
 test.each([
   [0, "2d06800538d394c2"],

@@ -1,4 +1,4 @@
-import type { ScriptOrder } from "../../src/shard/scripts/script-runner.ts";
+import type { ScriptOrder } from "../../src/storage/shard/scripts/script-runner.ts";
 
 /** To run a script that concerns no key, on the only shard. */
 export const SCRIPT_ORDER: ScriptOrder = Object.freeze({

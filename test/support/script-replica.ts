@@ -1,13 +1,13 @@
 /** A shard that runs scripts and functions, with or without the meter of cluster version 3. */
 
-import { bootNonce, logIndex, nodeId, shardId } from "../../src/base/ids.ts";
-import { sha1 } from "../../src/base/sha1.ts";
-import { SHARD_COMMANDS } from "../../src/commands/command-table.ts";
-import { LuaScripts } from "../../src/scripts/lua-scripts.ts";
-import { CacheMachine } from "../../src/shard/cache-machine.ts";
-import { UNVERSIONED_RULES } from "../../src/shard/current-entry.ts";
-import type { LogOp } from "../../src/shard/log-op.ts";
-import { ErrorReply, type Reply } from "../../src/shard/reply.ts";
+import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
+import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
+import { bootNonce, logIndex, nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
+import { UNVERSIONED_RULES } from "../../src/storage/shard/current-entry.ts";
+import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../src/storage/shard/reply.ts";
 import { NEWEST_RULES } from "./entry-rules.ts";
 import { SCRIPT_ORDER } from "./script-order.ts";
 

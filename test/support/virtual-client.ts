@@ -1,9 +1,10 @@
 /**
  * Clients of a virtual cluster, each on a machine of its own.
  */
-import type { Address } from "../../src/base/address.ts";
-import { ClusterClient } from "../../src/client/cluster-client.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
+
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
+import { ClusterClient } from "../../src/library/client/cluster-client.ts";
 import type { VirtualCluster } from "./virtual-cluster.ts";
 
 const keyHash = await loadKeyHash();

@@ -2,16 +2,17 @@
  * Whole nodes in virtual time: the production code of every room above the adapters, on a virtual clock and network.
  * One seed, one history.
  */
-import { type Address, formatAddress } from "../../src/base/address.ts";
-import { type GroupId, groupId, type NodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../src/config/options.ts";
-import { VolatileLogStore } from "../../src/host/volatile-log-store.ts";
-import { type ClusterNode, createClusterNode } from "../../src/node/cluster-node.ts";
-import type { NodePorts } from "../../src/node/node-ports.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
-import type { Resolver } from "../../src/ports/network.ts";
-import { isMember } from "../../src/raft/configuration.ts";
+
+import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
+import { isMember } from "../../src/consensus/raft/configuration.ts";
+import { type ClusterNode, createClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import type { NodePorts } from "../../src/fleet/node/node-ports.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
+import { type GroupId, groupId, type NodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { Resolver } from "../../src/foundation/ports/network.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../src/runtime/config/options.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";

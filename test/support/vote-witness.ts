@@ -1,9 +1,10 @@
 /**
  * Remembers over every life of every node what it has said to others about terms: whom it voted for, and who led.
  */
-import type { GroupId, NodeId } from "../../src/base/ids.ts";
-import type { HostProbe } from "../../src/host/multi-raft-events.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
+
+import type { HostProbe } from "../../src/consensus/host/multi-raft-events.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import type { GroupId, NodeId } from "../../src/foundation/base/ids.ts";
 
 export class VoteWitness {
   readonly violations: string[] = [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { AddressContests } from "../../src/swim/address-contests.ts";
-import type { AliveClaim } from "../../src/swim/messages.ts";
+import { AddressContests } from "../../src/consensus/swim/address-contests.ts";
+import type { AliveClaim } from "../../src/consensus/swim/messages.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { idOf, metaOf } from "./virtual-network.ts";
 
 describe("a contest for an address", () => {

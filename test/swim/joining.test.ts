@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { Address } from "../../src/base/address.ts";
-import { pushPullIntervalMs } from "../../src/swim/exchange-schedule.ts";
+import { pushPullIntervalMs } from "../../src/consensus/swim/exchange-schedule.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 describe("joining", () => {

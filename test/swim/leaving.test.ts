@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { InvariantError } from "../../src/base/assert.ts";
+import { InvariantError } from "../../src/foundation/base/assert.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 describe("leaving", () => {

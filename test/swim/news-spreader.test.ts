@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { MemberTable } from "../../src/swim/member-table.ts";
-import { messageBytes } from "../../src/swim/message-size.ts";
-import type { SwimMessage } from "../../src/swim/messages.ts";
-import { NewsSpreader } from "../../src/swim/news-spreader.ts";
-import { resolveSwimOptions } from "../../src/swim/options.ts";
-import { rumourOf } from "../../src/swim/rumours.ts";
+import { MemberTable } from "../../src/consensus/swim/member-table.ts";
+import { messageBytes } from "../../src/consensus/swim/message-size.ts";
+import type { SwimMessage } from "../../src/consensus/swim/messages.ts";
+import { NewsSpreader } from "../../src/consensus/swim/news-spreader.ts";
+import { resolveSwimOptions } from "../../src/consensus/swim/options.ts";
+import { rumourOf } from "../../src/consensus/swim/rumours.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { idOf } from "./virtual-network.ts";
 
 const BYTES_FREE = 1_200;

@@ -1,17 +1,17 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { clusterId, nodeId } from "../../src/base/ids.ts";
-import { memberMetaBytes } from "../../src/swim/member.ts";
-import { messageBytes, PACKET_BYTES_MAX } from "../../src/swim/message-size.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
+import { memberMetaBytes } from "../../src/consensus/swim/member.ts";
+import { messageBytes, PACKET_BYTES_MAX } from "../../src/consensus/swim/message-size.ts";
+import { clusterId, nodeId } from "../../src/foundation/base/ids.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
 import {
   decodePacket,
   decodeStateExchange,
   EncryptedGossipError,
   encodePacket,
   encodeStateExchange,
-} from "../../src/wire/swim-codec.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+} from "../../src/network/wire/swim-codec.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 import { anyMessage, anyMeta, anyPacket, anyState } from "./arbitraries.ts";
 
 const HEADER_BYTES = 20;

@@ -2,14 +2,15 @@
  * A network of gossiping members in virtual time: seeded delays, loss, cuts and blocks. Small on purpose;
  * the simulator of the whole system is another, bigger thing.
  */
-import { type Address, formatAddress } from "../../src/base/address.ts";
-import { type NodeId, nodeId, randomBootNonce, randomNodeId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import type { MemberMeta } from "../../src/swim/member.ts";
-import type { SwimPacket } from "../../src/swim/messages.ts";
-import { resolveSwimOptions, type SwimOptions } from "../../src/swim/options.ts";
-import type { SwimEvent } from "../../src/swim/output.ts";
-import { Swim } from "../../src/swim/swim.ts";
+
+import type { MemberMeta } from "../../src/consensus/swim/member.ts";
+import type { SwimPacket } from "../../src/consensus/swim/messages.ts";
+import { resolveSwimOptions, type SwimOptions } from "../../src/consensus/swim/options.ts";
+import type { SwimEvent } from "../../src/consensus/swim/output.ts";
+import { Swim } from "../../src/consensus/swim/swim.ts";
+import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
+import { type NodeId, nodeId, randomBootNonce, randomNodeId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 
 const CHECK_EVERY_MS = 10;
 

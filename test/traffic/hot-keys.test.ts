@@ -1,8 +1,8 @@
 /** The estimates of hot keys and of rates, on a clock that the test moves. */
 import { expect, test } from "vitest";
-import { nameIn } from "../../src/base/databases.ts";
-import { HotKeys, KeyCounts, KeySampler } from "../../src/traffic/hot-keys.ts";
-import { RecentRate } from "../../src/traffic/recent-rate.ts";
+import { nameIn } from "../../src/foundation/base/databases.ts";
+import { HotKeys, KeyCounts, KeySampler } from "../../src/requests/traffic/hot-keys.ts";
+import { RecentRate } from "../../src/requests/traffic/recent-rate.ts";
 
 function open() {
   let nowMs = 0;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LATENCY_BOUNDS_MS, LatencyBuckets } from "../../src/traffic/latency-buckets.ts";
+import { LATENCY_BOUNDS_MS, LatencyBuckets } from "../../src/requests/traffic/latency-buckets.ts";
 
 test("an observation is counted in the first bucket whose bound it does not exceed", () => {
   for (const [bucket, boundMs] of LATENCY_BOUNDS_MS.entries()) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { Random } from "../../src/base/random.ts";
-import { BULK_CHUNK_BYTES_MAX, type BulkSink } from "../../src/transport/bulk-stream.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { BULK_CHUNK_BYTES_MAX, type BulkSink } from "../../src/network/transport/bulk-stream.ts";
 import { amount } from "../support/amount.ts";
 import { generatedBytes } from "../support/generated-bytes.ts";
 import { type LinkNode, LinkWorld, nonceOf } from "./link-world.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../src/base/errors.ts";
+import { CremaError } from "../../src/foundation/base/errors.ts";
 import {
   BULK_CHUNK_BYTES_MAX,
   BULK_WINDOW_BYTES,
@@ -7,9 +7,9 @@ import {
   type BulkSource,
   readAbort,
   sendOpening,
-} from "../../src/transport/bulk-stream.ts";
-import { FRAME_BULK_ABORT, FRAME_RAFT } from "../../src/wire/frame-types.ts";
-import type { Identity } from "../../src/wire/handshake-codec.ts";
+} from "../../src/network/transport/bulk-stream.ts";
+import { FRAME_BULK_ABORT, FRAME_RAFT } from "../../src/network/wire/frame-types.ts";
+import type { Identity } from "../../src/network/wire/handshake-codec.ts";
 import { idOf, type LinkNode, LinkWorld, sendText } from "./link-world.ts";
 
 const MIB = 1024 * 1024;

@@ -2,8 +2,8 @@
  * When bytes leave: at the end of the turn, all at once, and never not at all.
  */
 import { expect, test } from "vitest";
-import type { Clock } from "../../src/ports/clock.ts";
-import { FlushQueue } from "../../src/transport/flush-queue.ts";
+import type { Clock } from "../../src/foundation/ports/clock.ts";
+import { FlushQueue } from "../../src/network/transport/flush-queue.ts";
 
 /** The ends of turns, one call after the other. */
 class Turns {

@@ -2,14 +2,14 @@
  * What the bytes of a connection lie in, and for how long.
  */
 import { expect, test } from "vitest";
-import { ClusterVersion } from "../../src/base/cluster-version.ts";
-import type { Connection } from "../../src/ports/network.ts";
+import { ClusterVersion } from "../../src/foundation/base/cluster-version.ts";
+import type { Connection } from "../../src/foundation/ports/network.ts";
+import { FlushQueue } from "../../src/network/transport/flush-queue.ts";
+import { FrameStream } from "../../src/network/transport/frame-stream.ts";
+import { newLinkCounters } from "../../src/network/transport/link-counters.ts";
+import { DEFAULT_LINK_OPTIONS } from "../../src/network/transport/link-options.ts";
+import { FRAME_BULK_DATA } from "../../src/network/wire/frame-types.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
-import { FlushQueue } from "../../src/transport/flush-queue.ts";
-import { FrameStream } from "../../src/transport/frame-stream.ts";
-import { newLinkCounters } from "../../src/transport/link-counters.ts";
-import { DEFAULT_LINK_OPTIONS } from "../../src/transport/link-options.ts";
-import { FRAME_BULK_DATA } from "../../src/wire/frame-types.ts";
 
 const KIB = 1024;
 

@@ -3,8 +3,8 @@
  */
 
 import { expect } from "vitest";
-import type { Address } from "../../src/base/address.ts";
-import type { ClusterVersion } from "../../src/base/cluster-version.ts";
+import type { Address } from "../../src/foundation/base/address.ts";
+import type { ClusterVersion } from "../../src/foundation/base/cluster-version.ts";
 import {
   type BootNonce,
   bootNonce,
@@ -12,18 +12,18 @@ import {
   clusterId,
   type NodeId,
   nodeId,
-} from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import type { Connection, Streams } from "../../src/ports/network.ts";
-import { Background } from "../../src/scheduler/background.ts";
+} from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import type { Connection, Streams } from "../../src/foundation/ports/network.ts";
+import { Background } from "../../src/foundation/scheduler/background.ts";
+import { Bulk } from "../../src/network/transport/bulk.ts";
+import type { Channel } from "../../src/network/transport/channel.ts";
+import type { LinkOptions } from "../../src/network/transport/link-options.ts";
+import { PeerLinks } from "../../src/network/transport/peer-links.ts";
+import { Rpc } from "../../src/network/transport/rpc.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { type CrashManner, type NetworkConditions, VirtualNetwork } from "../../src/sim/virtual-network.ts";
 import type { VirtualProcess } from "../../src/sim/virtual-process.ts";
-import { Bulk } from "../../src/transport/bulk.ts";
-import type { Channel } from "../../src/transport/channel.ts";
-import type { LinkOptions } from "../../src/transport/link-options.ts";
-import { PeerLinks } from "../../src/transport/peer-links.ts";
-import { Rpc } from "../../src/transport/rpc.ts";
 
 export const CLUSTER = clusterId("00000000000000c1");
 export const OTHER_CLUSTER = clusterId("00000000000000c2");

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { InvariantError } from "../../src/base/assert.ts";
-import { SentWindow } from "../../src/transport/sent-window.ts";
+import { InvariantError } from "../../src/foundation/base/assert.ts";
+import { SentWindow } from "../../src/network/transport/sent-window.ts";
 import { amount } from "../support/amount.ts";
 import { generatedBytes } from "../support/generated-bytes.ts";
 

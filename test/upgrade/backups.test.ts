@@ -4,10 +4,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { findArchivedState } from "../../src/backup/archive/archive-reader.ts";
-import { restoredState } from "../../src/backup/history/restored-state.ts";
-import { openLocation } from "../../src/buckets/open-location.ts";
-import { loadKeyHash } from "../../src/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { findArchivedState } from "../../src/streams/backup/archive/archive-reader.ts";
+import { restoredState } from "../../src/streams/backup/history/restored-state.ts";
+import { openLocation } from "../../src/streams/buckets/open-location.ts";
 import { ROOT } from "../architecture/imports.ts";
 import {
   cremaOf,

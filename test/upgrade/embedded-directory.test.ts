@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { LocalStore } from "../../src/local/index.ts";
+import { LocalStore } from "../../src/library/local/index.ts";
 import { fillWithAllTypes } from "../local/all-types.ts";
 import { contentsOfStore } from "../local/model.ts";
 import { oldRelease, releasesSince } from "./old-release.ts";

@@ -4,8 +4,8 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
 import * as current from "../../src/client-index.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { TestCluster } from "../integration/harness.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";

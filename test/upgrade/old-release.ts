@@ -2,7 +2,7 @@
  * The releases that the present one is upgraded from.
  */
 import type { TestContext } from "vitest";
-import { CLUSTER_VERSION_MAX, firstRelease } from "../../src/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX, firstRelease } from "../../src/foundation/base/cluster-version.ts";
 import { skipWithout } from "../support/requirements.ts";
 import { RELEASES, type Release, releasedBuild } from "./releases.ts";
 

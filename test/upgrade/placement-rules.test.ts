@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { formatAddress } from "../../src/base/address.ts";
+import { formatAddress } from "../../src/foundation/base/address.ts";
 import { openNode } from "../read-replica/sources.ts";
 import { oldReleaseWithPlainLinks } from "./old-release.ts";
 

@@ -3,7 +3,7 @@
  * and then the old release is refused in words that say what to do.
  */
 import { expect, it } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../src/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import { crema } from "../integration/durability/backup-process.ts";
 import { DurableFleet } from "../integration/durability/durable-fleet.ts";
 import type { TestCluster } from "../integration/harness.ts";

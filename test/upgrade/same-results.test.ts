@@ -5,9 +5,9 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { logIndex, shardId } from "../../src/base/ids.ts";
-import { Random } from "../../src/base/random.ts";
-import { UNVERSIONED_RULES, unlimitedRules } from "../../src/shard/current-entry.ts";
+import { logIndex, shardId } from "../../src/foundation/base/ids.ts";
+import { Random } from "../../src/foundation/base/random.ts";
+import { UNVERSIONED_RULES, unlimitedRules } from "../../src/storage/shard/current-entry.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
 import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";

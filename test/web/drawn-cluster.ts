@@ -1,13 +1,13 @@
 /**
  * A cluster of any size as a node tells it, with something of everything that can be wrong.
  */
-import { type NodeId, nodeId, shardId } from "../../src/base/ids.ts";
+import { type NodeId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import type {
   ClusterStatus,
   MemberStatus,
   RebalanceStatus,
   ShardStatus,
-} from "../../src/contracts/status.ts";
+} from "../../src/requests/contracts/status.ts";
 
 const COPIES = 3;
 

@@ -1,7 +1,7 @@
 /**
  * Backups for tests, made by hand from entries.
  */
-import { clusterId, shardId } from "../../src/base/ids.ts";
+import { clusterId, shardId } from "../../src/foundation/base/ids.ts";
 import {
   BackupEntriesWriter,
   type BackupEntry,
@@ -11,7 +11,7 @@ import {
   encodeBackupEnd,
   encodeBackupHeader,
   encodeBackupShardEnd,
-} from "../../src/wire/backup/backup-codec.ts";
+} from "../../src/network/wire/backup/backup-codec.ts";
 
 export const CLUSTER = clusterId("00000000000000c1");
 /** One that was founded at the same address later. */

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { nodeId } from "../../src/base/ids.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { nodeId } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 
 describe("what a ByteWriter writes, a ByteReader reads", () => {
   test.each([

@@ -1,12 +1,12 @@
 /** Commands of every kind, for tests of their codec. */
 
 import * as fc from "fast-check";
-import { bootNonce, nodeId } from "../../src/base/ids.ts";
-import type { LogOp, SessionOp } from "../../src/shard/log-op.ts";
-import { logOpSpec } from "../../src/shard/log-op-table.ts";
-import type { SingleOp, Step } from "../../src/shard/transactions/step.ts";
-import { COMPARISONS } from "../../src/shard/value-test.ts";
-import type { Collection } from "../../src/store/value-table.ts";
+import { bootNonce, nodeId } from "../../src/foundation/base/ids.ts";
+import type { LogOp, SessionOp } from "../../src/storage/shard/log-op.ts";
+import { logOpSpec } from "../../src/storage/shard/log-op-table.ts";
+import type { SingleOp, Step } from "../../src/storage/shard/transactions/step.ts";
+import { COMPARISONS } from "../../src/storage/shard/value-test.ts";
+import type { Collection } from "../../src/storage/store/value-table.ts";
 import { CallDriver } from "../commands/call-driver.ts";
 import { drained, setCommand } from "../shard/shard-driver.ts";
 import { binaryString } from "./arbitrary-bytes.ts";

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
-import { parseAclFile } from "../../src/access/acl-file.ts";
-import { Rights } from "../../src/access/rights.ts";
-import { KeyRing } from "../../src/net/secret/key-ring.ts";
-import { binaryFromText } from "../../src/wire/binary-text.ts";
-import { passwordsIn } from "../../src/wire/credential-lines.ts";
+import { parseAclFile } from "../../src/execution/access/acl-file.ts";
+import { Rights } from "../../src/execution/access/rights.ts";
+import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
+import { binaryFromText } from "../../src/network/wire/binary-text.ts";
+import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
 
 const utf16 = (text: string) => Buffer.from(text, "utf16le");
 

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { FRAME_BYTES_MAX } from "../../src/base/limits.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { beginFrame, endFrame, FrameReader } from "../../src/wire/frame.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { FRAME_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { beginFrame, endFrame, FrameReader } from "../../src/network/wire/frame.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 
 interface Frame {
   readonly type: number;

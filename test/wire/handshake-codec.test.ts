@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { bootNonce, clusterId, nodeId } from "../../src/base/ids.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
+import { bootNonce, clusterId, nodeId } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
 import {
   type Hello,
   type Identity,
@@ -12,8 +12,8 @@ import {
   writeHello,
   writeRefusal,
   writeWelcome,
-} from "../../src/wire/handshake-codec.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+} from "../../src/network/wire/handshake-codec.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
 
 const IDENTITY: Identity = {
   node: nodeId("0123456789abcdef"),

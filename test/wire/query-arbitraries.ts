@@ -1,8 +1,8 @@
 /** Queries of every kind, for tests of their codec. */
 
 import * as fc from "fast-check";
-import { ENCODING_LIMITS } from "../../src/shard/queries/value-encoding.ts";
-import type { Query } from "../../src/shard/query.ts";
+import { ENCODING_LIMITS } from "../../src/storage/shard/queries/value-encoding.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
 import { binaryString } from "./arbitrary-bytes.ts";
 import { placement } from "./placement-arbitrary.ts";
 

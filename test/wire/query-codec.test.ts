@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Query } from "../../src/shard/query.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { decodeQuery, encodeQuery } from "../../src/wire/query-codec.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { decodeQuery, encodeQuery } from "../../src/network/wire/query-codec.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
+import type { Query } from "../../src/storage/shard/query.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 import { query } from "./query-arbitraries.ts";
 

@@ -1,11 +1,11 @@
 /** Raft messages of every kind, for tests of their codec. */
 import fc from "fast-check";
-import { logIndex, type NodeId, nodeId, type Term, term as toTerm } from "../../src/base/ids.ts";
-import type { Configuration } from "../../src/raft/configuration.ts";
-import type { Entry } from "../../src/raft/entry.ts";
-import type { RaftMessage } from "../../src/raft/messages.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { encodeRaftMessage } from "../../src/wire/raft-codec.ts";
+import type { Configuration } from "../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../src/consensus/raft/entry.ts";
+import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { logIndex, type NodeId, nodeId, type Term, term as toTerm } from "../../src/foundation/base/ids.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { encodeRaftMessage } from "../../src/network/wire/raft-codec.ts";
 
 export const FROM = nodeId("00000000000000aa");
 export const TO = nodeId("00000000000000bb");

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ERROR_REPLY_CODES, FAULTS, type Reply } from "../../src/shard/reply.ts";
-import { decodeReply, encodeReply } from "../../src/shard/reply-codec.ts";
-import { ByteReader } from "../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/wire/byte-writer.ts";
-import { WireError } from "../../src/wire/wire-error.ts";
+import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ERROR_REPLY_CODES, FAULTS, type Reply } from "../../src/storage/shard/reply.ts";
+import { decodeReply, encodeReply } from "../../src/storage/shard/reply-codec.ts";
 import { binaryString, damaged } from "./arbitrary-bytes.ts";
 
 const leaf: fc.Arbitrary<Reply> = fc.oneof(

@@ -2,8 +2,8 @@
  * The recent events of the whole cluster.
  */
 import { eventLevel } from "../../cli/event-level.ts";
-import type { RecordedEvent } from "../../src/contracts/recorded-event.ts";
 import type { ClusterStatus } from "../../src/index.ts";
+import type { RecordedEvent } from "../../src/requests/contracts/recorded-event.ts";
 import { type Content, html } from "../dom/element.ts";
 import { recordText } from "../machine-events.ts";
 import { change, type Picture } from "../picture.ts";

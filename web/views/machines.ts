@@ -2,9 +2,9 @@
  * The machines by zone, and one of them closely.
  */
 
+import { memberState } from "../../src/fleet/status/health/status-problems.ts";
+import type { MachineStatus } from "../../src/fleet/status/machine-status.ts";
 import type { MemberStatus } from "../../src/index.ts";
-import { memberState } from "../../src/status/health/status-problems.ts";
-import type { MachineStatus } from "../../src/status/machine-status.ts";
 import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";

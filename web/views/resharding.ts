@@ -1,7 +1,8 @@
 /** The number of shards and the replication factor: the progress of a change, and for users with the right, a form that previews and starts one. */
-import { SHARDS_MAX } from "../../src/base/ids.ts";
-import { REPLICATION_FACTOR_MAX } from "../../src/base/limits.ts";
-import { mergeText, reshardProgress, reshardText, splitText } from "../../src/contracts/reshard-progress.ts";
+
+import { rootCountOf } from "../../src/fleet/placement/shard-tree.ts";
+import { SHARDS_MAX } from "../../src/foundation/base/ids.ts";
+import { REPLICATION_FACTOR_MAX } from "../../src/foundation/base/limits.ts";
 import type {
   MergeStatus,
   ReplicaAmount,
@@ -10,7 +11,12 @@ import type {
   ReshardTarget,
   SplitStatus,
 } from "../../src/index.ts";
-import { rootCountOf } from "../../src/placement/shard-tree.ts";
+import {
+  mergeText,
+  reshardProgress,
+  reshardText,
+  splitText,
+} from "../../src/requests/contracts/reshard-progress.ts";
 import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture, type ReshardDraft } from "../picture.ts";

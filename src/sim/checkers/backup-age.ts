@@ -2,10 +2,11 @@
  * At any moment, a restore contains every write that the reported age of the backup promises. This checker restores a copy of the
  * bucket, which is asynchronous, so its scenario calls it rather than the judge.
  */
-import { findArchivedState } from "../../backup/archive/archive-reader.ts";
-import { HistoryDamage } from "../../backup/history/restore-point.ts";
-import { restoredState } from "../../backup/history/restored-state.ts";
-import type { HashModulo } from "../../placement/shard-map.ts";
+
+import type { HashModulo } from "../../fleet/placement/shard-map.ts";
+import { findArchivedState } from "../../streams/backup/archive/archive-reader.ts";
+import { HistoryDamage } from "../../streams/backup/history/restore-point.ts";
+import { restoredState } from "../../streams/backup/history/restored-state.ts";
 import type { FleetLife } from "../machine.ts";
 import type { VirtualBucket } from "../virtual-bucket.ts";
 

@@ -3,7 +3,7 @@
  * hold, and reports the first moment at which it does not. It holds one invariant and shares nothing with the others, so
  * that a mistake in one hides nothing from the rest.
  */
-import type { HostProbe } from "../../host/multi-raft-events.ts";
+import type { HostProbe } from "../../consensus/host/multi-raft-events.ts";
 import type { Life } from "../life.ts";
 
 /** A broken promise, found at the event that broke it. */

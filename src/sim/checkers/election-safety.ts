@@ -3,8 +3,8 @@
  * it leads, before anything of that has left the node and whether or not anybody ever hears of it.
  * @see Raft Figure 3, Election Safety
  */
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Ready } from "../../raft/ready.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerGroup } from "./per-replica.ts";

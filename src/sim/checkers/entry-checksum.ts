@@ -2,9 +2,10 @@
  * What an entry says, as one number: equal entries, equal number, whichever replica holds them and however its bytes
  * got there. Index and term are not part of it.
  */
-import { unreachable } from "../../base/assert.ts";
-import type { Configuration } from "../../raft/configuration.ts";
-import type { Entry } from "../../raft/entry.ts";
+
+import type { Configuration } from "../../consensus/raft/configuration.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import { unreachable } from "../../foundation/base/assert.ts";
 import { checksum, textChecksum } from "../checksum.ts";
 
 export function entryChecksum(entry: Entry): number {

@@ -2,13 +2,14 @@
  * An entry of commands that compute their values does not grow its shard beyond the limit that it carries.
  * @see docs/decisions/0040-work-of-a-request.md
  */
-import { SHARD_COMMANDS } from "../../commands/command-table.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Entry } from "../../raft/entry.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import { isSingle } from "../../shard/log-op.ts";
-import { amplifies } from "../../shard/metering/amplifiers.ts";
-import { decodeBatch } from "../../wire/log-op-codec.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
+import { decodeBatch } from "../../network/wire/log-op-codec.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { isSingle } from "../../storage/shard/log-op.ts";
+import { amplifies } from "../../storage/shard/metering/amplifiers.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";

@@ -8,13 +8,13 @@
  * @see docs/decisions/0012-eviction.md
  */
 
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Entry } from "../../raft/entry.ts";
-import type { Ready } from "../../raft/ready.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { Change } from "../../shard/change.ts";
-import type { EvictOp } from "../../shard/ops/evict.ts";
-import { decodeBatch } from "../../wire/log-op-codec.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import { decodeBatch } from "../../network/wire/log-op-codec.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import type { Change } from "../../storage/shard/change.ts";
+import type { EvictOp } from "../../storage/shard/ops/evict.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

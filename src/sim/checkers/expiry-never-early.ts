@@ -4,21 +4,21 @@
  *   - the removal of an expired key: at least its time-to-live has passed since its expiry was proposed;
  *   - the stamp of an entry: since any earlier entry that this leader has applied, machine time went no faster than real time.
  * Living longer than asked is allowed: the scenario `downtime` bounds that.
- * @see docs/decisions/0007; src/host/machine-clock.ts
+ * @see docs/decisions/0007; src/consensus/host/machine-clock.ts
  */
 
-import { groupOfShard, shardId, shardOfGroup } from "../../base/ids.ts";
-import { isSkipRecord } from "../../host/quarantine/skip-record.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { parentOf } from "../../placement/shard-tree.ts";
-import type { DataEntry, Entry } from "../../raft/entry.ts";
-import type { Ready } from "../../raft/ready.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import { UNVERSIONED_RULES } from "../../shard/current-entry.ts";
-import { EXPIRED_FIELDS } from "../../shard/field-expiry.ts";
-import type { LogOp } from "../../shard/log-op.ts";
-import type { CopyBatch } from "../../shard/merge/child-copy.ts";
-import { type Batch, decodeBatch } from "../../wire/log-op-codec.ts";
+import { isSkipRecord } from "../../consensus/host/quarantine/skip-record.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { DataEntry, Entry } from "../../consensus/raft/entry.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import { parentOf } from "../../fleet/placement/shard-tree.ts";
+import { groupOfShard, shardId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { type Batch, decodeBatch } from "../../network/wire/log-op-codec.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { UNVERSIONED_RULES } from "../../storage/shard/current-entry.ts";
+import { EXPIRED_FIELDS } from "../../storage/shard/field-expiry.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
+import type { CopyBatch } from "../../storage/shard/merge/child-copy.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

@@ -5,9 +5,9 @@
  * Likewise, every holder of a valid read lease must have what any leader commits.
  * @see Raft §8, Raft dissertation §6.4
  */
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Raft } from "../../raft/raft.ts";
-import type { Ready } from "../../raft/ready.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Raft } from "../../consensus/raft/raft.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerGroup, PerReplica } from "./per-replica.ts";

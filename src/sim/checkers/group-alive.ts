@@ -3,10 +3,11 @@
  * one; here that ends the run. A store that fails stops a group as well, as it should, and is no finding. A replica that
  * cannot be opened from what its disk holds (the disk has checked it) is one.
  */
-import { InvariantError } from "../../base/assert.ts";
-import type { GroupId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { WireError } from "../../wire/wire-error.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { InvariantError } from "../../foundation/base/assert.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
+import { WireError } from "../../network/wire/wire-error.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

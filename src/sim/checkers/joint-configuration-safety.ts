@@ -8,11 +8,12 @@
  * then the second rule lets only one of their leaders commit. So replicas are not compared with each other. The
  * configuration that a replica obeys must be the latest in its log. @see Raft §6
  */
-import type { GroupId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Configuration } from "../../raft/configuration.ts";
-import type { MembershipEntry } from "../../raft/entry.ts";
-import type { Ready } from "../../raft/ready.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Configuration } from "../../consensus/raft/configuration.ts";
+import type { MembershipEntry } from "../../consensus/raft/entry.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { configurationText } from "./entry-checksum.ts";

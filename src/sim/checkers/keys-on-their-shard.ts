@@ -1,10 +1,10 @@
 /** Every key of a replica belongs to its shard under the placement rules and splits that the replica has applied. */
 
-import { guardedKeyOf } from "../../base/computed-keys.ts";
-import { shardOfGroup } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import { UNTOLD } from "../../shard/change.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { guardedKeyOf } from "../../foundation/base/computed-keys.ts";
+import { shardOfGroup } from "../../foundation/base/ids.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { UNTOLD } from "../../storage/shard/change.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

@@ -4,8 +4,8 @@
  * leader has compacted away it has applied, and is judged by `state-machine-safety`.
  * @see Raft Figure 3, Leader Completeness; §5.4.3
  */
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Ready } from "../../raft/ready.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

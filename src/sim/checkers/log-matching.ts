@@ -3,10 +3,11 @@
  * where entries enter a log: in what a replica asks its store to keep. There a log must also have no gap, and its terms
  * must not fall. @see Raft Figure 3, Log Matching; §5.3
  */
-import type { GroupId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Entry } from "../../raft/entry.ts";
-import type { Ready } from "../../raft/ready.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { entryChecksum } from "./entry-checksum.ts";

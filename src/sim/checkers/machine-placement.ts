@@ -5,10 +5,11 @@
  *   - Two workers of one machine vote together only in a group that has no voter elsewhere.
  *   - While a standby on another machine keeps up, the deciding machine has one replica, which cannot stand in for that standby.
  */
-import type { NodeId } from "../../base/ids.ts";
-import type { ClusterMap } from "../../cluster/cluster-map.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Ready } from "../../raft/ready.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

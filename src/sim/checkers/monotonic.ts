@@ -7,12 +7,13 @@
  *     another leader may have truncated its log without any further promise).
  * A tombstone must keep the term likewise. @see Raft §5.1, Figure 2 "persistent state"
  */
-import type { GroupId, NodeId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { RaftMessage } from "../../raft/messages.ts";
-import type { Raft } from "../../raft/raft.ts";
-import type { Ready } from "../../raft/ready.ts";
-import type { Tombstone } from "../../raft/tombstone.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { RaftMessage } from "../../consensus/raft/messages.ts";
+import type { Raft } from "../../consensus/raft/raft.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { Tombstone } from "../../consensus/raft/tombstone.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";

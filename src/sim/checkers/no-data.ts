@@ -2,10 +2,11 @@
  * A node that has only ever run with weight 0 opens no replica, and no cluster map and no group's configuration names it. The checker
  * takes weights from the command lines, and does not trust the map for them.
  */
-import type { NodeId } from "../../base/ids.ts";
-import type { ClusterMap } from "../../cluster/cluster-map.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Ready } from "../../raft/ready.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

@@ -3,7 +3,7 @@
  * checkers that care. Runs after every event, so who cares is worked out once. A checker that throws is itself the
  * finding: the exception must not reach the host, which would take it for a broken invariant of the group.
  */
-import type { HostProbe } from "../../host/multi-raft-events.ts";
+import type { HostProbe } from "../../consensus/host/multi-raft-events.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

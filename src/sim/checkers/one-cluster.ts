@@ -4,8 +4,9 @@
  * second time would vote as if it had never acknowledged anything. What memory mode does not promise is told in
  * `docs/decisions/0006` and `0008`.
  */
-import type { ClusterId, GroupId, NodeId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { ClusterId, GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerGroup } from "./per-replica.ts";

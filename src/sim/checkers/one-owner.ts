@@ -6,10 +6,11 @@
  * That each replica stores only keys which hash to it is left to `keys-on-their-shard`.
  * @see docs/decisions/0062-splits-and-merges.md
  */
-import { type ShardId, shardOfGroup } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import type { CacheMachine } from "../../shard/cache-machine.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

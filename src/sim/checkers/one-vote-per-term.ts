@@ -3,9 +3,10 @@
  * what it says (granted votes, requests for votes) and, within one life, off the vote it asks its store to keep.
  * @see Raft Figure 2, RequestVote; §5.2
  */
-import type { GroupId, NodeId } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Ready } from "../../raft/ready.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";

@@ -4,9 +4,9 @@
  * Must stay cheap: notes are looked up for every entry that is applied.
  */
 
-import { generationOf } from "../../base/generations.ts";
-import { type GroupId, SHARDS_MAX } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { generationOf } from "../../foundation/base/generations.ts";
+import { type GroupId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 
 /** One note per replica. A life's notes are dropped together when it ends. */

@@ -3,8 +3,9 @@
  * earlier one again. What a process said before it died may arrive when its successor is known already; taken for news, it
  * would undo what the map knows of that one, such as that it is leaving.
  */
-import type { BootNonce, ClusterId, NodeId } from "../../base/ids.ts";
-import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
+
+import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
+import type { BootNonce, ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

@@ -5,8 +5,9 @@
  * many of each kind side with the one; the rest side with the other.
  * @see Raft §6
  */
-import type { NodeId } from "../../base/ids.ts";
-import type { Configuration } from "../../raft/configuration.ts";
+
+import type { Configuration } from "../../consensus/raft/configuration.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
 
 /** The sets of voters that decide: incoming and outgoing of the one, then of the other. */
 const SETS = 4;

@@ -2,13 +2,14 @@
  * Replicas that have applied the same entries hold the same state: keys, values, expiries, sessions and stored answers,
  * or, in the system group, the cluster map. A fingerprint costs a walk over all keys, so it is taken now and then while a
  * run goes on, whenever a snapshot was installed, and everywhere at the end.
- * @see Raft Figure 3, State Machine Safety; src/shard/snapshot/state-digest.ts
+ * @see Raft Figure 3, State Machine Safety; src/storage/shard/snapshot/state-digest.ts
  */
-import type { GroupId } from "../../base/ids.ts";
-import { SystemMachine } from "../../cluster/system-machine.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Entry } from "../../raft/entry.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import { SystemMachine } from "../../fleet/cluster/system-machine.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
 import { textChecksum } from "../checksum.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

@@ -2,12 +2,13 @@
  * Every time that a listing of the bucket offers restores the values of that time, and every time in a listed hole is refused. Like
  * `backup-age.ts`, this checker is asynchronous, so its scenario calls it.
  */
-import { findArchivedState, TimeNotRecorded } from "../../backup/archive/archive-reader.ts";
-import { takeInventory } from "../../backup/archive/inventory.ts";
-import { restoredState } from "../../backup/history/restored-state.ts";
-import type { Span } from "../../backup/history/timeline.ts";
-import type { HashModulo } from "../../placement/shard-map.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+
+import type { HashModulo } from "../../fleet/placement/shard-map.ts";
+import type { ObjectStore } from "../../foundation/ports/object-store.ts";
+import { findArchivedState, TimeNotRecorded } from "../../streams/backup/archive/archive-reader.ts";
+import { takeInventory } from "../../streams/backup/archive/inventory.ts";
+import { restoredState } from "../../streams/backup/history/restored-state.ts";
+import type { Span } from "../../streams/backup/history/timeline.ts";
 import type { VirtualBucket } from "../virtual-bucket.ts";
 
 /** The wall clocks of the nodes differ by less than this. */

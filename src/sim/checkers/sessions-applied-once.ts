@@ -5,16 +5,16 @@
  * @see docs/decisions/0001; Raft dissertation §6.3
  */
 
-import { groupOfShard, shardOfGroup } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { parentOf } from "../../placement/shard-tree.ts";
-import type { DataEntry, Entry } from "../../raft/entry.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
-import { CacheMachine, type CacheStatistics } from "../../shard/cache-machine.ts";
-import type { SessionOp } from "../../shard/log-op.ts";
-import { DEFAULT_CACHE_OPTIONS } from "../../shard/options.ts";
-import type { DecideOp } from "../../shard/transactions/two-phase-ops.ts";
-import { decodeBatch } from "../../wire/log-op-codec.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { DataEntry, Entry } from "../../consensus/raft/entry.ts";
+import { parentOf } from "../../fleet/placement/shard-tree.ts";
+import { groupOfShard, shardOfGroup } from "../../foundation/base/ids.ts";
+import { decodeBatch } from "../../network/wire/log-op-codec.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { CacheMachine, type CacheStatistics } from "../../storage/shard/cache-machine.ts";
+import type { SessionOp } from "../../storage/shard/log-op.ts";
+import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
+import type { DecideOp } from "../../storage/shard/transactions/two-phase-ops.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

@@ -2,8 +2,9 @@
  * The cluster map never lists a process that does not speak the map's cluster version: such a process could not read the map that lists it,
  * nor what others send it from then on.
  */
-import type { BootNonce } from "../../base/ids.ts";
-import type { ClusterMap } from "../../cluster/cluster-map.ts";
+
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import type { BootNonce } from "../../foundation/base/ids.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

@@ -3,9 +3,9 @@
  * snapshot was installed, nothing beyond what is committed, and nothing that the replica's own store has not confirmed.
  * @see Raft Figure 3, State Machine Safety
  */
-import type { RaftGroup } from "../../host/raft-group.ts";
-import type { Entry } from "../../raft/entry.ts";
-import type { Ready } from "../../raft/ready.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import type { Ready } from "../../consensus/raft/ready.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { entryChecksum } from "./entry-checksum.ts";

@@ -3,10 +3,10 @@
  * failing script is never in a machine, whether that has applied on, was rebuilt, or came from a checkpoint or another replica.
  * @see ../failing-script.ts
  */
-import type { Halt } from "../../host/quarantine/entry-guard.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { commandsIn } from "../../replica/quarantine/failed-entry.ts";
-import { ShardMachine } from "../../replica/shard-machine.ts";
+import type { Halt } from "../../consensus/host/quarantine/entry-guard.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { commandsIn } from "../../storage/replica/quarantine/failed-entry.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
 import { FAILING_KEY, HALF_WRITTEN, isFailing } from "../failing-script.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

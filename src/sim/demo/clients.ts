@@ -2,7 +2,7 @@
  * The clients of the story: they ask through a node of their choice, tell how it went, and remember what they were
  * promised, for the checks at the end.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Outcome, StoryStep } from "./story.ts";
 

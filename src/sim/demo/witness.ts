@@ -2,10 +2,11 @@
  * Sees everything that happens to one shard of a fleet and remembers what the story and its checks need: who led which
  * term, what every replica applied, and when somebody took or lost a role.
  */
-import { type GroupId, groupId } from "../../base/ids.ts";
-import type { HostProbe } from "../../host/multi-raft-events.ts";
-import type { Entry } from "../../raft/entry.ts";
-import type { Role } from "../../raft/ready.ts";
+
+import type { HostProbe } from "../../consensus/host/multi-raft-events.ts";
+import type { Entry } from "../../consensus/raft/entry.ts";
+import type { Role } from "../../consensus/raft/ready.ts";
+import { type GroupId, groupId } from "../../foundation/base/ids.ts";
 import { checksum } from "../checksum.ts";
 import type { FleetObserver } from "../fleet-options.ts";
 import type { Life } from "../life.ts";

@@ -3,13 +3,13 @@
  * client then replace or delete those keys, or drop the keyspace, at every consistency level. The writes of a key never overlap, so
  * the checker `eventual-order` requires that the last confirmed one stays, whatever the clocks say.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Consistency } from "../../eventual/consistency.ts";
-import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
-import { EventualKeyspace } from "../../eventual-api/eventual-keyspace.ts";
-import type { KeyspaceApi } from "../../eventual-api/keyspace-api.ts";
-import { Keyspaces } from "../../eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../eventual-api/local-keyspaces.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
+import { REPAIR_INTERVAL_MS } from "../../keyspaces/eventual/repair.ts";
+import { EventualKeyspace } from "../../keyspaces/eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
 import type { FleetLife } from "../machine.ts";
 import { clientProgram } from "../program.ts";
 import type { Scenario } from "../scenarios/scenario.ts";

@@ -1,21 +1,21 @@
 /**
- * A fleet of replicas of eventual keyspaces in virtual time: the production code of `src/eventual` on real links, without Raft and gossip beside it.
+ * A fleet of replicas of eventual keyspaces in virtual time: the production code of `src/keyspaces/eventual` on real links, without Raft and gossip beside it.
  * What those would decide, who is a member, the story decides.
  */
-import type { Address } from "../../base/address.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import {
   type BootNonce,
   type NodeId,
   randomBootNonce,
   randomClusterId,
   randomNodeId,
-} from "../../base/ids.ts";
-import { Random } from "../../base/random.ts";
-import { Eventual } from "../../eventual/eventual.ts";
-import type { EventualMember } from "../../eventual/owners.ts";
-import { Replica } from "../../eventual/replica.ts";
-import { PeerLinks } from "../../transport/peer-links.ts";
-import { FRAME_EVENTUAL } from "../../wire/frame-types.ts";
+} from "../../foundation/base/ids.ts";
+import { Random } from "../../foundation/base/random.ts";
+import { Eventual } from "../../keyspaces/eventual/eventual.ts";
+import type { EventualMember } from "../../keyspaces/eventual/owners.ts";
+import { Replica } from "../../keyspaces/eventual/replica.ts";
+import { PeerLinks } from "../../network/transport/peer-links.ts";
+import { FRAME_EVENTUAL } from "../../network/wire/frame-types.ts";
 import { VirtualClock } from "../virtual-clock.ts";
 import { VirtualNetwork } from "../virtual-network.ts";
 import type { VirtualProcess } from "../virtual-process.ts";

@@ -2,12 +2,12 @@
  * The replicas and disks of a fleet's eventual keyspaces, and the two rules that are checked at every change of a record:
  * `eventual-copies`: a copy is dropped only while another member has it, on disk if the keyspace is. `eventual-once`: a write has one timestamp.
  */
-import { randomBootNonce } from "../../base/ids.ts";
-import { isNewer, type LwwRecord } from "../../crdt/lww-map.ts";
-import { compareStamps, type Stamp } from "../../crdt/stamp.ts";
-import { type Collection, KINDS } from "../../eventual/collection.ts";
-import { Keeping } from "../../eventual/keeping.ts";
-import { Replica } from "../../eventual/replica.ts";
+import { randomBootNonce } from "../../foundation/base/ids.ts";
+import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
+import { compareStamps, type Stamp } from "../../keyspaces/crdt/stamp.ts";
+import { type Collection, KINDS } from "../../keyspaces/eventual/collection.ts";
+import { Keeping } from "../../keyspaces/eventual/keeping.ts";
+import { Replica } from "../../keyspaces/eventual/replica.ts";
 import type { Machine } from "../machine.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";
 import { ENTRY } from "../virtual-process.ts";

@@ -1,14 +1,15 @@
 /** Members and clients use three eventual keyspaces through the public API, and change their settings meanwhile. */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { ClusterClient } from "../../client/cluster-client.ts";
-import type { Consistency } from "../../eventual/consistency.ts";
-import type { KeyspaceSettings } from "../../eventual/settings.ts";
-import { EventualKeyspace } from "../../eventual-api/eventual-keyspace.ts";
-import type { EventualOptions, KeyspaceApi } from "../../eventual-api/keyspace-api.ts";
-import { Keyspaces } from "../../eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../eventual-api/local-keyspaces.ts";
-import type { ClusterNode } from "../../node/cluster-node.ts";
+
+import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
+import type { KeyspaceSettings } from "../../keyspaces/eventual/settings.ts";
+import { EventualKeyspace } from "../../keyspaces/eventual-api/eventual-keyspace.ts";
+import type { EventualOptions, KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
+import { ClusterClient } from "../../library/client/cluster-client.ts";
 import type { ProgramStep, ProgramWorkload } from "../faults/program-faults.ts";
 import type { ClientProgram, Program } from "../program.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";

@@ -2,7 +2,7 @@
  * What happens to addresses and names: a machine is given another address while its node runs, as by DHCP or after it was resumed
  * elsewhere, or all machines are; and names cannot be looked up for a while.
  */
-import { formatAddress } from "../../base/address.ts";
+import { formatAddress } from "../../foundation/base/address.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawDurationMs, drawLife, type Fault } from "./fault.ts";

@@ -3,7 +3,7 @@
  * `entry-limits` watches the shards. Each client removes these keys afterwards. A smaller bitmap stays, and is changed in place beside its copy,
  * so that replicas with and without a snapshot must agree on both.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import { answered, ask, clientsFault, type Work } from "./asking-clients.ts";
 import type { Fault } from "./fault.ts";
 

@@ -1,8 +1,8 @@
 /** Clients of one node that ask for one thing after the other, as the books that check their answers draw it. */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { CommandInvocation } from "../../shard/execution/shard-context.ts";
-import { ErrorReply as Refusal, type Reply } from "../../shard/reply.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
+import { ErrorReply as Refusal, type Reply } from "../../storage/shard/reply.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";

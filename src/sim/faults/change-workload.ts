@@ -3,18 +3,19 @@
  * its consumer: the next one, in any member or client, continues from its position. A consistent copy has a total of zero, includes
  * what was acknowledged before its cut, and equals every replica that stands at the same entry.
  */
-import { CremaError } from "../../base/errors.ts";
-import { shardId } from "../../base/ids.ts";
-import type { Random } from "../../base/random.ts";
-import type { ChangeStream } from "../../changes/stream/change-stream.ts";
-import { Mirror } from "../../changes/stream/mirror.ts";
-import { formatPosition, INHERITED, parsePosition } from "../../changes/stream/position.ts";
-import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
-import type { StreamOptions } from "../../changes/stream/stream-options.ts";
-import { SHARD_COMMANDS } from "../../commands/command-table.ts";
-import type { HashModulo } from "../../placement/shard-map.ts";
-import { LuaScripts } from "../../scripts/lua-scripts.ts";
-import { CacheMachine } from "../../shard/cache-machine.ts";
+
+import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
+import { LuaScripts } from "../../execution/scripts/lua-scripts.ts";
+import type { HashModulo } from "../../fleet/placement/shard-map.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { shardId } from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import type { ChangeStream } from "../../streams/changes/stream/change-stream.ts";
+import { Mirror } from "../../streams/changes/stream/mirror.ts";
+import { formatPosition, INHERITED, parsePosition } from "../../streams/changes/stream/position.ts";
+import type { StreamBatch, StreamEvent } from "../../streams/changes/stream/stream-batch.ts";
+import type { StreamOptions } from "../../streams/changes/stream/stream-options.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 import { differenceOf } from "../shard-contents.ts";

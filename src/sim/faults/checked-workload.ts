@@ -1,8 +1,8 @@
 /** A workload on the data API that records what its callers were told and checks that at the end of a run. */
-import type { AbortSignalLike } from "../../base/abort-signal.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { CallOptions } from "../../contracts/call-options.ts";
+import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { CallOptions } from "../../requests/contracts/call-options.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs } from "./fault.ts";
 import type { ProgramOptions, ProgramWorkload } from "./program-faults.ts";

@@ -2,7 +2,7 @@
  * What happens to clocks. Wall clocks are wrong from the start and jump by up to an hour either way; monotonic clocks start
  * anywhere and run a little fast or slow, but never step: no operating system lets them.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, isUp } from "./fault.ts";
 

@@ -2,7 +2,7 @@
  * Clients that add members to lists, sets and hashes and take them away, and books of what they were told. Each member is added once, so
  * what is there in the end tells what was lost or done twice, in small collections and in large ones.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FleetLife } from "../machine.ts";
 import { ask, clientsFault, type Work } from "./asking-clients.ts";
 import type { Fault } from "./fault.ts";

@@ -4,11 +4,11 @@
  * and that tag records end with their values.
  */
 
-import { sleep } from "../../api/data-source.ts";
-import type { Namespace } from "../../api/namespace.ts";
-import { SINCE } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../library/api/data-source.ts";
+import type { Namespace } from "../../library/api/namespace.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

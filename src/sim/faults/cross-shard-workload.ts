@@ -3,15 +3,15 @@
  * read texts and write them back longer are strictly serializable; elements that move between lists are neither lost nor doubled; and a key that
  * is renamed repeatedly appears exactly once in every key listing.
  */
-import { CremaError } from "../../base/errors.ts";
-import { ANY_SHARD } from "../../base/ids.ts";
-import type { Random } from "../../base/random.ts";
-import { sha1 } from "../../base/sha1.ts";
-import { faultError } from "../../contracts/promised-reply.ts";
-import type { Router } from "../../routing/router.ts";
-import type { RunScriptOp } from "../../shard/ops/scripts.ts";
-import { ErrorReply, needsOtherShards, type Reply } from "../../shard/reply.ts";
-import type { ReplySink } from "../../shard/shard-api.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { ANY_SHARD } from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { sha1 } from "../../foundation/base/sha1.ts";
+import { faultError } from "../../requests/contracts/promised-reply.ts";
+import type { Router } from "../../requests/routing/router.ts";
+import type { RunScriptOp } from "../../storage/shard/ops/scripts.ts";
+import { ErrorReply, needsOtherShards, type Reply } from "../../storage/shard/reply.ts";
+import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import type { Program } from "../program.ts";
 import { findAnomaly, type ListTransaction } from "../serializability/check-lists.ts";
 import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";

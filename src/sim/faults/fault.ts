@@ -2,8 +2,8 @@
  * What a fault is. A run is handed a table of these; the storm draws one after the other and lets it happen. A fault says
  * what it did in words, or null when there was nothing it could do, and undoes itself in time unless it is final.
  */
-import type { Address } from "../../base/address.ts";
-import type { Random } from "../../base/random.ts";
+import type { Address } from "../../foundation/base/address.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife, Machine } from "../machine.ts";

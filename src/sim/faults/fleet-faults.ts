@@ -2,8 +2,9 @@
  * What people and autoscalers do to a fleet: machines are added, several at a time, and told to go, by signal or by
  * command. None of it is an accident, so none of it may cost anything.
  */
-import { CremaError } from "../../base/errors.ts";
-import { drainOther } from "../../node/lifecycle/shutdown-requests.ts";
+
+import { drainOther } from "../../fleet/node/lifecycle/shutdown-requests.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 

@@ -4,11 +4,11 @@
  * one it gets, and must get no entry that was deleted before its read.
  */
 
-import { listOf, textOf } from "../../api/collections/collection.ts";
-import { sleep } from "../../api/data-source.ts";
-import type { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { Clock } from "../../ports/clock.ts";
+import type { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { listOf, textOf } from "../../library/api/collections/collection.ts";
+import { sleep } from "../../library/api/data-source.ts";
 import type { Program } from "../program.ts";
 import { abortAfter, type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

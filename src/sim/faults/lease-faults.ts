@@ -1,5 +1,5 @@
 /** With read leases, clocks drift up to their bound, machines are suspended, leaders hand over, and the setting is switched under load. */
-import { READ_LEASES } from "../../cluster/settings/read-leases.ts";
+import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { driftingClockOf, FASTEST_RATE, SLOWEST_RATE } from "../drifting-clock.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";

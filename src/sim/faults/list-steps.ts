@@ -1,6 +1,6 @@
 /** Steps of transactions over lists of numbers, each of which is a text with a blank after every number. */
-import type { Reply } from "../../shard/reply.ts";
-import type { TransactionStep } from "../../shard/shard-api.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type { TransactionStep } from "../../storage/shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 
 export function append({ node: { router } }: FleetLife, key: string, number: number): TransactionStep {

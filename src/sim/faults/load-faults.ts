@@ -2,7 +2,7 @@
  * What clients do to a fleet beyond their quiet questions: values that fill many frames, all of them read at once over slow ways, and
  * bursts beyond what a shard takes at once. Writes keep books of their own: what was acknowledged must be there at the end, and counted once.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";
 import { drawDurationMs, drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";

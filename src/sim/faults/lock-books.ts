@@ -2,9 +2,9 @@
  * Judges what simulated programs observe of their locks, at the virtual moment at which they observe it. The rules for order and for failed
  * calls also look at the lock table of the most advanced replica.
  */
-import type { ClusterId } from "../../base/ids.ts";
-import type { TicketRecord } from "../../shard/locks/lock-records.ts";
-import type { LockTable, TicketName } from "../../shard/locks/lock-table.ts";
+import type { ClusterId } from "../../foundation/base/ids.ts";
+import type { TicketRecord } from "../../storage/shard/locks/lock-records.ts";
+import type { LockTable, TicketName } from "../../storage/shard/locks/lock-table.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 

@@ -3,12 +3,12 @@
  * their locks as release 0.2.0 does, by keys. `lock-books.ts` judges what they observe.
  */
 
-import { type DataSource, sleep } from "../../api/data-source.ts";
-import { Lock, type LockOptions } from "../../api/locks/lock.ts";
-import { SINCE } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { lockName, semaphoreName } from "../../shard/locks/key-leases.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { type DataSource, sleep } from "../../library/api/data-source.ts";
+import { Lock, type LockOptions } from "../../library/api/locks/lock.ts";
+import { lockName, semaphoreName } from "../../storage/shard/locks/key-leases.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs, type Fault } from "./fault.ts";

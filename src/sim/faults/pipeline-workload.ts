@@ -2,9 +2,9 @@
  * Programs that send bursts of writes and reads on one key without waiting for replies, through any change of leader. The writes that succeed
  * must be applied in the order in which they were sent, and a read must see those that were sent before it.
  */
-import { SINCE } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

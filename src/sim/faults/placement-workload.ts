@@ -2,8 +2,8 @@
  * Members add and remove placement rules, while programs with maps of any age write, read and delete keys that the rules match. The keys
  * are short-lived, so that some changes succeed and others race with a write.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

@@ -2,8 +2,8 @@
  * Runs a workload against the public data API. Each injection starts a few concurrent tasks in one program: a member, which suffers the
  * faults of the fleet, or a new client, which is also paused, cut off, disconnected or killed here. A client closes when its tasks are done.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { FleetLife } from "../machine.ts";
 import { type ClientProgram, clientProgram, memberProgram, type Program } from "../program.ts";

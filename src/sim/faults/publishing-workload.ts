@@ -2,11 +2,11 @@
  * Scripts number events and publish them, on one shard and across shards, while every member subscribes. A subscriber must get the numbers of
  * a channel in ascending order, and must get all of them unless it is notified of a loss. A script that is rolled back publishes nothing.
  */
-import { SINCE } from "../../base/cluster-version.ts";
-import { ANY_SHARD } from "../../base/ids.ts";
-import type { Message } from "../../base/message.ts";
-import type { Random } from "../../base/random.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { ANY_SHARD } from "../../foundation/base/ids.ts";
+import type { Message } from "../../foundation/base/message.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, eventually, outcomeOf } from "./checked-workload.ts";

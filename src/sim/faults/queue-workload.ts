@@ -2,9 +2,9 @@
  * Typed lists as work queues, with takes that are aborted or time out. Every element is pushed once, so it must reach one caller or still be
  * in its list. Only a program that ended before it could put an element back explains a loss.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { Router } from "../../routing/router.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { Router } from "../../requests/routing/router.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

@@ -2,11 +2,12 @@
  * Every kind of write of the data API, with short deadlines and aborts, each on keys of its own. If a call fails with `ambiguous: false`, its
  * keys must be at the end of the run exactly as they were before the call.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { CallOptions } from "../../contracts/call-options.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
+
 import type { CremaCache } from "../../crema-cache.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { CallOptions } from "../../requests/contracts/call-options.ts";
+import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";

@@ -3,10 +3,10 @@
  * off. Whenever one answers, the accounts have a total of zero; after a wait for a position or a cut it has what was acknowledged
  * before; once stored, its copy survives every restart; and in the end it equals the fleet.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { INHERITED } from "../../changes/stream/position.ts";
-import { ReadReplica } from "../../read-replica/read-replica.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { INHERITED } from "../../streams/changes/stream/position.ts";
+import { ReadReplica } from "../../streams/read-replica/read-replica.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { differenceOf } from "../shard-contents.ts";

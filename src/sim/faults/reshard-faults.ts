@@ -2,10 +2,11 @@
  * Members change the replication factor while other faults happen. The factor stays at 3 or more, because the other faults rely on
  * a shard surviving the loss of one replica.
  */
-import { CremaError } from "../../base/errors.ts";
-import { groupOfShard, shardId } from "../../base/ids.ts";
-import { REPLICATION_FACTOR_MAX } from "../../base/limits.ts";
-import { sameSet } from "../../cluster/rebalancing/replica-lists.ts";
+
+import { sameSet } from "../../fleet/cluster/rebalancing/replica-lists.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { groupOfShard, shardId } from "../../foundation/base/ids.ts";
+import { REPLICATION_FACTOR_MAX } from "../../foundation/base/limits.ts";
 import type { Fleet } from "../fleet.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";
 

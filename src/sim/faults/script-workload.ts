@@ -4,15 +4,15 @@
  * that no two increments of a counter return the same sum, that no replaced function runs,
  * and that a snapshot for a backup holds each transaction that was acknowledged before it.
  */
-import { CremaError } from "../../base/errors.ts";
-import { ANY_SHARD } from "../../base/ids.ts";
-import type { Random } from "../../base/random.ts";
-import { sha1 } from "../../base/sha1.ts";
-import { promisedReply } from "../../contracts/promised-reply.ts";
-import { atReadBarrier } from "../../replica/read-barrier.ts";
-import { MEMBERS_AT_ONCE_MAX } from "../../shard/execution/arguments.ts";
-import type { RunScriptOp } from "../../shard/ops/scripts.ts";
-import type { TransactionStep } from "../../shard/shard-api.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { ANY_SHARD } from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { sha1 } from "../../foundation/base/sha1.ts";
+import { promisedReply } from "../../requests/contracts/promised-reply.ts";
+import { atReadBarrier } from "../../storage/replica/read-barrier.ts";
+import { MEMBERS_AT_ONCE_MAX } from "../../storage/shard/execution/arguments.ts";
+import type { RunScriptOp } from "../../storage/shard/ops/scripts.ts";
+import type { TransactionStep } from "../../storage/shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Program } from "../program.ts";
 import { ENTRY } from "../virtual-process.ts";

@@ -1,8 +1,9 @@
 /** Members split and merge the shards, pause and resume that, or leave it to the cluster, while other faults happen. */
-import { CremaError } from "../../base/errors.ts";
-import { shardModeChange, shardModeOf } from "../../cluster/settings/shard-mode.ts";
-import { fewestShardsOf } from "../../cluster/split-commands.ts";
-import type { Member } from "../../contracts/member.ts";
+
+import { shardModeChange, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
+import { fewestShardsOf } from "../../fleet/cluster/split-commands.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Member } from "../../requests/contracts/member.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";

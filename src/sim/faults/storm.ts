@@ -3,9 +3,9 @@
  * happens, and what comes next. Faults that take a replica away for good wait until the fleet is whole again; so that
  * this ever comes, the storm pauses now and then and lets everything heal.
  */
-import type { Address } from "../../base/address.ts";
-import type { Random } from "../../base/random.ts";
-import type { Timer } from "../../ports/clock.ts";
+import type { Address } from "../../foundation/base/address.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Timer } from "../../foundation/ports/clock.ts";
 import { losable } from "../calm.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { Fleet } from "../fleet.ts";

@@ -2,8 +2,8 @@
  * Clients that add entries to a stream, and consumers of one group that read and acknowledge them. Each entry has to reach one consumer, and nothing
  * may be lost: what was given to nobody is still to come or pending, and what was not acknowledged is pending.
  */
-import type { Random } from "../../base/random.ts";
-import type { Reply } from "../../shard/reply.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
 import type { FleetLife } from "../machine.ts";
 import { type Answer, answered, ask, clientsFault, type Work } from "./asking-clients.ts";
 import type { Fault } from "./fault.ts";

@@ -3,10 +3,10 @@
  * at the same moment knows which content he had before him. So the lists are judged by the content that they belong to, wherever that was, like all others:
  * a shard that did not follow, or followed twice, shows what another content has.
  */
-import { nameIn } from "../../base/databases.ts";
-import type { Random } from "../../base/random.ts";
-import type { Reply } from "../../shard/reply.ts";
-import type { TransactionStep } from "../../shard/shard-api.ts";
+import { nameIn } from "../../foundation/base/databases.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type { TransactionStep } from "../../storage/shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import { findAnomaly, type ListTransaction } from "../serializability/check-lists.ts";
 import { answered, type Work } from "./asking-clients.ts";

@@ -2,16 +2,16 @@
  * Clients that run transactions over keys of any shards, many at once, and books of what they were told. Accounts only pass on what others have,
  * so whoever reads all of them at one moment finds nothing in sum. Lists tell in which order everything happened.
  */
-import { nameIn } from "../../base/databases.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { Reply } from "../../shard/reply.ts";
+import { nameIn } from "../../foundation/base/databases.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
 import type {
   KeysQuestion,
   ReplySink,
   TransactionCondition,
   TransactionStep,
-} from "../../shard/shard-api.ts";
+} from "../../storage/shard/shard-api.ts";
 import type { FleetLife } from "../machine.ts";
 import { findAnomaly, type ListTransaction } from "../serializability/check-lists.ts";
 import { ENTRY } from "../virtual-process.ts";

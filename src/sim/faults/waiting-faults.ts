@@ -2,7 +2,7 @@
  * Clients that push to lists and others that wait for what comes, some of which go away before it does. Each element is pushed once, so each has to
  * reach one client, or still be there.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FleetLife } from "../machine.ts";
 import { answered, ask, clientsFault, type Work } from "./asking-clients.ts";
 import { type Fault, isUp } from "./fault.ts";

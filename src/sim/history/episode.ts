@@ -1,6 +1,6 @@
 /** What the episodes after the storm work with. Each begins and ends with a healthy fleet. */
-import type { Address } from "../../base/address.ts";
-import type { Random } from "../../base/random.ts";
+import type { Address } from "../../foundation/base/address.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Judge } from "../judge.ts";

@@ -1,5 +1,5 @@
 /** Programs open a node each, call `join` with any lists at any times, and then leave in any order while they are busy. */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";

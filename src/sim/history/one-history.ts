@@ -4,15 +4,20 @@
  * It writes through whichever node is ready, as a load balancer does, and keeps every acknowledged write in a ledger. A missing write
  * is reported if its shard was recovered afterwards, or if a node has named that shard among its discarded writes.
  */
-import { formatAddress } from "../../base/address.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
-import { descendsFrom, isLater, isSuperseded, timelineOf } from "../../cluster/recovery/timeline.ts";
-import { type DiscardedWrites, discardReports, shardsIn } from "../../cluster/settings/discard-reports.ts";
-import type { NodeEvent } from "../../contracts/node-events.ts";
-import type { Timer } from "../../ports/clock.ts";
-import type { Timeline } from "../../wire/handshake-codec.ts";
+
+import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
+import { descendsFrom, isLater, isSuperseded, timelineOf } from "../../fleet/cluster/recovery/timeline.ts";
+import {
+  type DiscardedWrites,
+  discardReports,
+  shardsIn,
+} from "../../fleet/cluster/settings/discard-reports.ts";
+import { formatAddress } from "../../foundation/base/address.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Timer } from "../../foundation/ports/clock.ts";
+import type { Timeline } from "../../network/wire/handshake-codec.ts";
+import type { NodeEvent } from "../../requests/contracts/node-events.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Judge } from "../judge.ts";
 import { becomesWhole } from "../liveness.ts";

@@ -2,8 +2,9 @@
  * Any machines are powered off or cut off, the others recover by command or by a trusted provider, and are replaced. Then the first may
  * take their turn, unaware of that recovery. In the end all return.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { SeedProvider } from "../../cluster/seeds/seed-provider.ts";
+
+import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";

@@ -2,7 +2,7 @@
  * A program joins a healthy fleet, dies, and starts again under a new id, several times. The checker
  * `fault-tolerance` watches the voters of every group meanwhile.
  */
-import type { GroupId, NodeId } from "../../base/ids.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import { whatIsUneven } from "../balance.ts";
 import type { FleetLife } from "../machine.ts";
 import { FleetGroups } from "../scenarios/fleet-groups.ts";

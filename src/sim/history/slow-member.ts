@@ -2,8 +2,9 @@
  * One member of a healthy fleet turns slow, recovers and relapses; or all turn slow together. The checker `slow-member` bounds the latency
  * through the other members, and the number of leadership moves.
  */
-import { type GroupId, SYSTEM_GROUP } from "../../base/ids.ts";
-import { findMember, SLOW_CAUSES, type SlowCause, type Slowness } from "../../cluster/cluster-map.ts";
+
+import { findMember, SLOW_CAUSES, type SlowCause, type Slowness } from "../../fleet/cluster/cluster-map.ts";
+import { type GroupId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { whatIsUneven } from "../balance.ts";
 import { stallRepeatedly } from "../faults/slow-faults.ts";
 import type { FleetLife } from "../machine.ts";

@@ -2,7 +2,7 @@
  * The fleet is replaced by machines with unequal memory limits, and filled with data of which a part has hash tags. Machines then join,
  * stop and crash. The data would always fit, so the checker `room` requires that no machine exceeds its limit and no write is refused.
  */
-import { ShardMachine } from "../../replica/shard-machine.ts";
+import { ShardMachine } from "../../storage/replica/shard-machine.ts";
 import { whatIsMissing } from "../calm.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";

@@ -2,8 +2,8 @@
  * Programs watch while every machine is replaced gracefully, and while the shards split and merge. The checker `lasting-watches` requires
  * that no watch ends or misses a change, and that live maps converge. One prefix changes all the time, and one only at the end.
  */
-import type { LiveMap } from "../../api/live-map.ts";
-import type { Watch } from "../../changes/watch-reader.ts";
+import type { LiveMap } from "../../library/api/live-map.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { whatIsMissing } from "../calm.ts";
 import { pick } from "../pick.ts";
 import { clientProgram, memberProgram, type Program } from "../program.ts";

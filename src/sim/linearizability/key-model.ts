@@ -5,7 +5,7 @@
  *
  * It follows src/cache: put, cas, increment, delete, expiry and eviction take a new revision of the shard each, an expire does not.
  */
-import { unreachable } from "../../base/assert.ts";
+import { unreachable } from "../../foundation/base/assert.ts";
 import type { Operation, OperationInput, OperationResult } from "./operation.ts";
 
 /** A value that is there, but of which nothing is known yet: the first answer about it tells. */

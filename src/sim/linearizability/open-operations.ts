@@ -4,7 +4,7 @@
  * not which. Of writes that differ in their expiry alone, the one that lets the key expire earlier is the better one to
  * have left, and once their time is over they are alike as well.
  */
-import { unreachable } from "../../base/assert.ts";
+import { unreachable } from "../../foundation/base/assert.ts";
 import { expiryOf } from "./key-model.ts";
 import type { Operation } from "./operation.ts";
 

@@ -2,7 +2,7 @@
  * Which completed operations have been given their place in the order, and which may come next: those asked before
  * the first answer among the others. Placed and taken back like a stack.
  */
-import { assert } from "../../base/assert.ts";
+import { assert } from "../../foundation/base/assert.ts";
 import type { CompletedOperation } from "./operation.ts";
 
 const WORD_BITS = 32;

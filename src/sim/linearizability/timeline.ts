@@ -2,7 +2,7 @@
  * A failing window in words: a line for each operation, when it was in flight, what it asked, what it got, and then
  * what cannot be explained. Written for somebody who has never seen this history.
  */
-import { unreachable } from "../../base/assert.ts";
+import { unreachable } from "../../foundation/base/assert.ts";
 import type { FailingWindow } from "./failing-window.ts";
 import { ABSENT } from "./key-model.ts";
 import { isCompleted, type Operation, type OperationResult, observedValue } from "./operation.ts";

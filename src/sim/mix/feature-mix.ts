@@ -4,13 +4,13 @@
  * transitions within a fraction of a second.
  */
 
-import { type GroupId, nodeId } from "../../base/ids.ts";
-import type { Random } from "../../base/random.ts";
-import type { ClusterMap } from "../../cluster/cluster-map.ts";
-import { servingVersion } from "../../cluster/split-commands.ts";
-import type { NodeOptions } from "../../config/options.ts";
-import type { NodeEvent } from "../../contracts/node-events.ts";
-import type { WorkerPlace } from "../../ports/worker.ts";
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { servingVersion } from "../../fleet/cluster/split-commands.ts";
+import { type GroupId, nodeId } from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { NodeEvent } from "../../requests/contracts/node-events.ts";
+import type { NodeOptions } from "../../runtime/config/options.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { CheckedWorkload } from "../faults/checked-workload.ts";
 import type { Fault } from "../faults/fault.ts";

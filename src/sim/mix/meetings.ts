@@ -1,7 +1,7 @@
 /** Records which features were in use while the cluster went through which transitions. */
 
-import type { ClusterMap } from "../../cluster/cluster-map.ts";
-import { servingLayout } from "../../cluster/split-commands.ts";
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { servingLayout } from "../../fleet/cluster/split-commands.ts";
 import type { Feature, Meeting, Transition } from "./features.ts";
 
 /** A use and a transition meet if they are at most this far apart: a few round trips on the slowest network. */

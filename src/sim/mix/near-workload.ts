@@ -1,7 +1,8 @@
 /** Programs read counters through near caches and increment them. A program sees its own writes at once, and all others in the end. */
-import type { Namespace } from "../../api/namespace.ts";
-import { loadLruCache } from "../../api/near/near-cache.ts";
-import type { Random } from "../../base/random.ts";
+
+import type { Random } from "../../foundation/base/random.ts";
+import type { Namespace } from "../../library/api/namespace.ts";
+import { loadLruCache } from "../../library/api/near/near-cache.ts";
 import { type CheckedWorkload, eventually, outcomeOf } from "../faults/checked-workload.ts";
 import type { ProgramStep } from "../faults/program-faults.ts";
 import { pick } from "../pick.ts";

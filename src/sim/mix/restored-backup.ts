@@ -1,7 +1,7 @@
 /** Checks the automatic backup of a quiet fleet: a new node that restores it must hold the same data. */
 
-import { assert } from "../../base/assert.ts";
-import type { CacheMachine } from "../../shard/cache-machine.ts";
+import { assert } from "../../foundation/base/assert.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import { Fleet } from "../fleet.ts";
 import { becomesWhole } from "../liveness.ts";
 import { contentsOf } from "../shard-contents.ts";

@@ -1,5 +1,5 @@
 /** A member adds or removes a placement rule for the keys of some Redis clients. The cluster refuses that if it would move a key. */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { drawMember, type Fault } from "../faults/fault.ts";
 import { KEY_PREFIXES } from "../redis/private-keys.ts";
 

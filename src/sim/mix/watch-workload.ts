@@ -1,7 +1,7 @@
 /** Programs watch a prefix and increment counters under it. A watch must report every count once and in order, or end with an error. */
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
-import type { Watch } from "../../changes/watch-reader.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { type CheckedWorkload, eventually, outcomeOf } from "../faults/checked-workload.ts";
 import type { ProgramStep } from "../faults/program-faults.ts";
 import type { Program } from "../program.ts";

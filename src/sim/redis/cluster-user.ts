@@ -1,7 +1,8 @@
 /** A cluster user that one node creates and deletes, and a connection to another node signs in as. It may use only some keys. */
-import { CremaError } from "../../base/errors.ts";
-import { findMember } from "../../cluster/cluster-map.ts";
-import { BY_PROGRAM, type SettingsChange } from "../../contracts/settings-api.ts";
+
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { BY_PROGRAM, type SettingsChange } from "../../requests/contracts/settings-api.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { mismatch, type Operation, textOf } from "./operation.ts";
 import type { Command } from "./redis-model.ts";

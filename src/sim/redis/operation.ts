@@ -1,5 +1,5 @@
 /** One atomic request of a simulated Redis client, and how its replies are classified. */
-import { type Reply, ReplyError } from "../../import/resp/reply-parser.ts";
+import { type Reply, ReplyError } from "../../streams/import/resp/reply-parser.ts";
 import type { Feature } from "../mix/features.ts";
 import type { Command } from "./redis-model.ts";
 

@@ -2,8 +2,8 @@
  * Keys that one connection at a time uses, and generated operations on them. No other client writes them, so every reply of a pipeline
  * must equal that of the model, which runs the same commands one after the other.
  */
-import type { Random } from "../../base/random.ts";
-import { type Reply, ReplyError } from "../../import/resp/reply-parser.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { type Reply, ReplyError } from "../../streams/import/resp/reply-parser.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { Feature } from "../mix/features.ts";
 import { pick } from "../pick.ts";

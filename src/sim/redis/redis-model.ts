@@ -2,7 +2,7 @@
  * What Redis replies to the commands that the simulator generates, one at a time. It shares no code with the product. The generator uses
  * each key for one type only, and each command in one form.
  */
-import { type Reply, ReplyError } from "../../import/resp/reply-parser.ts";
+import { type Reply, ReplyError } from "../../streams/import/resp/reply-parser.ts";
 
 /** A command's name and arguments. */
 export type Command = readonly string[];

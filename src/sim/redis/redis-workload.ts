@@ -2,12 +2,13 @@
  * Redis clients that send generated pipelines to the production server. Their private keys outlive a connection: the next one, to any
  * node, continues with the same model, and the keys are read once more when the fleet has healed.
  */
-import { DATABASES } from "../../base/databases.ts";
-import type { Random } from "../../base/random.ts";
-import { SCRIPT_STEPS } from "../../cluster/settings/script-steps.ts";
-import { BY_PROGRAM } from "../../contracts/settings-api.ts";
-import type { Reply } from "../../import/resp/reply-parser.ts";
-import type { RespLimits } from "../../server/resp-options.ts";
+
+import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
+import { DATABASES } from "../../foundation/base/databases.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import { BY_PROGRAM } from "../../requests/contracts/settings-api.ts";
+import type { RespLimits } from "../../runtime/server/resp-options.ts";
+import type { Reply } from "../../streams/import/resp/reply-parser.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { drawDurationMs, drawMember, type Fault, type FaultTools } from "../faults/fault.ts";

@@ -5,8 +5,8 @@
  * - a reply includes the increments that were acknowledged before its request was sent;
  * - no counter decreases within the replies of a connection.
  */
-import type { Random } from "../../base/random.ts";
-import type { Reply } from "../../import/resp/reply-parser.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Reply } from "../../streams/import/resp/reply-parser.ts";
 import { pick } from "../pick.ts";
 import type { Operation } from "./operation.ts";
 import type { Command } from "./redis-model.ts";

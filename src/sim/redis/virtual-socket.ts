@@ -3,9 +3,9 @@
  * buffer that is overwritten afterwards. A slow client leaves replies in the send buffer, so the server has to apply backpressure.
  */
 import { Buffer } from "node:buffer";
-import type { Random } from "../../base/random.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { ClientSocket } from "../../server/client-socket.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { ClientSocket } from "../../runtime/server/client-socket.ts";
 import { ENTRY, type VirtualProcess } from "../virtual-process.ts";
 
 const DELAY_MS_MAX = 0.5;

@@ -3,10 +3,10 @@
  * demand what must hold instead: it waits its time, only one side does it, and afterwards nothing of the lost history is reused.
  */
 
-import { CLUSTER_VERSION_MIN, SINCE } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
-import { type GroupId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
-import { ballotOf } from "../../cluster/recovery/recovery.ts";
+import { ballotOf } from "../../fleet/cluster/recovery/recovery.ts";
+import { CLUSTER_VERSION_MIN, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { type GroupId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import { memberProgram } from "../program.ts";
 import type { Scenario } from "./scenario.ts";

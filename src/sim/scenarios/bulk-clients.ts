@@ -2,7 +2,7 @@
  * Many clients read, or write, large values through one machine, over ways that carry 100 Mbit/s to 1 Gbit/s each. That takes seconds, and is
  * theirs to wait for: each is answered, or told to come back. Nobody else notices more than a busy way: no link breaks, no group loses its leader.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";
 import type { Scenario } from "./scenario.ts";

@@ -2,8 +2,8 @@
  * A client keeps writing while every node of its in-memory cluster dies and a new cluster is founded at the same addresses, with any
  * number of shards. The client must rejoin and carry nothing over: no write, watch or lock.
  */
-import { CremaError } from "../../base/errors.ts";
-import type { RejoinedEvent } from "../../client/rejoining-client.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { RejoinedEvent } from "../../library/client/rejoining-client.ts";
 import { type ClientProgram, clientProgram } from "../program.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -2,7 +2,7 @@
  * A machine starts on a copy of the disk of a member that lives. Of two holders of one id the second is refused, with an error,
  * before it has said anything under that id: the checkers listen to it like to everybody else.
  */
-import { findMember } from "../../cluster/cluster-map.ts";
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import type { Scenario } from "./scenario.ts";
 
 const WHOLE_LIMIT_MS = 60_000;

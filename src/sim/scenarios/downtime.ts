@@ -5,7 +5,7 @@
  * After each phase the remaining TTL of every key must match real time. It may be longer by the margin of a step (100 ms), the round trips of
  * two clock readings and the delay of one entry, for each of the leaders so far: 2 s in all. It is never shorter, except by drift.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";
 import { CLOCK_DRIFT_MAX } from "../faults/clock-faults.ts";
 import type { FleetLife } from "../machine.ts";

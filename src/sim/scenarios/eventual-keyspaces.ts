@@ -3,11 +3,11 @@
  * copy and every timestamp. Once the fleet has healed, all members must read the same, and the checkers `eventual-refusals` and `eventual-history`
  * compare that with what the programs were answered.
  */
-import { KINDS } from "../../eventual/collection.ts";
-import { REPAIR_INTERVAL_MS } from "../../eventual/repair.ts";
-import { TOMBSTONES_KEPT_MS } from "../../eventual/replica.ts";
-import { Keyspaces } from "../../eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../eventual-api/local-keyspaces.ts";
+import { KINDS } from "../../keyspaces/eventual/collection.ts";
+import { REPAIR_INTERVAL_MS } from "../../keyspaces/eventual/repair.ts";
+import { TOMBSTONES_KEPT_MS } from "../../keyspaces/eventual/replica.ts";
+import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
 import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
 import type { Contents } from "../eventual-fleet/keyspace-books.ts";
 import {

@@ -3,8 +3,8 @@
  * snapshots. Afterwards every replica must have removed the expired fields, although nobody asks for them.
  */
 
-import { shardId } from "../../base/ids.ts";
-import { isExpiringHash } from "../../store/collections/hash.ts";
+import { shardId } from "../../foundation/base/ids.ts";
+import { isExpiringHash } from "../../storage/store/collections/hash.ts";
 import { ExpiringFields } from "../checkers/expiring-fields.ts";
 import { ask } from "../faults/asking-clients.ts";
 import { CLOCK_DRIFT_MAX } from "../faults/clock-faults.ts";

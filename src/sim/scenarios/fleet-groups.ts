@@ -1,9 +1,10 @@
 /**
  * Every Raft group of a fleet as somebody sees it who can look into all machines at once: who leads, who votes, in which term.
  */
-import { type GroupId, type NodeId, shardOfGroup } from "../../base/ids.ts";
-import type { RaftGroup } from "../../host/raft-group.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
+
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import { shardsOf } from "../../fleet/placement/shard-map.ts";
+import { type GroupId, type NodeId, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 

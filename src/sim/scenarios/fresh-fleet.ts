@@ -6,7 +6,7 @@
  * silent (the founding delay, 3 s), and vote; whoever hears of the cluster joins. A call to a machine that is off takes
  * 2 s to fail, and pauses between attempts grow to 5 s: 15 s in all.
  */
-import type { Address } from "../../base/address.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import { couldLoseOne } from "../calm.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";

@@ -2,7 +2,7 @@
  * As the cluster map doubles, one node stops receiving from the leader of the system group. Its replicas of the shards that a third node leads
  * split before its cluster map says so. Its reads, which still go to the parents, must find the keys that have moved.
  */
-import { SYSTEM_GROUP } from "../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Scenario } from "./scenario.ts";
 
 const SHARDS = 8;

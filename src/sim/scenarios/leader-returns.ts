@@ -2,7 +2,7 @@
  * A leader hands its shard to another voter and takes it back, while a third node receives nothing and keeps forwarding writes to it.
  * The leader refuses the writes in between and could accept the later ones, ahead of the retries. They must still be applied in order.
  */
-import { groupOfShard } from "../../base/ids.ts";
+import { groupOfShard } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import { memberProgram } from "../program.ts";
 import type { Scenario } from "./scenario.ts";

@@ -7,7 +7,7 @@
  * somebody does within an election timeout; who cannot win (it hears too few, or its log is behind) may stand first, so a
  * round more: 5 s.
  */
-import type { GroupId, NodeId } from "../../base/ids.ts";
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -6,8 +6,8 @@
  * whose leader gossip has accused since. That happens: a machine that was cut off doubts itself, and takes up to 8 s for a
  * probe and more for a suspicion, and what began before the healing may end after it.
  */
-import { CremaError } from "../../base/errors.ts";
-import { type GroupId, type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import { newLeaders } from "./new-leaders.ts";
 import type { Scenario } from "./scenario.ts";

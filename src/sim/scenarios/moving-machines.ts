@@ -6,8 +6,9 @@
  * Where all have moved each finds the seeds by name, and then whoever these know; the map can change once the system group has a
  * leader again, 1 to 2 s later, twice that when candidates tie.
  */
-import { formatAddress } from "../../base/address.ts";
-import { findMember } from "../../cluster/cluster-map.ts";
+
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { formatAddress } from "../../foundation/base/address.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 

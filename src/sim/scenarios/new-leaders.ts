@@ -3,7 +3,7 @@
  * then two voters stand in the same tick and share the votes. They try again after half an election timeout to a whole one, two
  * times, and then as before. Chance may do that more than once; the terms tell how often it did.
  */
-import type { GroupId } from "../../base/ids.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 

@@ -2,7 +2,7 @@
  * A new node dies as soon as the cluster map assigns replicas to it. The voters that it was to replace must stay: without them, the
  * next loss would take a majority.
  */
-import { SYSTEM_GROUP } from "../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Scenario } from "./scenario.ts";
 
 const VOTERS = 3;

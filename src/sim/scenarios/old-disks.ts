@@ -3,8 +3,9 @@
  * comes back with its old state: it is told so, puts that away, and joins under a new id, without disturbing a term.
  * `address-change`: a member comes back at another address before it is missed: nobody's configuration changes.
  */
-import { formatAddress } from "../../base/address.ts";
-import { findMember } from "../../cluster/cluster-map.ts";
+
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { formatAddress } from "../../foundation/base/address.ts";
 import type { Scenario } from "./scenario.ts";
 
 const WHOLE_LIMIT_MS = 60_000;

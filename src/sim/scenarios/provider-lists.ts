@@ -2,8 +2,9 @@
  * Fleets that know only a seed provider, whose lists lag, are partial, differ between machines, and fail. Each scenario goes to the edge
  * of one of the two conditions in docs/decisions/0006-cluster-founding.md, and the checker `one-cluster` demands a single cluster.
  */
-import type { Address } from "../../base/address.ts";
-import type { SeedProvider } from "../../cluster/seeds/seed-provider.ts";
+
+import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import type { Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -3,8 +3,9 @@
  * and leads its share, replicas of a shard share no zone while zones suffice, and at no time were more shards on their way
  * than may move at once.
  */
-import { SYSTEM_GROUP } from "../../base/ids.ts";
-import { DEFAULT_CONTROL_OPTIONS } from "../../cluster/control-situation.ts";
+
+import { DEFAULT_CONTROL_OPTIONS } from "../../fleet/cluster/control-situation.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";

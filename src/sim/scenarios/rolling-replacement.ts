@@ -5,7 +5,7 @@
  *
  * A leave has a budget of 25 s, and clients notice nothing: replicas and leaderships go elsewhere before doors close.
  */
-import type { GroupId } from "../../base/ids.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import { newLeaders } from "./new-leaders.ts";
 import type { Scenario } from "./scenario.ts";

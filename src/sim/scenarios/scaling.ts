@@ -5,8 +5,8 @@
  * Who leaves has 25 s, whoever leaves with it; the factor is whole all the time. A group whose majority is gone answers
  * with an error within a client's time limit, never shrinks its way to a majority, and goes on when its machines are back.
  */
-import { CremaError } from "../../base/errors.ts";
-import { type GroupId, type NodeId, SYSTEM_GROUP } from "../../base/ids.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { type GroupId, type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { timedLeave } from "./rolling-replacement.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

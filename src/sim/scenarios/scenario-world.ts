@@ -2,13 +2,14 @@
  * The world of one scenario: a fleet of products with their defaults, clients, a judge, and what scripts say in it: start,
  * lose, wait until, demand. Whatever is demanded and does not hold ends the run.
  */
-import type { Address } from "../../base/address.ts";
-import { type FsyncPolicy, parseFsync } from "../../base/fsync-policy.ts";
-import type { GroupId } from "../../base/ids.ts";
-import { Random } from "../../base/random.ts";
-import type { DrainOptions } from "../../node/lifecycle/shutdown.ts";
-import type { KeyHash } from "../../placement/key-hash.ts";
-import type { Resolver } from "../../ports/network.ts";
+
+import type { DrainOptions } from "../../fleet/node/lifecycle/shutdown.ts";
+import type { KeyHash } from "../../fleet/placement/key-hash.ts";
+import type { Address } from "../../foundation/base/address.ts";
+import { type FsyncPolicy, parseFsync } from "../../foundation/base/fsync-policy.ts";
+import type { GroupId } from "../../foundation/base/ids.ts";
+import { Random } from "../../foundation/base/random.ts";
+import type { Resolver } from "../../foundation/ports/network.ts";
 import { whatIsMissing } from "../calm.ts";
 import { drawHost, drawWays } from "../drawn-surroundings.ts";
 import { Fleet } from "../fleet.ts";

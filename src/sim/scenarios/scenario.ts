@@ -3,7 +3,7 @@
  * apart they are is drawn from the seed; what must hold, and within which virtual time, the script says.
  */
 
-import type { HostOptions } from "../../host/options.ts";
+import type { HostOptions } from "../../consensus/host/options.ts";
 import type { Storage } from "../run-options.ts";
 import type { RunFailure } from "../run-report.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

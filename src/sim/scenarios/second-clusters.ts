@@ -5,7 +5,7 @@
  * A founder listens for a second, and then joins as any other does. Where it was cut off it founds anew, and somebody has to start it
  * again; the members reach it within a moment of the healing.
  */
-import type { Address } from "../../base/address.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import type { FleetLife } from "../machine.ts";
 import { StrayClusters } from "../stray-clusters.ts";
 import type { Scenario } from "./scenario.ts";

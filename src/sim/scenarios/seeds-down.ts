@@ -5,7 +5,7 @@
  *
  * Newcomers look names up every 10 s, try what they found within 5 s, and join in less than one more.
  */
-import type { Address } from "../../base/address.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -8,7 +8,7 @@
  * `orderly-ends`: programs that hold a node in memory close it, two at a time, with the 5 s that `close` has. Two of three replicas of a
  * shard may be among them.
  */
-import { SYSTEM_GROUP } from "../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -3,8 +3,8 @@
  * It is done once all run the new release, and not before; from then on the old one is refused. The older release is played by the
  * program at hand, told to speak no more than that one did.
  */
-import { SPOKEN_VERSIONS, type VersionRange } from "../../base/cluster-version.ts";
-import { CremaError } from "../../base/errors.ts";
+import { SPOKEN_VERSIONS, type VersionRange } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -6,7 +6,7 @@
  * replica has copied the log: 30 s in all. Voters are exchanged, never removed first: no configuration has fewer than the
  * factor.
  */
-import { SYSTEM_GROUP } from "../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import { newLeaders } from "./new-leaders.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

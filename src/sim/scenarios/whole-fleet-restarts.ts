@@ -6,7 +6,7 @@
  * With disks: names are looked up at the start, a call to whom is not there yet takes up to 2 s, pauses grow to 5 s, and an
  * election takes 2 s: 15 s after the last has started.
  */
-import type { Address } from "../../base/address.ts";
+import type { Address } from "../../foundation/base/address.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";
 

@@ -1,7 +1,8 @@
 /** Members of weight 0 through the life of a fleet: before its first member with data, beside them, and after the last. */
-import type { Address } from "../../base/address.ts";
-import { CremaError } from "../../base/errors.ts";
-import { keyspacesOf } from "../../node/node-keyspaces.ts";
+
+import { keyspacesOf } from "../../fleet/node/node-keyspaces.ts";
+import type { Address } from "../../foundation/base/address.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -3,10 +3,11 @@
  * Workers are added, retired and killed under load. Of three or more machines one is lost as a whole, at a moment when replicas are moving
  * between workers: every group must have a leader again within an election timeout (1 .. 2 s) and a few rounds of votes.
  */
-import { type NodeId, randomNodeId, SYSTEM_GROUP, shardOfGroup } from "../../base/ids.ts";
-import { findMember } from "../../cluster/cluster-map.ts";
-import { placementPlan } from "../../cluster/rebalancing/placement-plan.ts";
-import { handOverReplicas } from "../../node/lifecycle/retirement.ts";
+
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { placementPlan } from "../../fleet/cluster/rebalancing/placement-plan.ts";
+import { handOverReplicas } from "../../fleet/node/lifecycle/retirement.ts";
+import { type NodeId, randomNodeId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";

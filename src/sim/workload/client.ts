@@ -3,9 +3,9 @@
  * what it was told. When its node dies it never learns what became of its last question, and goes to another node.
  */
 
-import type { CacheApi } from "../../api/cache-api.ts";
-import { CremaError } from "../../base/errors.ts";
-import type { Random } from "../../base/random.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { CacheApi } from "../../library/api/cache-api.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Life } from "../life.ts";
 import type { ClientInput, OperationResult } from "../linearizability/operation.ts";

@@ -2,7 +2,7 @@
  * Everything clients asked and were told, in the form the linearizability checker takes. An operation is written down
  * before it leaves the client and completed when its answer comes; one whose answer never comes stays open for ever.
  */
-import { CremaError } from "../../base/errors.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import type { Eviction } from "../checkers/evictions.ts";
 import {
   type CompletedOperation,

@@ -1,7 +1,7 @@
 /**
  * The clients of a run, and what they share: the keys, the history, and the values that were ever written.
  */
-import type { Random } from "../../base/random.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { Eviction } from "../checkers/evictions.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Life } from "../life.ts";

@@ -1,9 +1,9 @@
 /** `getOrSet` against invalidations, eviction and outages, in virtual time. */
 import { beforeAll, describe, expect, test } from "vitest";
-import { loadLruCache } from "../../../src/api/near/near-cache.ts";
-import { guardedKeyOf, guardKeyOf } from "../../../src/base/computed-keys.ts";
-import { promisedReply } from "../../../src/contracts/promised-reply.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { guardedKeyOf, guardKeyOf } from "../../../src/foundation/base/computed-keys.ts";
+import { loadLruCache } from "../../../src/library/api/near/near-cache.ts";
+import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "../shared-cache.ts";

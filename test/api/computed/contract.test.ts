@@ -1,8 +1,8 @@
 /** The contract of `getOrSet` (docs/guides/computed-values.md), on every implementation and in virtual time. */
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { loadLruCache } from "../../../src/api/near/near-cache.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { LocalStore, SharedStore } from "../../../src/local/index.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { loadLruCache } from "../../../src/library/api/near/near-cache.ts";
+import { LocalStore, SharedStore } from "../../../src/library/local/index.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { SharedCache } from "../shared-cache.ts";

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { NearFeed } from "../../../src/api/near/near-feed.ts";
+import { NearFeed } from "../../../src/library/api/near/near-feed.ts";
 
 test("a split ends a feed that has been asked for a child before the children below it", () => {
   const end = vi.fn();

@@ -1,6 +1,6 @@
 /** The same loops for an embedded store, for lru-cache and for LMDB. Each throws if a stored key is not found. */
 import { LRUCache } from "lru-cache";
-import type { EmbeddedStore } from "../../../src/local/index.ts";
+import type { EmbeddedStore } from "../../../src/library/local/index.ts";
 import { BATCH, Draws, keyBuffer, type Loop, numbered, product, textKey } from "./workload.ts";
 
 /** Bytes in and bytes out. `get` copies the value to `target`, and returns its length or -1. */

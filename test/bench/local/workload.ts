@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-export const product: typeof import("../../../src/local/index.ts") = await import(
+export const product: typeof import("../../../src/library/local/index.ts") = await import(
   pathToFileURL(join(process.cwd(), "lib/local.js")).href
 );
 

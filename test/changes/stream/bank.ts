@@ -1,19 +1,19 @@
 /** A virtual cluster with transfers between accounts, and consumers that check the total after every consistent event. */
 import { expect } from "vitest";
-import { shardId } from "../../../src/base/ids.ts";
-import { decodeBatch, encodeBatch } from "../../../src/changes/stream/batch-codec.ts";
-import type { ChangeStream } from "../../../src/changes/stream/change-stream.ts";
-import type { Changes } from "../../../src/changes/stream/changes.ts";
-import { Mirror } from "../../../src/changes/stream/mirror.ts";
-import type { StreamBatch, StreamEvent } from "../../../src/changes/stream/stream-batch.ts";
-import type { StreamOptions } from "../../../src/changes/stream/stream-options.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import type { NodeOptions } from "../../../src/config/options.ts";
-import { loadKeyHash } from "../../../src/placement/key-hash.ts";
-import type { Router } from "../../../src/routing/router.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import type { Router } from "../../../src/requests/routing/router.ts";
+import type { NodeOptions } from "../../../src/runtime/config/options.ts";
 import { differenceOf } from "../../../src/sim/shard-contents.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";
+import { decodeBatch, encodeBatch } from "../../../src/streams/changes/stream/batch-codec.ts";
+import type { ChangeStream } from "../../../src/streams/changes/stream/change-stream.ts";
+import type { Changes } from "../../../src/streams/changes/stream/changes.ts";
+import { Mirror } from "../../../src/streams/changes/stream/mirror.ts";
+import type { StreamBatch, StreamEvent } from "../../../src/streams/changes/stream/stream-batch.ts";
+import type { StreamOptions } from "../../../src/streams/changes/stream/stream-options.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const RUNNER = { ...NO_RUNNER, hashModulo: (await loadKeyHash()).modulo };

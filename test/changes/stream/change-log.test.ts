@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { BacklogMemory, ChangeLog } from "../../../src/changes/stream/change-log.ts";
+import { BacklogMemory, ChangeLog } from "../../../src/streams/changes/stream/change-log.ts";
 
 const mark = (sequence: number) => ({ sequence, check: sequence });
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { shardId } from "../../../src/base/ids.ts";
-import { formatPosition, parsePosition, reaches } from "../../../src/changes/stream/position.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { formatPosition, parsePosition, reaches } from "../../../src/streams/changes/stream/position.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { Follower, SHARDS, startCluster, transfer } from "./bank.ts";

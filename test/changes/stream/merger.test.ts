@@ -1,12 +1,12 @@
 /** The cases of the merger that a healthy cluster rarely produces. */
 import { expect, test } from "vitest";
-import { clusterId } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { decodeBatch, encodeBatch } from "../../../src/changes/stream/batch-codec.ts";
-import { Merger } from "../../../src/changes/stream/merger.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { endFrame } from "../../../src/wire/changes/change-frame.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+import { clusterId } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { endFrame } from "../../../src/network/wire/changes/change-frame.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { decodeBatch, encodeBatch } from "../../../src/streams/changes/stream/batch-codec.ts";
+import { Merger } from "../../../src/streams/changes/stream/merger.ts";
 
 /** Groups are written as `key`, or as `role number key` for transaction `number`, which shard 0 decides and shard 1 takes part in. */
 function entry(shard: number, sequence: number, ...texts: string[]) {

@@ -1,6 +1,6 @@
 /** Consumers of the change stream while shards merge. */
 import { expect, test } from "vitest";
-import { INHERITED, reaches } from "../../../src/changes/stream/position.ts";
+import { INHERITED, reaches } from "../../../src/streams/changes/stream/position.ts";
 import { halved } from "../../reshard/split-fleet.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { Follower, startCluster, transfer } from "./bank.ts";

@@ -1,7 +1,7 @@
 /** Consumers of the change stream while shards split. */
 import { expect, test } from "vitest";
-import { INHERITED, reaches } from "../../../src/changes/stream/position.ts";
-import { promisedReply } from "../../../src/contracts/promised-reply.ts";
+import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
+import { INHERITED, reaches } from "../../../src/streams/changes/stream/position.ts";
 import { connected } from "../../support/virtual-client.ts";
 import type { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { ACCOUNTS, Follower, startCluster, transfer } from "./bank.ts";

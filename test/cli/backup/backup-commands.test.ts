@@ -15,13 +15,13 @@ import { ClusterHttp } from "../../../cli/operator/cluster-http.ts";
 import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
-import { CremaError } from "../../../src/base/errors.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
 import {
   decodeBackupFrame,
   encodeBackupFailed,
   encodeBackupHeader,
-} from "../../../src/wire/backup/backup-codec.ts";
-import { crc32c } from "../../../src/wire/crc32c.ts";
+} from "../../../src/network/wire/backup/backup-codec.ts";
+import { crc32c } from "../../../src/network/wire/crc32c.ts";
 import {
   CLUSTER,
   entry,

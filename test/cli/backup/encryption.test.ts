@@ -8,9 +8,9 @@ import { Decryption } from "../../../cli/backup/decryption.ts";
 import { EncryptingSink } from "../../../cli/backup/encrypting-sink.ts";
 import type { BackupKeys } from "../../../cli/backup/key-file.ts";
 import { CommandFailed } from "../../../cli/command-failed.ts";
-import { Random } from "../../../src/base/random.ts";
-import { KeyRing } from "../../../src/net/secret/key-ring.ts";
-import { BackupFault } from "../../../src/wire/backup/backup-reader.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
+import { BackupFault } from "../../../src/network/wire/backup/backup-reader.ts";
 
 const CHUNK = 64 * 1024;
 const HEADER = 64;

@@ -1,8 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../../src/base/cluster-version.ts";
-import { clusterId } from "../../../src/base/ids.ts";
-import { decodeAcceptorState, encodeAcceptorState } from "../../../src/cluster/founding/codec.ts";
+import { decodeAcceptorState, encodeAcceptorState } from "../../../src/fleet/cluster/founding/codec.ts";
 import {
   decodeFoundingAnswer,
   decodeFoundingMessage,
@@ -11,8 +9,10 @@ import {
   type FoundingAnswer,
   type FoundingMessage,
   type FoundingValue,
-} from "../../../src/cluster/founding/founding.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+} from "../../../src/fleet/cluster/founding/founding.ts";
+import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
+import { clusterId } from "../../../src/foundation/base/ids.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { identityOf } from "../example-map.ts";
 
 const { nodeId, boot } = identityOf(1);

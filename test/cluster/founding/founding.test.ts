@@ -1,9 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../../src/base/cluster-version.ts";
-import { bootNonce, clusterId } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { FoundingBallot } from "../../../src/cluster/founding/ballot.ts";
-import { Founding, type FoundingAnswer, type FoundingValue } from "../../../src/cluster/founding/founding.ts";
+import { FoundingBallot } from "../../../src/fleet/cluster/founding/ballot.ts";
+import {
+  Founding,
+  type FoundingAnswer,
+  type FoundingValue,
+} from "../../../src/fleet/cluster/founding/founding.ts";
+import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
+import { bootNonce, clusterId } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { identityOf } from "../example-map.ts";
 import { addressOf, FoundingWorld, type Process } from "../founding-world.ts";
 

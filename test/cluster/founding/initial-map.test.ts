@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { foundingMap } from "../../../src/cluster/founding/initial-map.ts";
+import { foundingMap } from "../../../src/fleet/cluster/founding/initial-map.ts";
 import { CLUSTER, identityOf, idOf, mapOf } from "../example-map.ts";
 
 describe("the founding map", () => {

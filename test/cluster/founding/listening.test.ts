@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Listening } from "../../../src/cluster/founding/listening.ts";
+import { Listening } from "../../../src/fleet/cluster/founding/listening.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 test("the moment ends after its time", async () => {

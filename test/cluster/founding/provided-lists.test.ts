@@ -1,7 +1,7 @@
 /** The rules of a founding from providers, message by message. The simulator's scenarios play whole fleets. */
 import { expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { Founding } from "../../../src/cluster/founding/founding.ts";
+import { Founding } from "../../../src/fleet/cluster/founding/founding.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 
 const address = (number) => ({ host: `10.0.0.${number}`, port: 7946 });
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Address, formatAddress } from "../../../src/base/address.ts";
-import { SeedResolver } from "../../../src/cluster/founding/seed-resolver.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { SeedResolver } from "../../../src/fleet/cluster/founding/seed-resolver.ts";
+import { type Address, formatAddress } from "../../../src/foundation/base/address.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 import { LinkWorld } from "../../transport/link-world.ts";
 

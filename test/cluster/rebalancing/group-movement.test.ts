@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { NodeId } from "../../../src/base/ids.ts";
-import type { GroupReport } from "../../../src/cluster/group-report.ts";
-import { type GroupMovement, groupMovement } from "../../../src/cluster/rebalancing/group-movement.ts";
-import { MemberFacts } from "../../../src/cluster/rebalancing/member-facts.ts";
+import type { GroupReport } from "../../../src/fleet/cluster/group-report.ts";
+import { type GroupMovement, groupMovement } from "../../../src/fleet/cluster/rebalancing/group-movement.ts";
+import { MemberFacts } from "../../../src/fleet/cluster/rebalancing/member-facts.ts";
+import type { NodeId } from "../../../src/foundation/base/ids.ts";
 import { identity, VirtualCluster } from "../virtual-cluster.ts";
 import { node, nodes, VirtualGroup } from "../virtual-group.ts";
 

@@ -1,6 +1,6 @@
 /** How leaderships move to a node that has just joined, on whole nodes. */
 import { expect, test } from "vitest";
-import { LeadershipRamp, RAMP_MS } from "../../../src/cluster/rebalancing/leadership-ramp.ts";
+import { LeadershipRamp, RAMP_MS } from "../../../src/fleet/cluster/rebalancing/leadership-ramp.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 12, replicationFactor: 3 };

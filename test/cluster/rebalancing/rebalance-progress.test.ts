@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type GroupId, groupId, SYSTEM_GROUP, shardId } from "../../../src/base/ids.ts";
-import type { GroupReport } from "../../../src/cluster/group-report.ts";
-import { rebalanceProgress } from "../../../src/cluster/rebalancing/rebalance-progress.ts";
+import type { GroupReport } from "../../../src/fleet/cluster/group-report.ts";
+import { rebalanceProgress } from "../../../src/fleet/cluster/rebalancing/rebalance-progress.ts";
+import { type GroupId, groupId, SYSTEM_GROUP, shardId } from "../../../src/foundation/base/ids.ts";
 import { identity, VirtualCluster } from "../virtual-cluster.ts";
 import { node, nodes } from "../virtual-group.ts";
 

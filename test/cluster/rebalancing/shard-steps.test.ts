@@ -1,11 +1,18 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { logIndex, type NodeId } from "../../../src/base/ids.ts";
-import { isPair } from "../../../src/cluster/rebalancing/electorate.ts";
-import type { ShardMemberState, ShardSituation } from "../../../src/cluster/rebalancing/shard-situation.ts";
-import { nextShardStep } from "../../../src/cluster/rebalancing/shard-steps.ts";
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../../src/raft/configuration.ts";
-import type { MemberProgress } from "../../../src/raft/status.ts";
+import {
+  type Configuration,
+  configurationOf,
+  EMPTY_CONFIGURATION,
+} from "../../../src/consensus/raft/configuration.ts";
+import type { MemberProgress } from "../../../src/consensus/raft/status.ts";
+import { isPair } from "../../../src/fleet/cluster/rebalancing/electorate.ts";
+import type {
+  ShardMemberState,
+  ShardSituation,
+} from "../../../src/fleet/cluster/rebalancing/shard-situation.ts";
+import { nextShardStep } from "../../../src/fleet/cluster/rebalancing/shard-steps.ts";
+import { logIndex, type NodeId } from "../../../src/foundation/base/ids.ts";
 import { amount } from "../../support/amount.ts";
 import { LAST_INDEX, node, nodes, progressOf, settledConfiguration, VirtualGroup } from "../virtual-group.ts";
 

@@ -1,13 +1,17 @@
 import { describe, expect, it } from "vitest";
-import { groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../../src/base/ids.ts";
-import type { ClusterMap } from "../../../src/cluster/cluster-map.ts";
+import type { ClusterMap } from "../../../src/fleet/cluster/cluster-map.ts";
 import {
   decodeFacts,
   encodeFacts,
   type RecoveryFacts,
-} from "../../../src/cluster/recovery/recovery-facts.ts";
-import { childrenToCome, planRecovery, removalOf } from "../../../src/cluster/recovery/recovery-plan.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+} from "../../../src/fleet/cluster/recovery/recovery-facts.ts";
+import {
+  childrenToCome,
+  planRecovery,
+  removalOf,
+} from "../../../src/fleet/cluster/recovery/recovery-plan.ts";
+import { groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../../src/foundation/base/ids.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { idOf, mapOf } from "../example-map.ts";
 
 /** Where a replica's log ends. */

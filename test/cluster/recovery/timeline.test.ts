@@ -5,7 +5,7 @@ import {
   decodeMapCommand,
   encodeMap,
   encodeMapCommand,
-} from "../../../src/cluster/cluster-codec.ts";
+} from "../../../src/fleet/cluster/cluster-codec.ts";
 import {
   acceptsState,
   compareTimelines,
@@ -17,14 +17,14 @@ import {
   shardsBeyond,
   timelineOf,
   withRecovery,
-} from "../../../src/cluster/recovery/timeline.ts";
+} from "../../../src/fleet/cluster/recovery/timeline.ts";
 import {
   addDiscardReport,
   discardReports,
   rangesOf,
   shardsIn,
-} from "../../../src/cluster/settings/discard-reports.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+} from "../../../src/fleet/cluster/settings/discard-reports.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { identityOf, idOf, mapOf } from "../example-map.ts";
 
 const ORIGINAL = mapOf(3, 2);

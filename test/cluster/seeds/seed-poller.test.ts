@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
-import { formatAddress } from "../../../src/base/address.ts";
-import { Random } from "../../../src/base/random.ts";
-import { SeedPoller } from "../../../src/cluster/seeds/seed-poller.ts";
+import { SeedPoller } from "../../../src/fleet/cluster/seeds/seed-poller.ts";
+import { formatAddress } from "../../../src/foundation/base/address.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 function polling(...lists) {

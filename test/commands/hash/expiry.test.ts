@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { KeyEventNames } from "../../../src/changes/key-event-names.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { ExpiredFirst } from "../../../src/shard/cache-machine.ts";
-import { Hash } from "../../../src/store/collections/hash.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ExpiredFirst } from "../../../src/storage/shard/cache-machine.ts";
+import { Hash } from "../../../src/storage/store/collections/hash.ts";
+import { KeyEventNames } from "../../../src/streams/changes/key-event-names.ts";
 import { ErrorReply } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { drained, outside, restored } from "../../shard/shard-driver.ts";

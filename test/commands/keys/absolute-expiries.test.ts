@@ -1,6 +1,6 @@
 /** The moment at which a key ends, made of what its shard says is left and of a clock that runs on. */
 import { describe, expect, test } from "vitest";
-import { AbsoluteExpiries } from "../../../src/commands/keys/absolute-expiries.ts";
+import { AbsoluteExpiries } from "../../../src/execution/commands/keys/absolute-expiries.ts";
 
 /** A key that ends at 1,000,000.7 by the wall clock here; its shard's own clock is behind by an odd fraction. */
 const ENDS_AT_MS = 1_000_000.7;

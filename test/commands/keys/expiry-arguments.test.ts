@@ -4,8 +4,8 @@ import {
   isPositive,
   parseExpiry,
   TTL_MS_MAX,
-} from "../../../src/commands/keys/expiry-arguments.ts";
-import { NOT_AN_INTEGER } from "../../../src/commands/replies/error-text.ts";
+} from "../../../src/execution/commands/keys/expiry-arguments.ts";
+import { NOT_AN_INTEGER } from "../../../src/execution/commands/replies/error-text.ts";
 
 const NOW_MS = 1_700_000_000_000;
 const OVERFLOW = "ERR overflow";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ShardId } from "../../../src/base/ids.ts";
+import type { ShardId } from "../../../src/foundation/base/ids.ts";
 import { useDoor } from "../../server/commands/use-door.ts";
 
 const use = useDoor();

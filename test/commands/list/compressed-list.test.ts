@@ -1,8 +1,8 @@
 /** Lists whose inner pages are compressed: they take less, answer the same, and cannot be made to fill the memory. */
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { COMMAND_BYTES_MAX } from "../../../src/base/limits.ts";
-import { packLzf, unpackLzf } from "../../../src/store/collections/lzf.ts";
+import { COMMAND_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { packLzf, unpackLzf } from "../../../src/storage/store/collections/lzf.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 import { CallDriver } from "../call-driver.ts";
 

@@ -5,7 +5,7 @@ import {
   narrowed,
   parseFloat64,
   parseInteger,
-} from "../../../src/commands/shared/number-arguments.ts";
+} from "../../../src/execution/commands/shared/number-arguments.ts";
 
 const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);

@@ -1,8 +1,8 @@
 /** A client sets the counters of a stream to their maximum, then increments them. Snapshots and DUMP must still hold them. */
 import { expect, it } from "vitest";
-import { dumpOf, restoredFrom } from "../../../src/rdb/dump-payload.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 import { CallDriver, linesOf } from "../call-driver.ts";
 

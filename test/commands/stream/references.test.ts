@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
+import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 
 /** Entries 1 to 6. Group `a` has read four, and group `b` three; both have acknowledged entry 2. */

@@ -3,7 +3,7 @@
  * `test/server/redis-transcript.txt`.
  */
 import { describe, expect, it } from "vitest";
-import type { Reply } from "../../../src/shard/reply.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { CallDriver, linesOf } from "../call-driver.ts";
 
 /** Of each title: requests and answers, in order, on an empty shard. `+ n`: so many milliseconds pass. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CROSS_SLOT } from "../../../src/commands/replies/error-text.ts";
+import { CROSS_SLOT } from "../../../src/execution/commands/replies/error-text.ts";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 
 const use = useDoor();

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { FAULTS } from "../../../src/shard/reply.ts";
+import { FAULTS } from "../../../src/storage/shard/reply.ts";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { OK } from "../../server/resp-client.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { STRING_BYTES_MAX } from "../../../src/base/limits.ts";
+import { STRING_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { refusal, useDoor } from "../../server/commands/use-door.ts";
 
 const use = useDoor();

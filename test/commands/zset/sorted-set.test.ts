@@ -1,6 +1,6 @@
 /** Redis' commands on sorted sets: each request with its exact answer. */
 import { describe, expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 import { CallDriver, linesOf, played } from "../call-driver.ts";
 

@@ -48,7 +48,7 @@ export async function until(what, look) {
 
 /** The sorted answer of the provider that `seed` names. */
 export async function listed(seed) {
-  const { openProviders } = await import("../../../dist/src/discovery/open-providers.js");
+  const { openProviders } = await import("../../../dist/src/network/discovery/open-providers.js");
   const [provider] = await openProviders([seed], { defer() {} });
   try {
     const addresses = await provider.list({ port: 7946, signal: AbortSignal.timeout(60_000) });

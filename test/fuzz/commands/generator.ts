@@ -1,7 +1,7 @@
 /** Generates Redis commands from the syntax that each command declares, so a new command is covered without a change here. */
-import type { Random } from "../../../src/base/random.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import { type Argument, parseSyntax } from "../../../src/server/syntax.ts";
+import type { Random } from "../../../src/foundation/base/random.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { type Argument, parseSyntax } from "../../../src/runtime/server/syntax.ts";
 
 export interface Template {
   /** The name, and that of the subcommand. */

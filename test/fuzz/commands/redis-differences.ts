@@ -1,5 +1,5 @@
 /** What cannot be compared with a redis-server: chance, time, unspecified order, and the differences in docs/reference/redis-commands.md. */
-import { REDIS_COMMANDS } from "../../../src/access/redis-commands.ts";
+import { REDIS_COMMANDS } from "../../../src/execution/access/redis-commands.ts";
 import { ErrorReply, type Value } from "../../server/resp-client.ts";
 
 /** They wait, or change data by chance or by the clock. */

@@ -1,5 +1,5 @@
 /** Arguments for generated commands: ordinary ones that mostly make sense, and extreme ones. */
-import type { Random } from "../../../src/base/random.ts";
+import type { Random } from "../../../src/foundation/base/random.ts";
 import { pick, type Values } from "./generator.ts";
 
 const GROUPS = ["string", "bitmap", "hyperloglog", "hash", "list", "set", "sorted-set", "geo", "stream"];

@@ -1,6 +1,6 @@
 /** Random choices for generators, and damage for valid input. Strings are binary. */
 import fc from "fast-check";
-import { Random } from "../../../src/base/random.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 
 /** Lengths, counts and marks at the edges of the formats: varints, words in both byte orders, and decimal numbers. */
 const EDGES = [

@@ -1,9 +1,9 @@
 /** Parts of DUMP payloads in the forms that Redis writes and Crema only reads. */
 
-import { bytesOfNumber } from "../../../src/rdb/little-endian.ts";
-import { listpackOf } from "../../../src/rdb/packed-lists.ts";
-import { lengthText, stringText } from "../../../src/rdb/rdb-encoding.ts";
-import { packLzf } from "../../../src/store/collections/lzf.ts";
+import { bytesOfNumber } from "../../../src/storage/rdb/little-endian.ts";
+import { listpackOf } from "../../../src/storage/rdb/packed-lists.ts";
+import { lengthText, stringText } from "../../../src/storage/rdb/rdb-encoding.ts";
+import { packLzf } from "../../../src/storage/store/collections/lzf.ts";
 
 export function compressed(text: string): string {
   const packed = packLzf(text);

@@ -1,8 +1,8 @@
 /** ACL rules and files: errors are values, and a file that was accepted can be written and read again as the same users. */
 import { deepStrictEqual } from "node:assert";
-import { formatAclFile, parseAclFile } from "../../../src/access/acl-file.ts";
-import { Rights } from "../../../src/access/rights.ts";
-import { User } from "../../../src/access/user.ts";
+import { formatAclFile, parseAclFile } from "../../../src/execution/access/acl-file.ts";
+import { Rights } from "../../../src/execution/access/rights.ts";
+import { User } from "../../../src/execution/access/user.ts";
 import { survives } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

@@ -1,15 +1,15 @@
 /** The readers of append-only files, gzip and manifests, and the translation of the commands in such files. */
 import { equal, ok } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
-import { DATA_COMMANDS } from "../../../src/commands/command-table.ts";
-import { Census } from "../../../src/import/census.ts";
-import { ImportFailed, UnreadableInput } from "../../../src/import/failures.ts";
-import { fileRecords } from "../../../src/import/input/file-records.ts";
-import { filesInManifest } from "../../../src/import/input/manifest.ts";
-import { Selection } from "../../../src/import/selection.ts";
-import { inspect } from "../../../src/import/snapshot-import.ts";
-import { UnreadableRdb } from "../../../src/rdb/rdb-records.ts";
-import { requestText } from "../../../src/wire/resp/request-text.ts";
+import { DATA_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { requestText } from "../../../src/network/wire/resp/request-text.ts";
+import { UnreadableRdb } from "../../../src/storage/rdb/rdb-records.ts";
+import { Census } from "../../../src/streams/import/census.ts";
+import { ImportFailed, UnreadableInput } from "../../../src/streams/import/failures.ts";
+import { fileRecords } from "../../../src/streams/import/input/file-records.ts";
+import { filesInManifest } from "../../../src/streams/import/input/manifest.ts";
+import { Selection } from "../../../src/streams/import/selection.ts";
+import { inspect } from "../../../src/streams/import/snapshot-import.ts";
 import { shown, survives } from "../inputs/checks.ts";
 import { bytesOf, Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

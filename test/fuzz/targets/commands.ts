@@ -5,8 +5,8 @@
 import { ok } from "node:assert/strict";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { Random } from "../../../src/base/random.ts";
-import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { DiscardingClient } from "../commands/discarding-client.ts";

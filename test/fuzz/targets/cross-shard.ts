@@ -3,8 +3,8 @@
  * shard and to a cluster in which half of the shards are on another node. Replies and stored data must be equal.
  */
 import { deepStrictEqual } from "node:assert";
-import { Random } from "../../../src/base/random.ts";
-import { DATA_COMMANDS } from "../../../src/commands/command-table.ts";
+import { DATA_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { CremaNode } from "../../../src/index.ts";
 import { RespClient, RespError, type RespValue } from "../../integration/resp-client.ts";
 import { describe, generate, mutate, pick, TEMPLATES } from "../commands/generator.ts";

@@ -1,18 +1,11 @@
 /** What nodes send each other: link frames with their codecs, gossip, and structured values. Only a `WireError` may be thrown. */
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
-import { bootNonce } from "../../../src/base/ids.ts";
-import { decodeMap, encodeMap } from "../../../src/cluster/cluster-codec.ts";
-import {
-  readConfirmationResponse,
-  requestConfirmation,
-  serveConfirmation,
-} from "../../../src/routing/replica-reads/confirmation-frames.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
-import { decodeReply, encodeReply } from "../../../src/shard/reply-codec.ts";
-import { ByteReader } from "../../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { beginFrame, endFrame, FrameReader } from "../../../src/wire/frame.ts";
+import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
+import { bootNonce } from "../../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { beginFrame, endFrame, FrameReader } from "../../../src/network/wire/frame.ts";
 import {
   type Hello,
   NO_PROOF,
@@ -20,19 +13,26 @@ import {
   readRefusal,
   readWelcome,
   writeHello,
-} from "../../../src/wire/handshake-codec.ts";
-import { decodeSessionOp, encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
-import { lz4Compress, lz4Decompress } from "../../../src/wire/lz4.ts";
-import { decodeQuery, encodeQuery } from "../../../src/wire/query-codec.ts";
-import { decodeRaftMessage, encodeRaftMessage } from "../../../src/wire/raft-codec.ts";
+} from "../../../src/network/wire/handshake-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
+import { lz4Compress, lz4Decompress } from "../../../src/network/wire/lz4.ts";
+import { decodeQuery, encodeQuery } from "../../../src/network/wire/query-codec.ts";
+import { decodeRaftMessage, encodeRaftMessage } from "../../../src/network/wire/raft-codec.ts";
 import {
   decodePacket,
   decodeStateExchange,
   encodePacket,
   encodeStateExchange,
-} from "../../../src/wire/swim-codec.ts";
-import { decodeValue, encodeValue } from "../../../src/wire/value-codec.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+} from "../../../src/network/wire/swim-codec.ts";
+import { decodeValue, encodeValue } from "../../../src/network/wire/value-codec.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
+import {
+  readConfirmationResponse,
+  requestConfirmation,
+  serveConfirmation,
+} from "../../../src/requests/routing/replica-reads/confirmation-frames.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { decodeReply, encodeReply } from "../../../src/storage/shard/reply-codec.ts";
 import { CLUSTER, mapOf } from "../../cluster/example-map.ts";
 import { anyPacket, anyState } from "../../swim/arbitraries.ts";
 import { sessionCommand } from "../../wire/command-arbitraries.ts";

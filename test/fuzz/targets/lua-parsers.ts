@@ -3,11 +3,11 @@
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
 import { pack, unpack } from "msgpackr";
-import { LuaEngine } from "../../../src/lua/engine.ts";
-import { LimitError, LuaError } from "../../../src/lua/runtime/lua-error.ts";
-import { LuaSyntaxError } from "../../../src/lua/syntax/syntax-error.ts";
-import { CurrentEntry } from "../../../src/shard/current-entry.ts";
-import { EntryMeter } from "../../../src/shard/metering/entry-meter.ts";
+import { LuaEngine } from "../../../src/execution/lua/engine.ts";
+import { LimitError, LuaError } from "../../../src/execution/lua/runtime/lua-error.ts";
+import { LuaSyntaxError } from "../../../src/execution/lua/syntax/syntax-error.ts";
+import { CurrentEntry } from "../../../src/storage/shard/current-entry.ts";
+import { EntryMeter } from "../../../src/storage/shard/metering/entry-meter.ts";
 import { DEEP_SOURCES } from "../../lua/heavy-programs.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { createRunner } from "../../support/script-replica.ts";

@@ -1,7 +1,7 @@
 /** Generated and extreme Lua programs, as scripts and as functions, on two replicas with different histories. */
 import { deepStrictEqual, ok } from "node:assert";
 import { isDeepStrictEqual } from "node:util";
-import type { Reply } from "../../../src/shard/reply.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { DEEP, ENDLESS } from "../../lua/heavy-programs.ts";
 import { createRunner, ScriptReplica } from "../../support/script-replica.ts";
 import { shown, timed } from "../inputs/checks.ts";

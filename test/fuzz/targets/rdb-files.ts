@@ -1,8 +1,8 @@
 /** The reader of RDB files, on damaged files of real servers. */
 import { equal } from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
-import { keyCommands } from "../../../src/import/key-commands.ts";
-import { readRdb, UnreadableRdb } from "../../../src/rdb/rdb-records.ts";
+import { readRdb, UnreadableRdb } from "../../../src/storage/rdb/rdb-records.ts";
+import { keyCommands } from "../../../src/streams/import/key-commands.ts";
 import { shown } from "../inputs/checks.ts";
 import { Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

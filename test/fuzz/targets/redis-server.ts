@@ -4,11 +4,11 @@
  */
 
 import { deepStrictEqual } from "node:assert/strict";
-import { Random } from "../../../src/base/random.ts";
-import { forEachKey } from "../../../src/commands/command-facts.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
-import { arityAllows } from "../../../src/shard/execution/command-metadata.ts";
+import { forEachKey } from "../../../src/execution/commands/command-facts.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
+import { arityAllows } from "../../../src/storage/shard/execution/command-metadata.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";

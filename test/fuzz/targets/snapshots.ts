@@ -1,10 +1,10 @@
 /** Damaged snapshots with valid checksums. One is refused with a clear error, or gives a shard that is consistent with itself. */
 import { deepStrictEqual, equal } from "node:assert";
-import { CremaError } from "../../../src/base/errors.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { crc32 } from "../../../src/wire/crc32.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { crc32 } from "../../../src/network/wire/crc32.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { loaded, slicesOf, variedShard } from "../../shard/snapshot/varied-shard.ts";
 import { survives } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";

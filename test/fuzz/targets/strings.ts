@@ -3,9 +3,9 @@
  * The second replica is often replaced by a snapshot, so it holds flat strings where the first has paged ones.
  */
 import { deepStrictEqual, equal, match } from "node:assert/strict";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { PAGE_BYTES } from "../../../src/store/collections/paged-string.ts";
+import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import { PAGE_BYTES } from "../../../src/storage/store/collections/paged-string.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { describe } from "../commands/generator.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { nodeId } from "../../../src/base/ids.ts";
+import { nodeId } from "../../../src/foundation/base/ids.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 

@@ -2,9 +2,9 @@
  * What a node serves for the dashboard: its page with a strict policy, its numbers, and a sign of life for pages of its own cluster.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { clusterId, nodeId } from "../../../src/base/ids.ts";
-import type { MemberStatus } from "../../../src/contracts/status.ts";
-import { contentPolicy } from "../../../src/http/routes/dashboard-routes.ts";
+import { clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
+import type { MemberStatus } from "../../../src/requests/contracts/status.ts";
+import { contentPolicy } from "../../../src/runtime/http/routes/dashboard-routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
 const CLUSTER = clusterId("00000000000000cc");

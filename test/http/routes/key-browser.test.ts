@@ -2,14 +2,14 @@
  * Looking through keys: all of them in some answers, of each value the beginning, and no more than a user may see.
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Users } from "../../../src/access/users.ts";
-import { promisedReply } from "../../../src/contracts/promised-reply.ts";
-import type { KeyList, KeyValue } from "../../../src/http/key-answers.ts";
-import { rightsOf } from "../../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import { type LogOp, NO_TTL } from "../../../src/shard/log-op.ts";
-import { binaryFromText } from "../../../src/wire/binary-text.ts";
-import { packValue } from "../../../src/wire/packed-values.ts";
+import { Users } from "../../../src/execution/access/users.ts";
+import { binaryFromText } from "../../../src/network/wire/binary-text.ts";
+import { packValue } from "../../../src/network/wire/packed-values.ts";
+import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
+import type { KeyList, KeyValue } from "../../../src/runtime/http/key-answers.ts";
+import { rightsOf } from "../../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { type LogOp, NO_TTL } from "../../../src/storage/shard/log-op.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
 let fixture: HttpDoorFixture;

@@ -2,15 +2,15 @@
  * Editing, deleting and measuring keys for the dashboard: in any database, without lost updates, and within the user's rights.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { Users } from "../../../src/access/users.ts";
-import { nameIn } from "../../../src/base/databases.ts";
-import { Random } from "../../../src/base/random.ts";
-import { promisedReply } from "../../../src/contracts/promised-reply.ts";
-import type { KeyValue, MemoryUse } from "../../../src/http/key-answers.ts";
-import { SAMPLED_KEYS_MAX } from "../../../src/http/routes/memory-routes.ts";
-import { rightsOf } from "../../../src/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
+import { Users } from "../../../src/execution/access/users.ts";
+import { nameIn } from "../../../src/foundation/base/databases.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
+import type { KeyValue, MemoryUse } from "../../../src/runtime/http/key-answers.ts";
+import { SAMPLED_KEYS_MAX } from "../../../src/runtime/http/routes/memory-routes.ts";
+import { rightsOf } from "../../../src/runtime/server/command-rights.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { openHttpDoor } from "../http-fixture.ts";
 
 async function open(rules = "~* +@all") {

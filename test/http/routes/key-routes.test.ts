@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { json } from "node:stream/consumers";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { STRING_BYTES_MAX } from "../../../src/base/limits.ts";
+import { STRING_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 

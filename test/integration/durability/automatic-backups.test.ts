@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { openLocation } from "../../../src/buckets/open-location.ts";
+import { openLocation } from "../../../src/streams/buckets/open-location.ts";
 import { lacksPrograms } from "../../support/requirements.ts";
 import { TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";

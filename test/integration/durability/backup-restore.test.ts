@@ -5,7 +5,7 @@ import { readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { leaderCounts, sharedCluster, TestCluster } from "../harness.ts";
 import { waitUntil } from "../wait-until.ts";
 import {

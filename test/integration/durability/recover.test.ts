@@ -2,8 +2,8 @@
  * Machines that are lost for good, majorities with them, and the one command that is meant for that: real processes.
  */
 import { expect, it } from "vitest";
-import { groupOfShard } from "../../../src/base/ids.ts";
-import { loadKeyHash } from "../../../src/placement/key-hash.ts";
+import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
+import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { RespClient } from "../resp-client.ts";

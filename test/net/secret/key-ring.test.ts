@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { KeyRing } from "../../../src/net/secret/key-ring.ts";
+import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
 
 const key = (): string => randomBytes(32).toString("base64url");
 

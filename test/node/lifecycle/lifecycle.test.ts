@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from "vitest";
-import { CloseStack } from "../../../src/base/close-stack.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { ListenerSlot } from "../../../src/node/assembly/listener-slot.ts";
-import { Lifecycle } from "../../../src/node/lifecycle/lifecycle.ts";
-import { Listeners } from "../../../src/pubsub/listeners.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { ListenerSlot } from "../../../src/fleet/node/assembly/listener-slot.ts";
+import { Lifecycle } from "../../../src/fleet/node/lifecycle/lifecycle.ts";
+import { CloseStack } from "../../../src/foundation/base/close-stack.ts";
+import { Listeners } from "../../../src/requests/pubsub/listeners.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const PATHS = {

@@ -3,11 +3,11 @@
  * to leave, by itself or through another. No order that is not forced takes the last copy of an acknowledged key with it.
  */
 import { describe, expect, test } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { Random } from "../../../src/base/random.ts";
-import { refuseLoss } from "../../../src/node/lifecycle/leave-check.ts";
-import { drainOther } from "../../../src/node/lifecycle/shutdown-requests.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { refuseLoss } from "../../../src/fleet/node/lifecycle/leave-check.ts";
+import { drainOther } from "../../../src/fleet/node/lifecycle/shutdown-requests.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const KEYS = 120;

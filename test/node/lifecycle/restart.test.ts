@@ -5,13 +5,13 @@
  * `RESTART_SEEDS=100 RESTART_FIRST=5000` runs more of them.
  */
 import { expect, test } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { groupId, type NodeId } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import type { HostOptions } from "../../../src/host/options.ts";
-import type { RaftGroup } from "../../../src/host/raft-group.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { HostOptions } from "../../../src/consensus/host/options.ts";
+import type { RaftGroup } from "../../../src/consensus/host/raft-group.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { groupId, type NodeId } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { VirtualDisk } from "../../../src/sim/virtual-disk.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { amount } from "../../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 import { VoteWitness } from "../../support/vote-witness.ts";

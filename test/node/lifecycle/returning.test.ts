@@ -3,9 +3,9 @@
  * without it, on a damaged disk, in the middle of a founding.
  */
 import { describe, expect, test } from "vitest";
-import { SYSTEM_GROUP } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { type ClusterMap, findMember } from "../../../src/cluster/cluster-map.ts";
+import { type ClusterMap, findMember } from "../../../src/fleet/cluster/cluster-map.ts";
+import { SYSTEM_GROUP } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { VirtualDisk } from "../../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../../src/sim/virtual-log-store.ts";
 import { amount } from "../../support/amount.ts";

@@ -3,12 +3,12 @@
  * founds anything, and no more often when a thousand ask.
  */
 import { describe, expect, test } from "vitest";
-import type { Address } from "../../../src/base/address.ts";
-import { bootNonce, clusterId, nodeId } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { ClusterProbe, listenMs } from "../../../src/node/membership/cluster-probe.ts";
+import type { Member, MemberState } from "../../../src/consensus/swim/member.ts";
+import { ClusterProbe, listenMs } from "../../../src/fleet/node/joining/cluster-probe.ts";
+import type { Address } from "../../../src/foundation/base/address.ts";
+import { bootNonce, clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
-import type { Member, MemberState } from "../../../src/swim/member.ts";
 
 const OURS = clusterId("00000000000000aa");
 const SEED: Address = { host: "10.0.0.1", port: 7946 };

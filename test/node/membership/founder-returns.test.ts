@@ -3,8 +3,8 @@
  * soon that is, and however many they are, it hears of them before it founds anything.
  */
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import type { NodeOptions } from "../../../src/config/options.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import type { NodeOptions } from "../../../src/runtime/config/options.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { OwnRoute } from "../../../src/node/membership/own-route.ts";
+import { OwnRoute } from "../../../src/network/transport/own-route.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 const PUBLIC = "203.0.113.1";

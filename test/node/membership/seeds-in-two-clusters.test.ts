@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { groupOfShard } from "../../../src/base/ids.ts";
+import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 test.each([2, 3, 4, 5, 6, 7])(

@@ -1,9 +1,9 @@
 /** Accounted sizes on both sides of cluster version 4. */
 import { expect, it } from "vitest";
-import { guardKeyOf } from "../../../src/base/computed-keys.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { unlimitedRules } from "../../../src/shard/current-entry.ts";
-import { ENGINE_COSTS, entryBytes } from "../../../src/store/memory-cost.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { guardKeyOf } from "../../../src/foundation/base/computed-keys.ts";
+import { unlimitedRules } from "../../../src/storage/shard/current-entry.ts";
+import { ENGINE_COSTS, entryBytes } from "../../../src/storage/store/memory-cost.ts";
 import { outcome, setBit } from "../../shard/metering/metered-shard.ts";
 import { ShardDriver } from "../../shard/shard-driver.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";

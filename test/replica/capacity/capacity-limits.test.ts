@@ -1,6 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions, resolveNodeOptions } from "../../../src/config/options.ts";
-import { CapacityLimits } from "../../../src/replica/capacity/capacity-limits.ts";
+import {
+  DEFAULT_NODE_OPTIONS,
+  type NodeOptions,
+  resolveNodeOptions,
+} from "../../../src/runtime/config/options.ts";
+import { CapacityLimits } from "../../../src/storage/replica/capacity/capacity-limits.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { shardId } from "../../../src/base/ids.ts";
-import { roomParams, roomRequestOf, usedKeysOf } from "../../../src/replica/capacity/capacity-messages.ts";
-import { decodeValue, encodeValue } from "../../../src/wire/value-codec.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { decodeValue, encodeValue } from "../../../src/network/wire/value-codec.ts";
+import {
+  roomParams,
+  roomRequestOf,
+  usedKeysOf,
+} from "../../../src/storage/replica/capacity/capacity-messages.ts";
 
 const travelled = (value: unknown): unknown => decodeValue(encodeValue(value));
 

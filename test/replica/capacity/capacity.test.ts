@@ -2,11 +2,11 @@
  * Whole clusters at their limits, in virtual time: what goes, who decides it, and what stays.
  */
 import { describe, expect, test } from "vitest";
-import type { CremaError } from "../../../src/base/errors.ts";
-import { groupId } from "../../../src/base/ids.ts";
-import type { NodeOptions } from "../../../src/config/options.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import type { CremaError } from "../../../src/foundation/base/errors.ts";
+import { groupId } from "../../../src/foundation/base/ids.ts";
+import type { NodeOptions } from "../../../src/runtime/config/options.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const SHARDS = 4;

@@ -1,9 +1,9 @@
 /** Removals in a cluster whose follower is full, while the leader, which receives the requests, has room. */
 import { expect, test } from "vitest";
-import { CLUSTER_VERSION_MAX, SINCE } from "../../../src/base/cluster-version.ts";
-import { shardId } from "../../../src/base/ids.ts";
-import { sha1 } from "../../../src/base/sha1.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { CLUSTER_VERSION_MAX, SINCE } from "../../../src/foundation/base/cluster-version.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { sha1 } from "../../../src/foundation/base/sha1.ts";
 import { SharedCache } from "../../api/shared-cache.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";

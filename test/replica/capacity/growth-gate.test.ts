@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from "vitest";
-import { logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/config/options.ts";
-import type { AttemptSink } from "../../../src/contracts/attempt.ts";
-import { CapacityLimits } from "../../../src/replica/capacity/capacity-limits.ts";
-import { GrowthGate } from "../../../src/replica/capacity/growth-gate.ts";
-import { MemoryHeadroom } from "../../../src/replica/capacity/memory-headroom.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
+import { logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
+import type { AttemptSink } from "../../../src/requests/contracts/attempt.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/runtime/config/options.ts";
+import { CapacityLimits } from "../../../src/storage/replica/capacity/capacity-limits.ts";
+import { GrowthGate } from "../../../src/storage/replica/capacity/growth-gate.ts";
+import { MemoryHeadroom } from "../../../src/storage/replica/capacity/memory-headroom.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { BOOT, NODE, outside, setCommand } from "../../shard/shard-driver.ts";
 
 const SHARD = shardId(2);

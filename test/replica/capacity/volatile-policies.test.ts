@@ -1,7 +1,7 @@
 /** The policies that evict only keys with a time to live, in virtual time. */
 import { expect, it } from "vitest";
-import { VOLATILE_POLICIES } from "../../../src/base/eviction-policy.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { VOLATILE_POLICIES } from "../../../src/foundation/base/eviction-policy.ts";
 import { outside, ShardDriver } from "../../shard/shard-driver.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 

@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
-import { bootNonce, nodeId } from "../../../src/base/ids.ts";
-import { type ClockReading, marksFrom, provenTime } from "../../../src/replica/clocks/elapsed-time.ts";
+import { bootNonce, nodeId } from "../../../src/foundation/base/ids.ts";
+import {
+  type ClockReading,
+  marksFrom,
+  provenTime,
+} from "../../../src/storage/replica/clocks/elapsed-time.ts";
 
 const HOUR = 3_600_000;
 const MARKED_AT = 50_000;

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { BlockedClient, type WaitingLine } from "../../../src/routing/blocking/blocked-client.ts";
-import { Timeouts } from "../../../src/routing/blocking/timeouts.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { BlockedClient, type WaitingLine } from "../../../src/requests/routing/blocking/blocked-client.ts";
+import { Timeouts } from "../../../src/requests/routing/blocking/timeouts.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const TAKEN = ["list", "element"];

@@ -1,7 +1,7 @@
 /** Many Redis clients that poll with a timeout, on whole nodes in virtual time. */
 import { expect, test } from "vitest";
-import { groupOfShard } from "../../../src/base/ids.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { groupOfShard } from "../../../src/foundation/base/ids.ts";
 import { connectTo } from "../../support/simulated-redis.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 

@@ -1,14 +1,14 @@
 /** What becomes of an element that was taken for a client which has gone. */
 
 import { expect, it } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { shardId } from "../../../src/base/ids.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { ShardWaits } from "../../../src/routing/blocking/shard-waits.ts";
-import type { ShardWrites } from "../../../src/routing/transactions/shard-writes.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import type { ReplySink } from "../../../src/shard/shard-api.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { ShardWaits } from "../../../src/requests/routing/blocking/shard-waits.ts";
+import type { ShardWrites } from "../../../src/requests/routing/transactions/shard-writes.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import type { ReplySink } from "../../../src/storage/shard/shard-api.ts";
 
 const SHARD = shardId(0);
 const TAKEN = ["jobs", "a"];

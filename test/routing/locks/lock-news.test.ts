@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LockNews } from "../../../src/routing/locks/lock-news.ts";
+import { LockNews } from "../../../src/requests/routing/locks/lock-news.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 test("a ticket that waits after all were dropped asks at once", () => {

@@ -1,9 +1,9 @@
 /** A client that follows the key specifications finds the same keys as the server. */
 import { expect, it } from "vitest";
-import { forEachKey, hasKeys } from "../../../src/commands/command-facts.ts";
-import { keySpecsOf, subcommandKeySpecs } from "../../../src/server/cluster/key-specs.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import { parseSyntax } from "../../../src/server/syntax.ts";
+import { forEachKey, hasKeys } from "../../../src/execution/commands/command-facts.ts";
+import { keySpecsOf, subcommandKeySpecs } from "../../../src/runtime/server/cluster/key-specs.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { parseSyntax } from "../../../src/runtime/server/syntax.ts";
 
 /** The algorithm of Redis' documentation. */
 function positionsBy(specs, args: readonly string[]): number[] {

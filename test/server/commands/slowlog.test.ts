@@ -1,9 +1,9 @@
 /** SLOWLOG, by a clock that goes as the test says. */
 
 import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from "vitest";
-import type { RequestNotes } from "../../../src/logging/request-log.ts";
-import { SystemClock } from "../../../src/net/system-clock.ts";
-import { RequestMeter } from "../../../src/traffic/request-meter.ts";
+import type { RequestNotes } from "../../../src/foundation/logging/request-log.ts";
+import { SystemClock } from "../../../src/network/net/system-clock.ts";
+import { RequestMeter } from "../../../src/requests/traffic/request-meter.ts";
 import { encodeRequest, OK, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture } from "../resp-fixture.ts";
 

@@ -2,7 +2,7 @@
  * One RESP door for the tests of one command: opened before them, emptied before each.
  */
 import { afterAll, beforeAll, beforeEach } from "vitest";
-import { CLUSTER_VERSION_MAX } from "../../../src/base/cluster-version.ts";
+import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import type { FakeAdmin, FakeDoor } from "../fake-door.ts";
 import { ErrorReply, type RespTestClient, type Value } from "../resp-client.ts";
 import { openRespDoor, type RespDoorFixture, type RespFixtureOptions } from "../resp-fixture.ts";

@@ -1,17 +1,17 @@
 /** Order and concurrency of one connection's requests, without sockets. */
 import fc from "fast-check";
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
-import type { Client } from "../../../src/server/client.ts";
-import { COMMAND_SPECS } from "../../../src/server/command-specs.ts";
-import { CommandTable } from "../../../src/server/command-table.ts";
+import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import type { Client } from "../../../src/runtime/server/client.ts";
+import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { CommandTable } from "../../../src/runtime/server/command-table.ts";
 import {
   type RequestHandler,
   RequestQueue,
   type RequestQueueLimits,
-} from "../../../src/server/pipeline/request-queue.ts";
-import { Request } from "../../../src/server/request.ts";
-import { TurnAllowance } from "../../../src/server/turn-allowance.ts";
+} from "../../../src/runtime/server/pipeline/request-queue.ts";
+import { Request } from "../../../src/runtime/server/request.ts";
+import { TurnAllowance } from "../../../src/runtime/server/turn-allowance.ts";
 
 const table = new CommandTable(COMMAND_SPECS);
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { bootNonce, logIndex, shardId } from "../../../src/base/ids.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import { ErrorReply, type Reply } from "../../../src/shard/reply.ts";
+import { bootNonce, logIndex, shardId } from "../../../src/foundation/base/ids.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../../src/storage/shard/reply.ts";
 import { BOOT, drained, faultOf, restored, ShardDriver } from "../shard-driver.ts";
 
 const OTHER = bootNonce("00000000000000cc");

@@ -2,11 +2,11 @@
  * Ways in which keys are asked for, and what a cache of so many keys makes of them. For measuring hit ratios.
  */
 import { LRUCache } from "lru-cache";
-import { logIndex } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { SessionOp } from "../../../src/shard/log-op.ts";
-import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import type { SessionOp } from "../../../src/storage/shard/log-op.ts";
+import { HeatMeter, USES_MAX } from "../../../src/storage/store/heat.ts";
 import { BOOT, NODE, outside, setCommand } from "../shard-driver.ts";
 
 export type Pattern = (random: Random, accesses: number) => Generator<string, void>;

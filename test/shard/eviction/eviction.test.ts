@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
-import type { EvictItem, EvictOp } from "../../../src/shard/ops/evict.ts";
-import type { Query } from "../../../src/shard/query.ts";
-import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
+import type { EvictItem, EvictOp } from "../../../src/storage/shard/ops/evict.ts";
+import type { Query } from "../../../src/storage/shard/query.ts";
+import { HeatMeter, USES_MAX } from "../../../src/storage/store/heat.ts";
 import { BOOT, drained, NODE, outside, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
 function evict(items: readonly EvictItem[], reason: EvictOp["reason"] = "memory"): SessionOp {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
-import { IDLE_MS_MAX } from "../../../src/base/limits.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { HeatMeter, USES_MAX } from "../../../src/store/heat.ts";
-import { ENGINE_COSTS, entryBytes } from "../../../src/store/memory-cost.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { IDLE_MS_MAX } from "../../../src/foundation/base/limits.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import { HeatMeter, USES_MAX } from "../../../src/storage/store/heat.ts";
+import { ENGINE_COSTS, entryBytes } from "../../../src/storage/store/memory-cost.ts";
 import { BOOT, NODE, outside, setCommand } from "../shard-driver.ts";
 
 /** A shard whose leader counts use, and a clock to count by. */

@@ -1,6 +1,6 @@
 /** Queries that go through many members are answered for the moment at which they were asked. */
 import { expect, it } from "vitest";
-import type { Reply } from "../../../src/shard/reply.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { ShardDriver } from "../shard-driver.ts";
 
 const MANY = 20_000;

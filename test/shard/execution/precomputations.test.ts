@@ -4,21 +4,21 @@
  */
 
 import { expect, it } from "vitest";
-import { bootNonce, type LogIndex, logIndex, nodeId, shardId } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
-import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
-import { SortedSet } from "../../../src/store/collections/sorted-set.ts";
-import { TextList } from "../../../src/store/collections/text-list.ts";
-import { TextTable } from "../../../src/store/collections/text-table.ts";
-import type { CollectionKind } from "../../../src/store/value-kind.ts";
-import type { Collection } from "../../../src/store/value-table.ts";
-import { hashKind } from "../../../src/store/values/hash.ts";
-import { listKind } from "../../../src/store/values/list.ts";
-import { setKind } from "../../../src/store/values/set.ts";
-import { sortedSetKind } from "../../../src/store/values/sorted-set.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { bootNonce, type LogIndex, logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
+import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";
+import { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
+import { TextList } from "../../../src/storage/store/collections/text-list.ts";
+import { TextTable } from "../../../src/storage/store/collections/text-table.ts";
+import type { CollectionKind } from "../../../src/storage/store/value-kind.ts";
+import type { Collection } from "../../../src/storage/store/value-table.ts";
+import { hashKind } from "../../../src/storage/store/values/hash.ts";
+import { listKind } from "../../../src/storage/store/values/list.ts";
+import { setKind } from "../../../src/storage/store/values/set.ts";
+import { sortedSetKind } from "../../../src/storage/store/values/sorted-set.ts";
 import { setCommand } from "../shard-driver.ts";
 
 /** Enough to be worth a pause, and not more. */

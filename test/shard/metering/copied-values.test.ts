@@ -1,8 +1,8 @@
 /** Reading a short string copies it out of the store, so a command that holds many values needs a bound of its own. */
 import { beforeAll, expect, it } from "vitest";
-import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../../src/base/limits.ts";
-import { TOO_MUCH_MEMORY } from "../../../src/shard/metering/entry-meter.ts";
-import { FAULTS } from "../../../src/shard/reply.ts";
+import { COMMAND_COPIED_BYTES_MAX, COPIED_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { TOO_MUCH_MEMORY } from "../../../src/storage/shard/metering/entry-meter.ts";
+import { FAULTS } from "../../../src/storage/shard/reply.ts";
 import { callWith, MeteredShard, outcome, times } from "./metered-shard.ts";
 
 const VALUE = "v".repeat(COPIED_BYTES_MAX);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { UNVERSIONED_RULES } from "../../../src/shard/current-entry.ts";
+import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import {
   call,

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
-import { Session } from "../../../src/shard/sessions/session.ts";
+import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { Session } from "../../../src/storage/shard/sessions/session.ts";
 import { BOOT, faultOf, NODE, outside, ShardDriver, setCommand } from "../shard-driver.ts";
 
 const increment: LogOp = { type: "increment", key: "n", by: 1 };

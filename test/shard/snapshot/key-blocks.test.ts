@@ -2,13 +2,13 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
-import { COPIED_BYTES_MAX } from "../../../src/base/limits.ts";
-import { readCheckpoint } from "../../../src/disk/checkpoint-file.ts";
-import { NO_HOST, ShardMachine } from "../../../src/replica/shard-machine.ts";
-import { BLOCK_VALUE_BYTES_MAX } from "../../../src/store/engine/key-block.ts";
-import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
-import { ENGINE_COSTS } from "../../../src/store/memory-cost.ts";
-import { decodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+import { COPIED_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { decodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { readCheckpoint } from "../../../src/storage/disk/checkpoint-file.ts";
+import { NO_HOST, ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { BLOCK_VALUE_BYTES_MAX } from "../../../src/storage/store/engine/key-block.ts";
+import { SegmentKeyspace } from "../../../src/storage/store/engine/segment-keyspace.ts";
+import { ENGINE_COSTS } from "../../../src/storage/store/memory-cost.ts";
 import { loaded, slicesOf, variedShard } from "./varied-shard.ts";
 
 const typesOf = (slices) =>

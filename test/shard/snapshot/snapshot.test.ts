@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { nameIn } from "../../../src/base/databases.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import type { SnapshotChunk, SnapshotRecord } from "../../../src/shard/snapshot/snapshot-record.ts";
+import { nameIn } from "../../../src/foundation/base/databases.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import type { SnapshotChunk, SnapshotRecord } from "../../../src/storage/shard/snapshot/snapshot-record.ts";
 import { drained, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
 const database = fc.constantFrom(0, 0, 1, 2);

@@ -1,10 +1,11 @@
 /** A shard with every kind of key that a key block can hold, and some that it cannot; and its snapshots as bytes. */
-import { nameIn } from "../../../src/base/databases.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { nameIn } from "../../../src/foundation/base/databases.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";
 import { ShardDriver } from "../shard-driver.ts";
 
 export function variedShard(members = 3, options = {}): ShardDriver {

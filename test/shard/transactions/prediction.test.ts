@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { DEFAULT_CACHE_OPTIONS } from "../../../src/shard/options.ts";
-import { NO_COMPONENTS, ShardState } from "../../../src/shard/shard-state.ts";
-import { Prediction } from "../../../src/shard/transactions/prediction.ts";
+import { DEFAULT_CACHE_OPTIONS } from "../../../src/storage/shard/options.ts";
+import { NO_COMPONENTS, ShardState } from "../../../src/storage/shard/shard-state.ts";
+import { Prediction } from "../../../src/storage/shard/transactions/prediction.ts";
 
 test.each([false, true])(
   "a SET with returnOld %s is predicted alike, whatever a replica has predicted before",

@@ -1,12 +1,12 @@
 /** The parts of cross-shard execution on one shard: holds, and steps that are replayed. */
 import { expect, test } from "vitest";
-import { bootNonce, logIndex, nodeId } from "../../../src/base/ids.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { packCopy, unpackCopy } from "../../../src/shard/cross-shard/key-copy.ts";
-import { createScratch, loadCopy } from "../../../src/shard/cross-shard/scratch.ts";
-import { runStep } from "../../../src/shard/transactions/step.ts";
-import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { bootNonce, logIndex, nodeId } from "../../../src/foundation/base/ids.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import { packCopy, unpackCopy } from "../../../src/storage/shard/cross-shard/key-copy.ts";
+import { createScratch, loadCopy } from "../../../src/storage/shard/cross-shard/scratch.ts";
+import { runStep } from "../../../src/storage/shard/transactions/step.ts";
+import { VOTE } from "../../../src/storage/shard/transactions/two-phase-ops.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 
 function createShard() {

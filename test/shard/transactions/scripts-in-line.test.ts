@@ -1,19 +1,23 @@
 /** Scripts and functions among the claims of transactions. Entries without limits keep the results of release 0.2.0. */
 
 import { describe, expect, it } from "vitest";
-import { logIndex, shardId } from "../../../src/base/ids.ts";
-import { LateResult } from "../../../src/base/late-result.ts";
-import { sha1 } from "../../../src/base/sha1.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { LuaScripts } from "../../../src/scripts/lua-scripts.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import { type EntryRules, UNVERSIONED_RULES, unlimitedRules } from "../../../src/shard/current-entry.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import { FAULTS, type Reply } from "../../../src/shard/reply.ts";
-import type { SingleOp } from "../../../src/shard/transactions/step.ts";
-import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
+import { logIndex, shardId } from "../../../src/foundation/base/ids.ts";
+import { LateResult } from "../../../src/foundation/base/late-result.ts";
+import { sha1 } from "../../../src/foundation/base/sha1.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import {
+  type EntryRules,
+  UNVERSIONED_RULES,
+  unlimitedRules,
+} from "../../../src/storage/shard/current-entry.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import { FAULTS, type Reply } from "../../../src/storage/shard/reply.ts";
+import type { SingleOp } from "../../../src/storage/shard/transactions/step.ts";
+import { VOTE } from "../../../src/storage/shard/transactions/two-phase-ops.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, drained, NODE, setCommand } from "../shard-driver.ts";

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { logOpSpec } from "../../../src/shard/log-op-table.ts";
-import type { Query } from "../../../src/shard/query.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
-import type { SingleOp, Step } from "../../../src/shard/transactions/step.ts";
-import type { Condition } from "../../../src/shard/transactions/transaction.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { logOpSpec } from "../../../src/storage/shard/log-op-table.ts";
+import type { Query } from "../../../src/storage/shard/query.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
+import type { SingleOp, Step } from "../../../src/storage/shard/transactions/step.ts";
+import type { Condition } from "../../../src/storage/shard/transactions/transaction.ts";
 import { drained, faultOf, restored, ShardDriver, setCommand } from "../shard-driver.ts";
 
 const doing = (command: SingleOp): Step => ({ command, query: null });

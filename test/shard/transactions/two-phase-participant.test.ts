@@ -4,20 +4,20 @@
 
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { logIndex, shardId } from "../../../src/base/ids.ts";
-import { LateResult } from "../../../src/base/late-result.ts";
-import { SHARD_COMMANDS } from "../../../src/commands/command-table.ts";
-import { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { LogOp } from "../../../src/shard/log-op.ts";
-import type { CacheOptions } from "../../../src/shard/options.ts";
-import { ErrorReply, type LateReply, type Reply } from "../../../src/shard/reply.ts";
-import { NO_RUNNER } from "../../../src/shard/scripts/script-runner.ts";
-import type { Step } from "../../../src/shard/transactions/step.ts";
-import type { Condition } from "../../../src/shard/transactions/transaction.ts";
-import type { TransactionId } from "../../../src/shard/transactions/transaction-id.ts";
-import { VOTE } from "../../../src/shard/transactions/two-phase-ops.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
+import { logIndex, shardId } from "../../../src/foundation/base/ids.ts";
+import { LateResult } from "../../../src/foundation/base/late-result.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import type { CacheOptions } from "../../../src/storage/shard/options.ts";
+import { ErrorReply, type LateReply, type Reply } from "../../../src/storage/shard/reply.ts";
+import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";
+import type { Step } from "../../../src/storage/shard/transactions/step.ts";
+import type { Condition } from "../../../src/storage/shard/transactions/transaction.ts";
+import type { TransactionId } from "../../../src/storage/shard/transactions/transaction-id.ts";
+import { VOTE } from "../../../src/storage/shard/transactions/two-phase-ops.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, drained, NODE, outside, setCommand } from "../shard-driver.ts";
 

@@ -1,14 +1,15 @@
 /**
  * Entries as a leader makes them, from commands in the open.
  */
-import { bootNonce, logIndex } from "../../../src/base/ids.ts";
-import type { DataEntry } from "../../../src/raft/entry.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
-import type { LogOp, SessionOp } from "../../../src/shard/log-op.ts";
-import type { SetOp } from "../../../src/shard/ops/set.ts";
-import { BatchBuilder } from "../../../src/wire/batch-builder.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { encodeSessionOp } from "../../../src/wire/log-op-codec.ts";
+
+import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
+import { bootNonce, logIndex } from "../../../src/foundation/base/ids.ts";
+import { BatchBuilder } from "../../../src/network/wire/batch-builder.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
+import type { SetOp } from "../../../src/storage/shard/ops/set.ts";
 import { data, node } from "./support.ts";
 
 /** An entry of term 2 at `index`. */

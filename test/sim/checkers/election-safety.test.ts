@@ -2,7 +2,7 @@
  * One leader per term, over all lives.
  */
 import { expect, test } from "vitest";
-import { term } from "../../../src/base/ids.ts";
+import { term } from "../../../src/foundation/base/ids.ts";
 import { ElectionSafety } from "../../../src/sim/checkers/election-safety.ts";
 import { Findings, fakeGroup, fakeLife, node, ready } from "./support.ts";
 

@@ -2,12 +2,12 @@
  * Removals by choice: those that are as they should be, and one violation of each kind.
  */
 import { expect, test } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
-import type { DataEntry } from "../../../src/raft/entry.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
-import type { SessionOp } from "../../../src/shard/log-op.ts";
-import type { EvictOp } from "../../../src/shard/ops/evict.ts";
+import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
 import { type Eviction, Evictions, type EvictionsOptions } from "../../../src/sim/checkers/evictions.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import type { SessionOp } from "../../../src/storage/shard/log-op.ts";
+import type { EvictOp } from "../../../src/storage/shard/ops/evict.ts";
 import { batch, inSession, open, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, persist, ready } from "./support.ts";
 

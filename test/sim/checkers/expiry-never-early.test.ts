@@ -2,12 +2,12 @@
  * Keys that live as long as they were promised, and clocks that cheat them.
  */
 import { expect, test } from "vitest";
-import type { DataEntry } from "../../../src/raft/entry.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
 import {
   ExpiryNeverEarly,
   type ExpiryNeverEarlyOptions,
 } from "../../../src/sim/checkers/expiry-never-early.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, removeExpired, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, noop, persist, ready } from "./support.ts";
 

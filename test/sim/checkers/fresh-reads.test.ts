@@ -2,7 +2,7 @@
  * Reads granted late enough, and too early.
  */
 import { expect, test } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
 import { FreshReads } from "../../../src/sim/checkers/fresh-reads.ts";
 import { Findings, fakeGroup, fakeLife, node, ready } from "./support.ts";
 

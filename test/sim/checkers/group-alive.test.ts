@@ -2,11 +2,11 @@
  * Which errors that stop a group are mistakes.
  */
 import { expect, test } from "vitest";
-import { InvariantError } from "../../../src/base/assert.ts";
-import { groupId } from "../../../src/base/ids.ts";
+import { InvariantError } from "../../../src/foundation/base/assert.ts";
+import { groupId } from "../../../src/foundation/base/ids.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { GroupAlive } from "../../../src/sim/checkers/group-alive.ts";
 import type { Life } from "../../../src/sim/life.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
 import { Findings, fakeGroup, fakeLife } from "./support.ts";
 
 test.each([

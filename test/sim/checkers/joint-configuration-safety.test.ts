@@ -2,9 +2,9 @@
  * Chains of configurations that can be followed safely, and those that cannot.
  */
 import { expect, test } from "vitest";
-import { logIndex, term } from "../../../src/base/ids.ts";
-import { type Configuration, configurationOf } from "../../../src/raft/configuration.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import { type Configuration, configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../../src/consensus/raft/entry.ts";
+import { logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { JointConfigurationSafety } from "../../../src/sim/checkers/joint-configuration-safety.ts";
 import {
   type FakeReplica,

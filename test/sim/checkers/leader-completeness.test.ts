@@ -2,9 +2,9 @@
  * Leaders that hold what was committed, and leaders that lack some of it.
  */
 import { expect, test } from "vitest";
-import { logIndex, term } from "../../../src/base/ids.ts";
-import { configurationOf } from "../../../src/raft/configuration.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../../src/consensus/raft/entry.ts";
+import { logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { LeaderCompleteness } from "../../../src/sim/checkers/leader-completeness.ts";
 import {
   data,

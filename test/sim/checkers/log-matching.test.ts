@@ -2,9 +2,9 @@
  * Logs that match and logs that do not, as their replicas persist them.
  */
 import { expect, test } from "vitest";
-import { logIndex, term } from "../../../src/base/ids.ts";
-import { configurationOf } from "../../../src/raft/configuration.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../../src/consensus/raft/entry.ts";
+import { logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { LogMatching } from "../../../src/sim/checkers/log-matching.ts";
 import type { Life } from "../../../src/sim/life.ts";
 import {

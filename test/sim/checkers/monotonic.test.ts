@@ -2,8 +2,8 @@
  * Numbers that may only rise, within a life and across the lives of a node.
  */
 import { expect, test } from "vitest";
-import { logIndex, term } from "../../../src/base/ids.ts";
-import type { AppendResponse, VoteRequest, VoteResponse } from "../../../src/raft/messages.ts";
+import type { AppendResponse, VoteRequest, VoteResponse } from "../../../src/consensus/raft/messages.ts";
+import { logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { Monotonic } from "../../../src/sim/checkers/monotonic.ts";
 import { type FakeReplica, Findings, fakeGroup, fakeLife, node, ready } from "./support.ts";
 

@@ -3,18 +3,18 @@
  * that suffers a little, and the checker of that rule has to say so.
  */
 import { afterEach, expect, test } from "vitest";
-import { InvariantError } from "../../../src/base/assert.ts";
-import { CremaError } from "../../../src/base/errors.ts";
-import { Random } from "../../../src/base/random.ts";
-import { MachineClock } from "../../../src/host/machine-clock.ts";
-import { RaftLog } from "../../../src/raft/log.ts";
-import { ReadRounds } from "../../../src/raft/read-rounds.ts";
-import { RaftState } from "../../../src/raft/state.ts";
-import { Session } from "../../../src/shard/sessions/session.ts";
-import { ShardState } from "../../../src/shard/shard-state.ts";
+import { MachineClock } from "../../../src/consensus/host/machine-clock.ts";
+import { RaftLog } from "../../../src/consensus/raft/log.ts";
+import { ReadRounds } from "../../../src/consensus/raft/read-rounds.ts";
+import { RaftState } from "../../../src/consensus/raft/state.ts";
+import { InvariantError } from "../../../src/foundation/base/assert.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { allCheckers, checkAtEnd } from "../../../src/sim/checkers/all-checkers.ts";
 import { Observer } from "../../../src/sim/checkers/observer.ts";
 import type { Life } from "../../../src/sim/life.ts";
+import { Session } from "../../../src/storage/shard/sessions/session.ts";
+import { ShardState } from "../../../src/storage/shard/shard-state.ts";
 import { CLOCK_DRIFT_MAX, Findings, WatchedCluster } from "./support.ts";
 
 const undo: (() => void)[] = [];

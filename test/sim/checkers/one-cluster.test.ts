@@ -2,7 +2,7 @@
  * Nodes and the clusters they belong to; groups and how they are founded.
  */
 import { expect, test } from "vitest";
-import { configurationOf } from "../../../src/raft/configuration.ts";
+import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
 import { OneCluster } from "../../../src/sim/checkers/one-cluster.ts";
 import type { Life } from "../../../src/sim/life.ts";
 import { Findings, fakeGroup, fakeLife, node } from "./support.ts";

@@ -2,8 +2,8 @@
  * Votes, as nodes tell them and as they keep them.
  */
 import { expect, test } from "vitest";
-import { logIndex, type NodeId, term } from "../../../src/base/ids.ts";
-import type { RaftMessage } from "../../../src/raft/messages.ts";
+import type { RaftMessage } from "../../../src/consensus/raft/messages.ts";
+import { logIndex, type NodeId, term } from "../../../src/foundation/base/ids.ts";
 import { OneVotePerTerm } from "../../../src/sim/checkers/one-vote-per-term.ts";
 import { Findings, fakeGroup, fakeLife, node, persist, ready } from "./support.ts";
 

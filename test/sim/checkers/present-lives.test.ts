@@ -2,7 +2,7 @@
  * Which life of a node the map names.
  */
 import { expect, test } from "vitest";
-import { bootNonce } from "../../../src/base/ids.ts";
+import { bootNonce } from "../../../src/foundation/base/ids.ts";
 import { PresentLives } from "../../../src/sim/checkers/present-lives.ts";
 import type { Life } from "../../../src/sim/life.ts";
 import { Findings, node } from "./support.ts";

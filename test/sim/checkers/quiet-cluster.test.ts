@@ -2,8 +2,8 @@
  * All checkers over real nodes that suffer: nothing is found, and watching changes nothing. `CHECKER_SEEDS=20` runs more.
  */
 import { expect, test } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { Random } from "../../../src/base/random.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { allCheckers, checkAtEnd } from "../../../src/sim/checkers/all-checkers.ts";
 import { Observer } from "../../../src/sim/checkers/observer.ts";
 import type { Life } from "../../../src/sim/life.ts";

@@ -2,9 +2,9 @@
  * Majorities that meet and majorities that miss each other, by example and by trying everything.
  */
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { type Configuration, configurationOf } from "../../../src/raft/configuration.ts";
-import { jointVote } from "../../../src/raft/quorum.ts";
+import { type Configuration, configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import { jointVote } from "../../../src/consensus/raft/quorum.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { everyMajorityMeets } from "../../../src/sim/checkers/quorum-overlap.ts";
 import { node } from "./support.ts";
 

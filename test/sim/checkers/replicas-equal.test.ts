@@ -2,11 +2,11 @@
  * States that are equal and states that differ, on the way, after snapshots and at the end.
  */
 import { expect, test } from "vitest";
-import { clusterId, logIndex } from "../../../src/base/ids.ts";
-import type { ClusterMap } from "../../../src/cluster/cluster-map.ts";
-import { SystemMachine } from "../../../src/cluster/system-machine.ts";
-import type { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { ClusterMap } from "../../../src/fleet/cluster/cluster-map.ts";
+import { SystemMachine } from "../../../src/fleet/cluster/system-machine.ts";
+import { clusterId, logIndex } from "../../../src/foundation/base/ids.ts";
 import { ReplicasEqual } from "../../../src/sim/checkers/replicas-equal.ts";
+import type { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, machineWith, open, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, noop } from "./support.ts";
 

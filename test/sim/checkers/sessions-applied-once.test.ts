@@ -2,9 +2,9 @@
  * Machines that keep the books as the entries say, and machines that do not.
  */
 import { expect, test } from "vitest";
-import type { DataEntry } from "../../../src/raft/entry.ts";
-import { ShardMachine } from "../../../src/replica/shard-machine.ts";
+import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
 import { SessionsAppliedOnce } from "../../../src/sim/checkers/sessions-applied-once.ts";
+import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, machineWith, open, removeExpired } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife } from "./support.ts";
 

@@ -2,9 +2,9 @@
  * What machines are given: the same entries, in order, when they may be.
  */
 import { expect, test } from "vitest";
-import { logIndex, term } from "../../../src/base/ids.ts";
-import { configurationOf } from "../../../src/raft/configuration.ts";
-import type { Entry } from "../../../src/raft/entry.ts";
+import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import type { Entry } from "../../../src/consensus/raft/entry.ts";
+import { logIndex, term } from "../../../src/foundation/base/ids.ts";
 import { StateMachineSafety } from "../../../src/sim/checkers/state-machine-safety.ts";
 import {
   data,

@@ -2,18 +2,30 @@
  * What the tests of the checkers share: a context that remembers findings, replicas made of nothing but what a checker
  * looks at, and a small watched cluster of real nodes in virtual time.
  */
-import { formatAddress } from "../../../src/base/address.ts";
-import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../../src/config/options.ts";
-import type { RaftGroup } from "../../../src/host/raft-group.ts";
-import { VolatileLogStore } from "../../../src/host/volatile-log-store.ts";
-import { createClusterNode } from "../../../src/node/cluster-node.ts";
-import { loadKeyHash } from "../../../src/placement/key-hash.ts";
-import type { Resolver } from "../../../src/ports/network.ts";
-import { type Configuration, configurationOf, EMPTY_CONFIGURATION } from "../../../src/raft/configuration.ts";
-import type { DataEntry, MembershipEntry, NoopEntry } from "../../../src/raft/entry.ts";
-import type { PersistRequest, Ready, Role } from "../../../src/raft/ready.ts";
+
+import type { RaftGroup } from "../../../src/consensus/host/raft-group.ts";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import {
+  type Configuration,
+  configurationOf,
+  EMPTY_CONFIGURATION,
+} from "../../../src/consensus/raft/configuration.ts";
+import type { DataEntry, MembershipEntry, NoopEntry } from "../../../src/consensus/raft/entry.ts";
+import type { PersistRequest, Ready, Role } from "../../../src/consensus/raft/ready.ts";
+import { createClusterNode } from "../../../src/fleet/node/cluster-node.ts";
+import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
+import { formatAddress } from "../../../src/foundation/base/address.ts";
+import {
+  type GroupId,
+  groupId,
+  logIndex,
+  type NodeId,
+  nodeId,
+  term,
+} from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import type { Resolver } from "../../../src/foundation/ports/network.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../../src/runtime/config/options.ts";
 import type { CheckerContext } from "../../../src/sim/checkers/checker.ts";
 import type { Observer } from "../../../src/sim/checkers/observer.ts";
 import type { Life } from "../../../src/sim/life.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { checkHistory } from "../../../src/sim/linearizability/check-history.ts";
 import type { Operation, OperationInput } from "../../../src/sim/linearizability/operation.ts";
 import {

@@ -2,7 +2,7 @@
  * Histories for tests: short ones written down by hand, and long ones that a real register made, so that they are
  * linearizable by construction.
  */
-import type { Random } from "../../../src/base/random.ts";
+import type { Random } from "../../../src/foundation/base/random.ts";
 import type {
   Operation,
   OperationInput,

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
 import { checkHistory } from "../../../src/sim/linearizability/check-history.ts";
 import { ABSENT } from "../../../src/sim/linearizability/key-model.ts";
 import type {

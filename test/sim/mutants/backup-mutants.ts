@@ -7,7 +7,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A paused restorer continues after another node has finished, and overwrites what clients wrote since.",
     edits: [
       {
-        file: "src/shard/ops/fenced.ts",
+        file: "src/storage/shard/ops/fenced.ts",
         find: "shard.revision >= belowRevision",
         replace: "belowRevision < 0",
       },
@@ -20,7 +20,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The next writer of the backup continues at the present, so the changes during the takeover are missing.",
     edits: [
       {
-        file: "src/backup/archive/chain-writer.ts",
+        file: "src/streams/backup/archive/chain-writer.ts",
         find: "this.#open(position);",
         replace: 'this.#open("now" as "snapshot");',
       },
@@ -33,7 +33,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The writer never checks its chain, and reports changes behind a lost object as stored.",
     edits: [
       {
-        file: "src/backup/archive/archive-session.ts",
+        file: "src/streams/backup/archive/archive-session.ts",
         find: "return await this.#deps.check.run(writer.chain, writer.length, budgetMs);",
         replace: "return budgetMs > 0;",
       },
@@ -46,7 +46,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A restored copy takes the location at once, although its owner still writes.",
     edits: [
       {
-        file: "src/backup/archive/ownership.ts",
+        file: "src/streams/backup/archive/ownership.ts",
         find: "silentMs >= LEASE_MS",
         replace: "silentMs >= 0",
       },
@@ -59,7 +59,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A step of the wall clock deletes backups that are seconds old.",
     edits: [
       {
-        file: "src/backup/archive/retention.ts",
+        file: "src/streams/backup/archive/retention.ts",
         find: "oldestMs >= this.#periodMs && name <= oldest",
         replace: 'oldestMs >= 0 && name !== ""',
       },
@@ -72,7 +72,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The age of the backup advances while changes still wait for their upload.",
     edits: [
       {
-        file: "src/backup/archive/chain-writer.ts",
+        file: "src/streams/backup/archive/chain-writer.ts",
         find: "isRestorable && !this.#hasNews",
         replace: "isRestorable",
       },
@@ -85,7 +85,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A full backup discards the unstored changes of the previous chain, so those moments cannot be restored.",
     edits: [
       {
-        file: "src/backup/archive/archive-session.ts",
+        file: "src/streams/backup/archive/archive-session.ts",
         find: "previous.flush()",
         replace: "null",
       },
@@ -98,7 +98,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A stopping node takes a failed final backup for a complete one.",
     edits: [
       {
-        file: "src/backup/automatic-backups.ts",
+        file: "src/streams/backup/automatic-backups.ts",
         find: 'outcome === "done" || !control.isListed',
         replace: 'outcome === "done" || control.isListed',
       },
@@ -111,7 +111,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Full backups start by time only, so a restore replays every overwrite.",
     edits: [
       {
-        file: "src/backup/archive/restore-cost.ts",
+        file: "src/streams/backup/archive/restore-cost.ts",
         find: "chainMs > START_MS + GROWTH_MAX * this.ms",
         replace: "chainMs < 0",
       },
@@ -124,7 +124,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A full backup waits until the chain that has fallen behind is up to date, which never happens with a slow bucket.",
     edits: [
       {
-        file: "src/backup/archive/archive-session.ts",
+        file: "src/streams/backup/archive/archive-session.ts",
         find: "isBusy && lagMs >",
         replace: "isBusy && 0 * lagMs >",
       },
@@ -137,7 +137,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A full backup is read only as fast as the bucket takes it, so it never catches up with the changes.",
     edits: [
       {
-        file: "src/backup/archive/chain-writer.ts",
+        file: "src/streams/backup/archive/chain-writer.ts",
         find: "if (this.#spooled === null) return this.#put(frames, draft);",
         replace: "if (this.#spooled === null || frames.length > 0) return this.#put(frames, draft);",
       },
@@ -150,7 +150,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The time in which a shard's changes were lost is listed as restorable.",
     edits: [
       {
-        file: "src/backup/history/timeline.ts",
+        file: "src/streams/backup/history/timeline.ts",
         find: "spans = isDivisible(before.isConsistent, batch)",
         replace: "spans = spans.length > 0",
       },
@@ -163,7 +163,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A restore to a time in a hole, or after the end, delivers an older state.",
     edits: [
       {
-        file: "src/backup/archive/archive-reader.ts",
+        file: "src/streams/backup/archive/archive-reader.ts",
         find: "if (isFinal || spans.some(",
         replace: "if (isFinal || atMs > 0 || spans.some(",
       },
@@ -176,7 +176,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replacement serves the state that it read before its predecessor stopped.",
     edits: [
       {
-        file: "src/backup/founding-restore.ts",
+        file: "src/streams/backup/founding-restore.ts",
         find: "if (await this.#isOutdated(state)) return false;",
         replace: "await this.#isOutdated(state);",
       },

@@ -9,7 +9,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The session is not asked whether a command was applied before: a retry increments twice.",
     edits: [
       {
-        file: "src/shard/sessions/session-commands.ts",
+        file: "src/storage/shard/sessions/session-commands.ts",
         find: "    const stored = session.replyTo(sequence);\n",
         replace: "    const stored = session.replyTo(sequence + this.#shard.options.sessionWindowMax);\n",
       },
@@ -24,7 +24,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
       "differs from the others.",
     edits: [
       {
-        file: "src/shard/snapshot/snapshot-source.ts",
+        file: "src/storage/shard/snapshot/snapshot-source.ts",
         find: "    this.#sessionsLeft = new Set(shard.sessions.values());",
         replace: "    this.#sessionsLeft = new Set();",
       },
@@ -37,7 +37,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes while a snapshot is read is handed out as it is now: the snapshot mixes two moments.",
     edits: [
       {
-        file: "src/store/engine/segment-snapshot.ts",
+        file: "src/storage/store/engine/segment-snapshot.ts",
         find: "    const created = entry.createdRevision;\n",
         replace: "    const created = entry.isString ? 0 : entry.createdRevision;\n",
       },
@@ -50,7 +50,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key block omits the version of an overwritten key: the replica that loads it takes the creation revision instead.",
     edits: [
       {
-        file: "src/store/engine/key-block.ts",
+        file: "src/storage/store/engine/key-block.ts",
         find: "    if (version !== createdRevision) {",
         replace: "    if (version < createdRevision) {",
       },
@@ -63,7 +63,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key block takes a changed key from its segment instead of its pre-image: the snapshot mixes two moments.",
     edits: [
       {
-        file: "src/store/engine/segment-snapshot.ts",
+        file: "src/storage/store/engine/segment-snapshot.ts",
         find: "      if (created < this.#preImages.firstCreated && ",
         replace:
           "      if (created !== END && created === this.#preImages.firstCreated) this.#preImages.takeFirst();\n" +
@@ -80,7 +80,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
       "replicas differ.",
     edits: [
       {
-        file: "src/shard/key-lookup.ts",
+        file: "src/storage/shard/key-lookup.ts",
         find: "  return new ExpiredFirst([expiryItemOf(shard, key, entry, nowMs)]);",
         replace: "  shard.expire(key, entry);\n  return undefined;",
       },
@@ -93,7 +93,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that was chosen for removal goes although it was written since: an acknowledged write is lost.",
     edits: [
       {
-        file: "src/shard/ops/evict.ts",
+        file: "src/storage/shard/ops/evict.ts",
         find: "      if (entry === undefined || entry.version !== version) continue;\n",
         replace: "      if (entry === undefined || version < 0) continue;\n",
       },
@@ -106,7 +106,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The leader removes what it has chosen from its own copy at once, instead of by a committed entry.",
     edits: [
       {
-        file: "src/shard/eviction/victims.ts",
+        file: "src/storage/shard/eviction/victims.ts",
         find: "      itemBytes += key.length;\n",
         replace: '      itemBytes += key.length;\n      this.#shard.evict(key, entry, "memory");\n',
       },
@@ -119,7 +119,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Disuse is counted in ticks of double length: keys go in half their idle time.",
     edits: [
       {
-        file: "src/store/heat.ts",
+        file: "src/storage/store/heat.ts",
         find: "    return Math.max(0, ticks - 1) * this.#tickMs;\n",
         replace: "    return Math.max(0, ticks - 1) * this.#tickMs * 2;\n",
       },
@@ -132,7 +132,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A leader forgets that the policy is a volatile one, and evicts keys without a time to live.",
     edits: [
       {
-        file: "src/replica/capacity/shard-evictions.ts",
+        file: "src/storage/replica/capacity/shard-evictions.ts",
         find: "const { volatile } = target;",
         replace: "const volatile = null;",
       },

@@ -11,7 +11,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "becomes two clusters.",
     edits: [
       {
-        file: "src/cluster/founding/acceptor.ts",
+        file: "src/fleet/cluster/founding/acceptor.ts",
         find: "      this.#keep({ ...this.#state, promised: ballot });\n    return true;",
         replace: "      this.#keep({ ...this.#state });\n    return true;",
       },
@@ -29,7 +29,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "already: one fleet becomes two clusters.",
     edits: [
       {
-        file: "src/cluster/founding/ballot.ts",
+        file: "src/fleet/cluster/founding/ballot.ts",
         find: "    if (accepted === null) return;\n",
         replace: "    if (accepted === null || this.#promises.size > 0) return;\n",
       },
@@ -44,7 +44,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Half of the seeds are enough to found a cluster: both sides of a partition found one each.",
     edits: [
       {
-        file: "src/cluster/founding/proposer.ts",
+        file: "src/fleet/cluster/founding/proposer.ts",
         find: "    return Math.floor(Math.max(slots, options.bootstrapExpect) / 2) + 1;",
         replace: "    return Math.floor(Math.max(slots, options.bootstrapExpect) / 2);",
       },
@@ -59,17 +59,17 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "groups lose their majorities.",
     edits: [
       {
-        file: "src/cluster/map-machine.ts",
+        file: "src/fleet/cluster/map-machine.ts",
         find: "  if (isWantedAnywhere(map, nodeId))",
         replace: "  if (isWantedAnywhere(map, nodeId) && map.members.length === 1)",
       },
       {
-        file: "src/cluster/controller.ts",
+        file: "src/fleet/cluster/controller.ts",
         find: '    ({ nodeId, state }) => state !== "alive" && !isWantedAnywhere(map, nodeId),',
         replace: '    ({ state }) => state !== "alive",',
       },
       {
-        file: "src/cluster/controller.ts",
+        file: "src/fleet/cluster/controller.ts",
         find: "    .filter(({ nodeId }) => !named.has(nodeId))\n",
         replace: "",
       },
@@ -84,12 +84,12 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "twice.",
     edits: [
       {
-        file: "src/cluster/own-replicas.ts",
+        file: "src/fleet/cluster/own-replicas.ts",
         find: "      if (groups.hasTombstone(group) || groups.failedGroups.has(group)) continue;\n",
         replace: "",
       },
       {
-        file: "src/host/multi-raft.ts",
+        file: "src/consensus/host/multi-raft.ts",
         find: "    const beginning = beginningOf(start, this.#tombstones.has(id) && start.again !== true);",
         replace: "    const beginning = beginningOf(start, false);",
       },
@@ -104,7 +104,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "next loss takes its majority.",
     edits: [
       {
-        file: "src/cluster/rebalancing/shard-steps.ts",
+        file: "src/fleet/cluster/rebalancing/shard-steps.ts",
         find: "    if (rest.length < votersMin || !standing.hasLiveMajority(rest)) break;\n",
         replace: "    if (rest.length === 0) break;\n",
       },
@@ -119,7 +119,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "it acknowledged is gone while it counts.",
     edits: [
       {
-        file: "src/cluster/rebalancing/replica-cleanup.ts",
+        file: "src/fleet/cluster/rebalancing/replica-cleanup.ts",
         find: "        if (counted !== false || replica !== asked || replica.isLeader) return;\n        if (replica.messagesStepped !== stepped || groups.splits.keepsLog(group)) return;\n",
         replace: "        if (replica !== asked || replica.isLeader) return;\n",
       },
@@ -134,7 +134,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
       "again, it comes back below the term it promised.",
     edits: [
       {
-        file: "src/cluster/control-plane.ts",
+        file: "src/fleet/cluster/control-plane.ts",
         find: "    this.#parts.groups.recall(past.tombstones);\n",
         replace: "",
       },
@@ -151,7 +151,7 @@ export const CLUSTER_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The cluster version is raised although a member runs a release that does not speak it.",
     edits: [
       {
-        file: "src/cluster/upgrade.ts",
+        file: "src/fleet/cluster/upgrade.ts",
         find: "speaks === null || speaks < nextVersion",
         replace: "speaks === null",
       },

@@ -9,7 +9,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A command that computes a new value does not check the limit of its entry: the leader's estimate was made before its source existed.",
     edits: [
       {
-        file: "src/shard/store-value.ts",
+        file: "src/storage/shard/store-value.ts",
         find: "return shard.entryMeter.refusalOfGrowth(key.length + bytes + overheadOf(shard.costs, key), 1);",
         replace: "return shard.entryMeter.refusalOfGrowth(0 * overheadOf(shard.costs, key), 1);",
       },
@@ -22,7 +22,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A snapshot reads the list of pages that the collection goes on to change: a new replica has members of another moment.",
     edits: [
       {
-        file: "src/store/collections/table-pages.ts",
+        file: "src/storage/store/collections/table-pages.ts",
         find: "this.#seed, this.#pages.copy())",
         replace: "this.#seed, this.#pages)",
       },
@@ -33,14 +33,18 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "copy-shares-writable-pages",
     what: "A paged string goes on writing to the pages that it shares with a copy: a replica that has loaded both from a snapshot differs.",
-    edits: [{ file: "src/store/collections/paged-string.ts", find: "    this.#token = {};\n", replace: "" }],
+    edits: [
+      { file: "src/storage/store/collections/paged-string.ts", find: "    this.#token = {};\n", replace: "" },
+    ],
     world: "amplifying",
     caughtBy: ["replicas-equal"],
   },
   {
     name: "chance-remembers",
     what: "What an entry draws depends on how much was drawn before it, which a new replica does not know: SPOP removes others there.",
-    edits: [{ file: "src/store/deterministic-random.ts", find: "      this.#drawn = 0;\n", replace: "" }],
+    edits: [
+      { file: "src/storage/store/deterministic-random.ts", find: "      this.#drawn = 0;\n", replace: "" },
+    ],
     world: "collections",
     caughtBy: ["replicas-equal", "collections"],
   },
@@ -49,7 +53,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard keeps the answer that a client has fetched: its element is taken for one that nobody wants, and put back.",
     edits: [
       {
-        file: "src/shard/blocking/blocked-clients.ts",
+        file: "src/storage/shard/blocking/blocked-clients.ts",
         find: "    this.#answered.delete(name);\n",
         replace: "",
       },
@@ -62,7 +66,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A group forgets that it has read if it was given a single entry: the next consumer gets that, too.",
     edits: [
       {
-        file: "src/commands/stream/xreadgroup.ts",
+        file: "src/execution/commands/stream/xreadgroup.ts",
         find: "  stream.groups.save(group);\n",
         replace: "  if (entries.length > 1) stream.groups.save(group);\n",
       },
@@ -75,7 +79,7 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "SPOP returns a member without removing it from its set.",
     edits: [
       {
-        file: "src/commands/set/members.ts",
+        file: "src/execution/commands/set/members.ts",
         find: "    for (const member of members) set.value.delete(member);\n    set.save();\n    return count === null",
         replace: "    return count === null",
       },

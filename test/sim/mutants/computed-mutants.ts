@@ -17,13 +17,13 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "absent-key-keeps-guard",
     "Deleting an absent key leaves its load in flight and its remembered miss.",
     {
-      file: "src/shard/ops/delete.ts",
+      file: "src/storage/shard/ops/delete.ts",
       find: "      shard.dropGuard(key);\n",
       replace: "",
     },
   ),
   mutant("put-keeps-guard", "A load in flight overwrites what was put meanwhile.", {
-    file: "src/shard/shard-state.ts",
+    file: "src/storage/shard/shard-state.ts",
     find: 'if (type === "put" || type === "update" || type === "delete") this.dropGuard(key);',
     replace: 'if (type === "delete") this.dropGuard(key);',
   }),
@@ -31,13 +31,13 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "late-caller-shares-load",
     "A call that begins after an invalidation is given the result of an older load.",
     {
-      file: "src/api/computed/computed-values.ts",
+      file: "src/library/api/computed/computed-values.ts",
       find: "result !== null && call.begunAt < result.validAt",
       replace: "result !== null",
     },
   ),
   mutant("clear-skips-guards", "Clearing a namespace removes only its values.", {
-    file: "src/api/namespace.ts",
+    file: "src/library/api/namespace.ts",
     find: "[guardedKeysUnder, keysUnder, guardedKeysUnder]",
     replace: "[guardedKeysUnder, keysUnder].slice(1)",
   }),
@@ -45,23 +45,23 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "tag-record-evicted",
     "A tag record is evicted like a value, and the next invalidation finds nothing.",
     {
-      file: "src/shard/eviction/victims.ts",
+      file: "src/storage/shard/eviction/victims.ts",
       find: 'isTagRecord(key, entry) ? "pinned" : "evictable"',
       replace: 'isTagRecord(key, entry) ? "evictable" : "evictable"',
     },
   ),
   mutant("evicted-mark-forgotten", "Once its mark is evicted, a tag counts as never invalidated.", {
-    file: "src/shard/shard-state.ts",
+    file: "src/storage/shard/shard-state.ts",
     find: "Math.max(this.marksCompleteSinceMs, setAtMs)",
     replace: "Math.min(this.marksCompleteSinceMs, setAtMs)",
   }),
   mutant("full-node-refuses-invalidation", "A tag cannot be invalidated while its mark does not fit.", {
-    file: "src/api/computed/tags.ts",
+    file: "src/library/api/computed/tags.ts",
     find: "!isFull || !router.allows(SINCE.removalsAtLimit)",
     replace: "isFull",
   }),
   mutant("sweep-ignores-guards", "The tag sweep removes a key that is being loaded from its records.", {
-    file: "src/replica/tag-sweep.ts",
+    file: "src/storage/replica/tag-sweep.ts",
     find: "versions?.[2 * at] === 0 && versions[2 * at + 1] === 0",
     replace: "versions?.[2 * at] === 0",
   }),
@@ -69,7 +69,7 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "tag-records-stay",
     "Tag records are never swept.",
     {
-      file: "src/replica/tag-sweep.ts",
+      file: "src/storage/replica/tag-sweep.ts",
       find: "while (this.#budget > 0)",
       replace: "while (this.#budget < 0)",
     },

@@ -10,7 +10,7 @@ export const DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A client that rejoins leaves its calls, watches and locks attached to the cluster that is gone.",
     edits: [
       {
-        file: "src/client/rejoining-client.ts",
+        file: "src/library/client/rejoining-client.ts",
         find: "previous.abandon(new",
         replace: "void (previous && new",
       },

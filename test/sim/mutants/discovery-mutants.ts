@@ -1,7 +1,7 @@
 /** Bugs in founding from seed providers, whose lists lag, are partial and differ. */
 import type { Mutant } from "./mutant.ts";
 
-const PROPOSER = "src/cluster/founding/proposer.ts";
+const PROPOSER = "src/fleet/cluster/founding/proposer.ts";
 
 export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
@@ -27,7 +27,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A provider that lists nobody yet counts as no seeds: every node founds its own cluster.",
     edits: [
       {
-        file: "src/cluster/founding/seed-list.ts",
+        file: "src/fleet/cluster/founding/seed-list.ts",
         find: "this.#seeds.length === 0 && !this.isProvided;",
         replace: "this.#seeds.length === 0;",
       },
@@ -53,7 +53,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Polling ends with the first failure: a node keeps a useless list and never joins.",
     edits: [
       {
-        file: "src/cluster/seeds/seed-poller.ts",
+        file: "src/fleet/cluster/seeds/seed-poller.ts",
         find: "    this.#schedule(each);\n    if (isChanged)",
         replace: "    if (each.failure === null) this.#schedule(each);\n    if (isChanged)",
       },

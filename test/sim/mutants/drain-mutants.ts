@@ -7,7 +7,7 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A leader waits for the replacement of a voter that is about to exit.",
     edits: [
       {
-        file: "src/cluster/rebalancing/exit-notices.ts",
+        file: "src/fleet/cluster/rebalancing/exit-notices.ts",
         find: "const VALID_MS = 5_000;",
         replace: "const VALID_MS = 0;",
       },
@@ -20,7 +20,7 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node exits at its drain timeout while the last copy of a shard is still being transferred.",
     edits: [
       {
-        file: "src/base/limits.ts",
+        file: "src/foundation/base/limits.ts",
         find: "const DRAIN_OVERTIME_MS_MAX = 300_000;",
         replace: "const DRAIN_OVERTIME_MS_MAX = 0;",
       },
@@ -33,7 +33,7 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Placement takes every shard for empty, and fills a small machine beyond its limit.",
     edits: [
       {
-        file: "src/cluster/capacity/fleet-usage.ts",
+        file: "src/fleet/cluster/capacity/fleet-usage.ts",
         find: "return { shards, machines, samples,",
         replace: "return { shards: [], machines, samples,",
       },
@@ -44,7 +44,7 @@ export const DRAIN_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "balance-counts-only-replicas",
     what: "A machine keeps several large shards as long as it has its number of replicas.",
-    edits: [{ file: "src/placement/limited-replicas.ts", find: "this.#relieve();", replace: "" }],
+    edits: [{ file: "src/fleet/placement/limited-replicas.ts", find: "this.#relieve();", replace: "" }],
     world: "unequal-shards",
     caughtBy: ["scenario"],
   },

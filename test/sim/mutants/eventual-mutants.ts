@@ -11,12 +11,20 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member hands off branches that it owns, and drops them although it has confirmed them to the other owner.",
     edits: [
       {
-        file: "src/eventual/hand-off.ts",
+        file: "src/keyspaces/eventual/hand-off.ts",
         find: "(branch) => !collection.isOwn(branch)",
         replace: "(branch) => branch >= 0",
       },
-      { file: "src/eventual/hand-off.ts", find: "isOwn ? [] : recordsOfBranch", replace: "recordsOfBranch" },
-      { file: "src/eventual/hand-off.ts", find: " || collection.pledges(branch) !== pledges", replace: "" },
+      {
+        file: "src/keyspaces/eventual/hand-off.ts",
+        find: "isOwn ? [] : recordsOfBranch",
+        replace: "recordsOfBranch",
+      },
+      {
+        file: "src/keyspaces/eventual/hand-off.ts",
+        find: " || collection.pledges(branch) !== pledges",
+        replace: "",
+      },
     ],
     world,
     caughtBy: ["eventual-copies"],
@@ -26,7 +34,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "An owner confirms records that are only in its memory, and the sender deletes them from its disk.",
     edits: [
       {
-        file: "src/eventual/receiving.ts",
+        file: "src/keyspaces/eventual/receiving.ts",
         find: "taken === REFUSED || (await this.whenStored(offer.id)) ? taken : FAILING",
         replace: "taken",
       },
@@ -39,7 +47,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Changes that the disk refused are not written again, and count as stored after the next batch.",
     edits: [
       {
-        file: "src/eventual/keeping.ts",
+        file: "src/keyspaces/eventual/keeping.ts",
         find: "    this.#waiting = new Map([...changes, ...this.#waiting]);\n",
         replace: "",
       },
@@ -52,7 +60,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
     edits: [
       {
-        file: "src/eventual-api/local-keyspaces.ts",
+        file: "src/keyspaces/eventual-api/local-keyspaces.ts",
         find: "const records = recordsOf(write);",
         replace:
           "const records = recordsOf({ ...write, stamp: source.eventual.replica.clock.next(source.clock.wallMs(), write.stamp) });",
@@ -66,7 +74,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A client reports the error of its last attempt, although an earlier one may have been applied.",
     edits: [
       {
-        file: "src/eventual-api/member-calls.ts",
+        file: "src/keyspaces/eventual-api/member-calls.ts",
         find: "mayHaveChanged ||= failure.ambiguous;",
         replace: 'mayHaveChanged = failure.code === "CREMA_TOO_FEW_ANSWERS" && failure.ambiguous;',
       },
@@ -78,7 +86,11 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "unconfirmed-write-called-unchanged",
     what: "A write that too few members confirmed fails with ambiguous: false, although it stays.",
     edits: [
-      { file: "src/eventual/consistency.ts", find: "ambiguous: !retryable,", replace: "ambiguous: false," },
+      {
+        file: "src/keyspaces/eventual/consistency.ts",
+        find: "ambiguous: !retryable,",
+        replace: "ambiguous: false,",
+      },
     ],
     world,
     caughtBy: ["eventual-refusals"],
@@ -88,7 +100,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node ends in order without copying what only it holds.",
     edits: [
       {
-        file: "src/node/lifecycle/eventual-hand-over.ts",
+        file: "src/fleet/node/lifecycle/eventual-hand-over.ts",
         find: "  node.eventual.seal();\n",
         replace: "  node.eventual.seal();\n  if (untilMs() > 0) return;\n",
       },
@@ -101,7 +113,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A write is stamped by the local clock, although its holders have reported a later value.",
     edits: [
       {
-        file: "src/eventual/stamp-inquiries.ts",
+        file: "src/keyspaces/eventual/stamp-inquiries.ts",
         find: "laterTime(horizon, stamps.get(group) ?? TIME_ZERO)",
         replace: "horizon",
       },
@@ -114,7 +126,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A write whose holders do not respond is stamped by the local clock, although another clock is known to be ahead.",
     edits: [
       {
-        file: "src/eventual/stamp-inquiries.ts",
+        file: "src/keyspaces/eventual/stamp-inquiries.ts",
         find: "laterTime(held, ceiling ?? TIME_ZERO)",
         replace: "held",
       },
@@ -126,7 +138,11 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "drop-by-the-local-clock",
     what: "A drop covers only the records that are older than the local clock.",
     edits: [
-      { file: "src/eventual-api/preparing.ts", find: "Math.max(nowMs, latestMs) + 1", replace: "nowMs + 1" },
+      {
+        file: "src/keyspaces/eventual-api/preparing.ts",
+        find: "Math.max(nowMs, latestMs) + 1",
+        replace: "nowMs + 1",
+      },
     ],
     world: "eventual-clocks",
     caughtBy: ["eventual-order"],

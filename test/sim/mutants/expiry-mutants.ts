@@ -7,7 +7,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new leader goes on from the last stamp, however long the fleet was down.",
     edits: [
       {
-        file: "src/replica/clocks/shard-clocks.ts",
+        file: "src/storage/replica/clocks/shard-clocks.ts",
         find: "    lead.group.machineClock.step(byMs);\n",
         replace: "",
       },
@@ -20,7 +20,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One wall clock that has jumped forward decides how long the fleet was down.",
     edits: [
       {
-        file: "src/replica/clocks/elapsed-time.ts",
+        file: "src/storage/replica/clocks/elapsed-time.ts",
         find: "const machineMs = lowerMedian(plausible);",
         replace: "const machineMs = Math.max(...plausible);",
       },
@@ -33,7 +33,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replica without a leader serves keys for ever, because no entry says that they have expired.",
     edits: [
       {
-        file: "src/shard/shard-state.ts",
+        file: "src/storage/shard/shard-state.ts",
         find: "if (timeMs > committedMs) this.machineTimeMs = timeMs;",
         replace: "if (timeMs < 0) this.machineTimeMs = timeMs;",
       },
@@ -46,7 +46,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After a restart a replica serves keys that expired during the downtime, until a leader has stepped the clock.",
     edits: [
       {
-        file: "src/replica/clocks/shard-clocks.ts",
+        file: "src/storage/replica/clocks/shard-clocks.ts",
         find: "mark.node === nodeId && mark.boot !== boot",
         replace: "mark.node === nodeId && mark.boot === boot",
       },
@@ -59,7 +59,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Reads show expired fields until they are removed, which takes several entries if they are many.",
     edits: [
       {
-        file: "src/store/collections/hash-view.ts",
+        file: "src/storage/store/collections/hash-view.ts",
         find: "value.nextExpiryMs <= nowMs ?",
         replace: "value.nextExpiryMs <= -nowMs ?",
       },
@@ -72,7 +72,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new expiry in a hash derives the deadlines of its other fields from the wall clock, which may have jumped.",
     edits: [
       {
-        file: "src/store/collections/hash.ts",
+        file: "src/storage/store/collections/hash.ts",
         find: "    this.#expiries.set(field, limitedMs - epochMs, limitedMs);",
         replace: "    this.rebase(epochMs);\n    this.#expiries.set(field, limitedMs - epochMs, limitedMs);",
       },
@@ -85,7 +85,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replica that loads a key block does not index its hashes with expiring fields.",
     edits: [
       {
-        file: "src/store/engine/block-loader.ts",
+        file: "src/storage/store/engine/block-loader.ts",
         find: "if (isExpiringHash(value))",
         replace: "if (isExpiringHash(value) && keyBytes < 0)",
       },

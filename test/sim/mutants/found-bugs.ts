@@ -15,12 +15,12 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "copied to another node.",
     edits: [
       {
-        file: "src/host/snapshot-transfer.ts",
+        file: "src/consensus/host/snapshot-transfer.ts",
         find: "const cutter = new SliceCutter(source);",
         replace: "const cutter = source;",
       },
       {
-        file: "src/host/snapshot-transfer.ts",
+        file: "src/consensus/host/snapshot-transfer.ts",
         find: "        joiner.write(piece);\n",
         replace: "        restore.write(piece);\n",
       },
@@ -36,7 +36,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "such as that it is leaving.",
     edits: [
       {
-        file: "src/cluster/map-machine.ts",
+        file: "src/fleet/cluster/map-machine.ts",
         find: "  if (existing !== null && !formerBoots.includes(existing.boot)) {\n",
         replace:
           "  if (existing !== null && !formerBoots.includes(existing.boot) && !sameAddress(existing.address, address)) {\n",
@@ -53,7 +53,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "heard again, and count on it: it never gets away.",
     edits: [
       {
-        file: "src/node/lifecycle/drain.ts",
+        file: "src/fleet/node/lifecycle/drain.ts",
         find:
           "      await until(() => this.#isFree() || !isCountedOn(node), MAP_DELAY_MS);\n" +
           "      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS)))",
@@ -61,7 +61,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       },
       // How 0.1.0 judges, which does no harm by itself.
       {
-        file: "src/cluster/member-verdicts.ts",
+        file: "src/fleet/cluster/member-verdicts.ts",
         find: '  return state === "draining";\n',
         replace: "  return false;\n",
       },
@@ -76,7 +76,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "do not see what was asked before.",
     edits: [
       {
-        file: "src/host/raft-group.ts",
+        file: "src/consensus/host/raft-group.ts",
         find: "    if (this.#reads.areNew && this.#batchSinks.length === 0) this.#askReads();\n",
         replace: "    if (this.#reads.areNew) this.#askReads();\n",
       },
@@ -90,12 +90,12 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
     what: "A command that is submitted while an entry is built leaves its sink behind, so the next entry's replies go to the wrong requests.",
     edits: [
       {
-        file: "src/host/raft-group.ts",
+        file: "src/consensus/host/raft-group.ts",
         find: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const { counts",
         replace: "    const { counts",
       },
       {
-        file: "src/host/raft-group.ts",
+        file: "src/consensus/host/raft-group.ts",
         find: "    const trailer = ",
         replace: "    const sinks = this.#batchSinks;\n    this.#batchSinks = [];\n    const trailer = ",
       },

@@ -7,7 +7,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A script fails halfway because a command that waits behind it names one of its undeclared keys.",
     edits: [
       {
-        file: "src/scripts/script-run.ts",
+        file: "src/execution/scripts/script-run.ts",
         find: "    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;\n",
         replace: "",
       },
@@ -19,7 +19,11 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "script-keeps-writes-at-a-limit",
     what: "A script that exceeds a limit keeps the writes that it has made.",
     edits: [
-      { file: "src/scripts/lua-scripts.ts", find: "undo(rolledBack(text))", replace: "rolledBack(text)" },
+      {
+        file: "src/execution/scripts/lua-scripts.ts",
+        find: "undo(rolledBack(text))",
+        replace: "rolledBack(text)",
+      },
     ],
     world: "scripts",
     caughtBy: ["scripts"],
@@ -29,7 +33,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A script writes to an undeclared key that a prepared transaction has locked.",
     edits: [
       {
-        file: "src/shard/transactions/key-locks.ts",
+        file: "src/storage/shard/transactions/key-locks.ts",
         find: "    if (guarded === null) return true;",
         replace: "    if (guarded === null || keys !== null) return true;",
       },
@@ -42,7 +46,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A read takes a key that a prepared transaction writes for one that it only reads, and does not wait.",
     edits: [
       {
-        file: "src/shard/transactions/two-phase-participant.ts",
+        file: "src/storage/shard/transactions/two-phase-participant.ts",
         find: "(step) => step.command !== null",
         replace: "(step) => step.command === null",
       },
@@ -57,7 +61,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Cross-shard execution trusts the source of a function that it has read from a replica which is behind.",
     edits: [
       {
-        file: "src/routing/cross-shard/attempt.ts",
+        file: "src/requests/routing/cross-shard/attempt.ts",
         find: "checks.length === 0",
         replace: "checks.length >= 0",
       },
@@ -70,7 +74,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A cross-shard transaction commits although one of its shards refuses a step at a limit.",
     edits: [
       {
-        file: "src/shard/transactions/dry-run.ts",
+        file: "src/storage/shard/transactions/dry-run.ts",
         find: "  return dryRun(shard, steps, index);",
         replace: "  return null;",
       },
@@ -83,7 +87,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Cross-shard execution commits what a script wrote before it exceeded a limit.",
     edits: [
       {
-        file: "src/shard/cross-shard/trial.ts",
+        file: "src/storage/shard/cross-shard/trial.ts",
         find: "mayWrite && isLimitReply(reply)",
         replace: "!mayWrite && isLimitReply(reply)",
       },
@@ -96,7 +100,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
     edits: [
       {
-        file: "src/replica/read-barrier.ts",
+        file: "src/storage/replica/read-barrier.ts",
         find: "awaited ??= new Set(prepared);",
         replace: "awaited ??= new Set();",
       },
@@ -109,7 +113,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "An element that arrives after its caller has aborted is not put back.",
     edits: [
       {
-        file: "src/routing/blocking/shard-waits.ts",
+        file: "src/requests/routing/blocking/shard-waits.ts",
         find: "if (undo !== null) this.#putBacks",
         replace: "if (undo?.length === 0) this.#putBacks",
       },
@@ -122,7 +126,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A take is given up at its deadline although the shard may have applied it.",
     edits: [
       {
-        file: "src/routing/shard-lane.ts",
+        file: "src/requests/routing/shard-lane.ts",
         find: "request.isPersistent && request.uncertain > 0",
         replace: "request.isPersistent && request.uncertain < 0",
       },
@@ -135,7 +139,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A blocking XREADGROUP that the shard has dropped with its answer is silently sent again.",
     edits: [
       {
-        file: "src/routing/blocking/shard-waits.ts",
+        file: "src/requests/routing/blocking/shard-waits.ts",
         find: "client.mayBeDropped = true;",
         replace: "client.mayBeDropped = false;",
       },
@@ -148,7 +152,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A pending entry that was deleted is yielded without its fields.",
     edits: [
       {
-        file: "src/api/collections/stream-group.ts",
+        file: "src/library/api/collections/stream-group.ts",
         find: "listOf(reply)[1] === null",
         replace: "listOf(reply)[1] === undefined",
       },
@@ -161,7 +165,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A call of several writes reports its first failure as unambiguous although other writes were applied.",
     edits: [
       {
-        file: "src/base/partial-writes.ts",
+        file: "src/foundation/base/partial-writes.ts",
         find: "throw isPartial ? afterWrites(failures[0]) : failures[0];",
         replace: "throw isPartial && results.length < 0 ? afterWrites(failures[0]) : failures[0];",
       },
@@ -174,7 +178,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "An abort claims that nothing changed while the take is still in flight.",
     edits: [
       {
-        file: "src/api/collections/collection-commands.ts",
+        file: "src/library/api/collections/collection-commands.ts",
         find: "const ambiguous = !waiting.leave();",
         replace: "const ambiguous = waiting.leave() && forMs < NO_WAIT;",
       },

@@ -11,17 +11,17 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "index: a write is acknowledged that never happened.",
     edits: [
       {
-        file: "src/host/entry-waiters.ts",
+        file: "src/consensus/host/entry-waiters.ts",
         find: "waiter.index === entry.index && waiter.term === entry.term && results !== null",
         replace: "waiter.index === entry.index && results !== null",
       },
       {
-        file: "src/host/entry-waiters.ts",
+        file: "src/consensus/host/entry-waiters.ts",
         find: "    this.#waiters = this.#waiters.filter((waiter) => waiter.term === keptTerm);\n",
         replace: "",
       },
       {
-        file: "src/host/entry-waiters.ts",
+        file: "src/consensus/host/entry-waiters.ts",
         find: "...lost.flatMap(({ sinks }) => sinks)",
         replace: "...lost.flatMap(() => [])",
       },
@@ -36,7 +36,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "miss writes that were asked before it.",
     edits: [
       {
-        file: "src/host/group-reads.ts",
+        file: "src/consensus/host/group-reads.ts",
         find: "      if (reads.index > applied) {",
         replace: "      if (applied < 0) {",
       },
@@ -50,19 +50,19 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Machine time follows the wall clock: when that jumps by an hour, keys expire an hour early.",
     edits: [
       {
-        file: "src/host/machine-clock.ts",
+        file: "src/consensus/host/machine-clock.ts",
         find: "    return Math.floor(this.#anchorMachineMs + (this.#clock.nowMs() - this.#anchorLocalMs));",
         replace:
           "    const elapsedMs = this.#clock.wallMs() - this.#anchorLocalMs;\n" +
           "    return Math.floor(this.#anchorMachineMs + Math.max(0, elapsedMs));",
       },
       {
-        file: "src/host/machine-clock.ts",
+        file: "src/consensus/host/machine-clock.ts",
         find: "    this.#anchorMachineMs = stampMs;\n    this.#anchorLocalMs = this.#clock.nowMs();",
         replace: "    this.#anchorMachineMs = stampMs;\n    this.#anchorLocalMs = this.#clock.wallMs();",
       },
       {
-        file: "src/host/machine-clock.ts",
+        file: "src/consensus/host/machine-clock.ts",
         find: "    this.#clock = clock;\n    this.#anchorLocalMs = clock.nowMs();",
         replace: "    this.#clock = clock;\n    this.#anchorLocalMs = clock.wallMs();",
       },
@@ -77,7 +77,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "group had no leader is added, and keys expire early.",
     edits: [
       {
-        file: "src/host/machine-clock.ts",
+        file: "src/consensus/host/machine-clock.ts",
         find: "    if (this.#leading) return;",
         replace: "    if (this.#leading || this.#anchorMachineMs > 0) return;",
       },
@@ -92,7 +92,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "term it promised, and votes anew.",
     edits: [
       {
-        file: "src/host/multi-raft.ts",
+        file: "src/consensus/host/multi-raft.ts",
         find: "    this.#tombstones.set(id, tombstone);\n    this.#drop(group);\n",
         replace: "    this.#drop(group);\n",
       },
@@ -107,7 +107,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "runs through times without a leader, and keys expire early.",
     edits: [
       {
-        file: "src/host/raft-group.ts",
+        file: "src/consensus/host/raft-group.ts",
         find: "    return this.isReadyLeader && !this.raft.transferring;",
         replace: "    return this.isLeader && !this.raft.transferring;",
       },
@@ -122,7 +122,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "acknowledged.",
     edits: [
       {
-        file: "src/wire/log-store/store-replay.ts",
+        file: "src/network/wire/log-store/store-replay.ts",
         find: "    const end = endOfLog(indexed);\n",
         replace: "    const end = { ...endOfLog(indexed), index: 0 as never };\n",
       },
@@ -138,7 +138,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "never filled again.",
     edits: [
       {
-        file: "src/raft/following.ts",
+        file: "src/consensus/raft/following.ts",
         find: "  if (heartbeat.commit > lastIndex) {\n",
         replace: "  if (heartbeat.commit > Number.MAX_SAFE_INTEGER) {\n",
       },
@@ -154,7 +154,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "mixture of both.",
     edits: [
       {
-        file: "src/transport/frame-stream.ts",
+        file: "src/network/transport/frame-stream.ts",
         find: "      this.#startOver(isFree && bytes <= REUSED_BYTES_MAX);",
         replace: "      this.#startOver(bytes <= REUSED_BYTES_MAX || isFree);",
       },
@@ -168,7 +168,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A checkpoint keeps a view of each slice, and all slices lie in the same bytes: the disk gets the last one again and again.",
     edits: [
       {
-        file: "src/host/group-checkpoints.ts",
+        file: "src/consensus/host/group-checkpoints.ts",
         find: "underWay.writer.write(new Uint8Array(slice))",
         replace: "underWay.writer.write(slice)",
       },
@@ -182,7 +182,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A machine that failed within an entry keeps its state, and the entry is tried again on top of its own first half.",
     edits: [
       {
-        file: "src/host/quarantine/entry-guard.ts",
+        file: "src/consensus/host/quarantine/entry-guard.ts",
         find: '    this.isDamaged = true;\n    this.halt = halt;\n    recovery.setAside(!this.#deps.isDurable || halt.kind !== "failed");\n',
         replace: "",
       },
@@ -195,7 +195,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Each start counts its predecessor's death as the first one, so an entry that ends the process does so for ever.",
     edits: [
       {
-        file: "src/host/quarantine/apply-journal.ts",
+        file: "src/consensus/host/quarantine/apply-journal.ts",
         find: "before?.skips === mark.skips ? before.count + 1 : 1",
         replace: "1",
       },
@@ -208,7 +208,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One mark in the journal is enough for a quarantine, although a power loss can leave one.",
     edits: [
       {
-        file: "src/host/quarantine/entry-guard.ts",
+        file: "src/consensus/host/quarantine/entry-guard.ts",
         find: "death.count >= FAILURES_MAX",
         replace: "death.count >= 1",
       },

@@ -9,7 +9,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A holder that was paused believes in its lock after its lease has ended.",
     edits: [
       {
-        file: "src/api/locks/lock.ts",
+        file: "src/library/api/locks/lock.ts",
         find: "this.#source.clock.nowMs() < this.#grant.untilMs",
         replace: "this.#grant.untilMs > 0",
       },
@@ -22,7 +22,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A holder counts its lease from the reply to a renewal, however late that is.",
     edits: [
       {
-        file: "src/api/locks/lock-ticket.ts",
+        file: "src/library/api/locks/lock-ticket.ts",
         find: "this.untilMs = sentMs +",
         replace: "this.untilMs = Math.max(sentMs, this.#source.clock.nowMs()) +",
       },
@@ -35,7 +35,11 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "lock-signal-waits-for-reply",
     what: "A holder that is cut off hears of its loss only when a renewal is answered.",
     edits: [
-      { file: "src/api/locks/renewal.ts", find: "leftMs - noticeMs,", replace: "leftMs - noticeMs + 5_000," },
+      {
+        file: "src/library/api/locks/renewal.ts",
+        find: "leftMs - noticeMs,",
+        replace: "leftMs - noticeMs + 5_000,",
+      },
     ],
     world: "locks",
     caughtBy: ["lock-signal"],
@@ -45,7 +49,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A call that times out or is aborted leaves its ticket in the queue.",
     edits: [
       {
-        file: "src/api/locks/lock-ticket.ts",
+        file: "src/library/api/locks/lock-ticket.ts",
         find: "if (this.#place === 0) return true;",
         replace: "if (this.#place >= 0) return true;",
       },
@@ -58,7 +62,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A waiter that the shard has dropped does not queue again.",
     edits: [
       {
-        file: "src/routing/locks/lock-news.ts",
+        file: "src/requests/routing/locks/lock-news.ts",
         find: "this.#listeners.get(id)?.dropped();",
         replace: "this.#listeners.get(id);",
       },
@@ -71,7 +75,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new waiter goes to the head of the queue.",
     edits: [
       {
-        file: "src/shard/locks/lock-table.ts",
+        file: "src/storage/shard/locks/lock-table.ts",
         find: "request.place === 0 ? last :",
         replace: "request.place === 0 ? Number.MAX_SAFE_INTEGER - last :",
       },
@@ -84,7 +88,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The fencing token is the place in the queue, which a waiter keeps when it is passed.",
     edits: [
       {
-        file: "src/shard/locks/lock-table.ts",
+        file: "src/storage/shard/locks/lock-table.ts",
         find: "ticket.token = this.#nextNumber();",
         replace: "ticket.token = ticket.place;",
       },
@@ -97,7 +101,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A reader is admitted while a writer holds the lock.",
     edits: [
       {
-        file: "src/shard/locks/lock-queue.ts",
+        file: "src/storage/shard/locks/lock-queue.ts",
         find: "(this.firstHolder?.permits ?? SHARED) === SHARED",
         replace: "(this.firstHolder?.permits ?? SHARED) >= SHARED",
       },
@@ -110,7 +114,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A renewal extends the lease on the shard by less than its holder counts on.",
     edits: [
       {
-        file: "src/shard/locks/lock-table.ts",
+        file: "src/storage/shard/locks/lock-table.ts",
         find: "this.#lease(ticket, ticket.ttlMs);",
         replace: "this.#lease(ticket, ticket.ttlMs / 4);",
       },
@@ -123,7 +127,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The table grants a lock that a client of release 0.2.0 holds.",
     edits: [
       {
-        file: "src/shard/locks/key-leases.ts",
+        file: "src/storage/shard/locks/key-leases.ts",
         find: "keyspace.expiryOf(entry) > nowMs",
         replace: "keyspace.expiryOf(entry) < nowMs",
       },
@@ -136,7 +140,7 @@ export const LOCK_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The lease key of a 0.2.0 client is evicted like user data.",
     edits: [
       {
-        file: "src/shard/eviction/victims.ts",
+        file: "src/storage/shard/eviction/victims.ts",
         find: 'if (isKeyLease(key, entry)) return "pinned";',
         replace: 'if (isKeyLease(key, entry)) return "evictable";',
       },

@@ -7,7 +7,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes after the walk has passed it is not sent again: the parent takes over its old value.",
     edits: [
       {
-        file: "src/reshard/copy-batches.ts",
+        file: "src/fleet/reshard/copy-batches.ts",
         find: "entry.createdRevision > from.walkedTo && entry.createdRevision <= from.walkEnd",
         replace: "entry.createdRevision <= from.walkEnd",
       },
@@ -20,7 +20,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The parent takes over as soon as its copy is complete, while the child still accepts writes.",
     edits: [
       {
-        file: "src/reshard/child-sender.ts",
+        file: "src/fleet/reshard/child-sender.ts",
         find: "if (this.isCopied && isRetired) return true;",
         replace: "if (this.isCopied) return true;",
       },
@@ -33,7 +33,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Deadlines are copied as they are, although the parent has another machine time: keys expire early or late.",
     edits: [
       {
-        file: "src/shard/merge/child-copy.ts",
+        file: "src/storage/shard/merge/child-copy.ts",
         find: "(batch.deadlines[expiring++] as number) + offsetMs",
         replace: "(batch.deadlines[expiring++] as number)",
       },
@@ -46,7 +46,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The parent does not take over the locks of its child, and grants them a second time.",
     edits: [
       {
-        file: "src/shard/merge/shard-merger.ts",
+        file: "src/storage/shard/merge/shard-merger.ts",
         find: "for (const record of locks.records()) shard.locks.absorb(record);",
         replace: "",
       },
@@ -60,7 +60,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A consumer is given a merge before the last changes of the child, which it then never gets.",
     edits: [
       {
-        file: "src/changes/stream/merger.ts",
+        file: "src/streams/changes/stream/merger.ts",
         find: "?.hasDelivered(merge.childSequence) === true",
         replace: "?.hasDelivered(0) === true",
       },

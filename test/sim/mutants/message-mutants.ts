@@ -1,7 +1,7 @@
 /** Bugs in the delivery of the messages of scripts. */
 import type { Mutant } from "./mutant.ts";
 
-const BACKLOG = "src/pubsub/logged/backlog.ts";
+const BACKLOG = "src/requests/pubsub/logged/backlog.ts";
 
 export const MESSAGE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
@@ -31,7 +31,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The messages of a transaction are delivered although a limit has rolled it back.",
     edits: [
       {
-        file: "src/replica/quarantine/held-changes.ts",
+        file: "src/storage/replica/quarantine/held-changes.ts",
         find: "this.messages.rollBack(messages);",
         replace: "void messages;",
       },

@@ -8,7 +8,7 @@ import type { RunOptions } from "../../../src/sim/run-options.ts";
 
 /** One replacement in one file. */
 export interface Edit {
-  /** From the root of the repository: `src/raft/election.ts`. */
+  /** From the root of the repository: `src/consensus/raft/election.ts`. */
   readonly file: string;
   /** Occurs exactly once in `file`. */
   readonly find: string;
@@ -49,5 +49,5 @@ export function editedFiles(edits: readonly Edit[]): ReadonlyMap<string, string>
 
 /** The module of `src` that the mutant changes first. */
 export function moduleOf({ edits }: Mutant): string {
-  return edits[0]?.file.split("/")[1] ?? "";
+  return edits[0]?.file.split("/")[2] ?? "";
 }

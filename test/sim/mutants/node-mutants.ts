@@ -7,7 +7,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "address-read-once",
     what: "A node whose machine gets another address goes on naming the old one: a fleet that has moved is never whole again.",
-    edits: [{ file: "src/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" }],
+    edits: [
+      { file: "src/fleet/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" },
+    ],
     world: "partitions",
     options: { faults: ["address-change"] },
     caughtBy: ["liveness"],
@@ -17,7 +19,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A write that is sent again gets a new number in its session: the shard cannot know that it was applied before.",
     edits: [
       {
-        file: "src/routing/shard-lane.ts",
+        file: "src/requests/routing/shard-lane.ts",
         find: '    if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);\n',
         replace: '    if (request.kind === "write" && request !== this.#opening) this.#number(request);\n',
       },
@@ -32,7 +34,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "the write may have been applied.",
     edits: [
       {
-        file: "src/routing/pending-request.ts",
+        file: "src/requests/routing/pending-request.ts",
         find: '    if (why !== "unknown") this.uncertain--;\n',
         replace: "    this.uncertain--;\n",
       },
@@ -47,7 +49,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "applied, or will be when the majority is back.",
     edits: [
       {
-        file: "src/routing/pending-request.ts",
+        file: "src/requests/routing/pending-request.ts",
         find: '"write" ? request.uncertain === 0 :',
         replace: '"write" ? true :',
       },
@@ -61,7 +63,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The reads of a turn are sent before its writes, and miss writes that their program made earlier.",
     edits: [
       {
-        file: "src/routing/batches/lane-batches.ts",
+        file: "src/requests/routing/batches/lane-batches.ts",
         find: '[...ofKind("write"), ...ofKind("read")]',
         replace: '[...ofKind("read"), ...ofKind("write")]',
       },
@@ -75,7 +77,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The writes of a batch lose their sequence numbers when it is dissolved, and are applied a second time.",
     edits: [
       {
-        file: "src/routing/batches/request-batch.ts",
+        file: "src/requests/routing/batches/request-batch.ts",
         find: "      request.session = this.session;\n",
         replace: "",
       },
@@ -88,7 +90,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node that has refused a write as a follower accepts the next one as the leader, ahead of the first.",
     edits: [
       {
-        file: "src/routing/round-fences.ts",
+        file: "src/requests/routing/round-fences.ts",
         find: "    if (round <= failed) return true;\n",
         replace: "",
       },
@@ -101,7 +103,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A SET that is applied from its bytes leaves the expiry of its key as it was.",
     edits: [
       {
-        file: "src/shard/ops/encoded-set.ts",
+        file: "src/storage/shard/ops/encoded-set.ts",
         find: "    record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
         replace:
           "    if (expiresAtMs !== NEVER_MS) record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));\n",
@@ -115,7 +117,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A replica that is behind what its own node has acknowledged answers local reads.",
     edits: [
       {
-        file: "src/routing/router.ts",
+        file: "src/requests/routing/router.ts",
         find: "return lane === undefined ? 0 : lane.localReads.floor.index;",
         replace: "return lane === undefined ? 0 : 0;",
       },
@@ -126,7 +128,9 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "zone-replica-answers-too-early",
     what: "A read in the own zone does not say which entry the replica must have applied.",
-    edits: [{ file: "src/routing/zone-reads.ts", find: "to.varint(floor);", replace: "to.varint(0);" }],
+    edits: [
+      { file: "src/requests/routing/zone-reads.ts", find: "to.varint(floor);", replace: "to.varint(0);" },
+    ],
     world: "zones",
     caughtBy: ["own-writes"],
   },
@@ -137,7 +141,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "clients that read in bulk cut the ways of consensus.",
     edits: [
       {
-        file: "src/routing/forwarding.ts",
+        file: "src/requests/routing/forwarding.ts",
         find: "    if (answer.bytes < LARGE_ANSWER_BYTES_MIN && this.#write(channel, answer)) return;\n",
         replace:
           '    if (!this.#write(channel, answer)) channel.destroy(new Error("the peer does not take its answers"));\n' +
@@ -154,17 +158,17 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "requests go there for ever, against the promise that every node of a whole fleet serves.",
     edits: [
       {
-        file: "src/cluster/leader-table.ts",
+        file: "src/fleet/cluster/leader-table.ts",
         find: "    if (term < known.term || (term === known.term && known.leader !== null)) return false;\n",
         replace: "    if (term < known.term || known.leader !== null) return false;\n",
       },
       {
-        file: "src/cluster/leader-table.ts",
+        file: "src/fleet/cluster/leader-table.ts",
         find: "    if (known.leader === node) this.#set(group, null, known.term);\n",
         replace: "",
       },
       {
-        file: "src/cluster/leader-table.ts",
+        file: "src/fleet/cluster/leader-table.ts",
         find: "      if (term <= known.term || known.leader === null) return false;\n",
         replace: "      if (term >= 0) return false;\n",
       },
@@ -177,7 +181,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A process without seeds founds a cluster as soon as it starts, though members of its old one reach its address.",
     edits: [
       {
-        file: "src/cluster/founding/founding.ts",
+        file: "src/fleet/cluster/founding/founding.ts",
         find: 'this.#listens = start.listens === true && start.options.bootstrap !== "force";',
         replace: "this.#listens = false;",
       },
@@ -190,7 +194,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Members look for a seed that is gone every ten seconds only: a founder that is started again hears nobody, and founds anew.",
     edits: [
       {
-        file: "src/node/membership/cluster-probe.ts",
+        file: "src/fleet/node/joining/cluster-probe.ts",
         find: "    gossip.look(place.address, place.resident ?? self);\n",
         replace: "",
       },
@@ -203,7 +207,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A founder that was cut off when it was started again goes on answering when its old cluster reaches it.",
     edits: [
       {
-        file: "src/node/membership/other-clusters.ts",
+        file: "src/fleet/node/joining/other-clusters.ts",
         find: "if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node))",
         replace: "if (seeks !== null && this.#owner !== null && wasAlwaysOneMachine(this.#node))",
       },
@@ -218,7 +222,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "with them.",
     edits: [
       {
-        file: "src/node/lifecycle/drain.ts",
+        file: "src/fleet/node/lifecycle/drain.ts",
         find: '    return !this.#node.control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));\n',
         replace: "    return true;\n",
       },
@@ -231,7 +235,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A feed records the effects of a shard from a later moment than that of its snapshot: a replica of Redis misses what came between.",
     edits: [
       {
-        file: "src/changes/legacy/served-feed.ts",
+        file: "src/streams/changes/legacy/served-feed.ts",
         find: "    this.#backlog.add(effects);\n",
         replace: "    if (this.#keys === null) this.#backlog.add(effects);\n",
       },

@@ -1,8 +1,8 @@
 /** Bugs by which the cluster's own decisions cost a majority or keys. */
 import type { Mutant } from "./mutant.ts";
 
-const HISTORY = "src/cluster/capacity/fleet-history.ts";
-const PLANNER = "src/placement/planner.ts";
+const HISTORY = "src/fleet/cluster/capacity/fleet-history.ts";
+const PLANNER = "src/fleet/placement/planner.ts";
 
 export const PLANNER_MUTANTS: readonly Mutant[] = Object.freeze([
   {
@@ -18,12 +18,12 @@ export const PLANNER_MUTANTS: readonly Mutant[] = Object.freeze([
     edits: [
       { file: HISTORY, find: "aliveMs >= probationMs ||", replace: "aliveMs >= this.#probationMs ||" },
       {
-        file: "src/cluster/rebalancing/placement-moves.ts",
+        file: "src/fleet/cluster/rebalancing/placement-moves.ts",
         find: "!planned.every((node) => facts.isHealthy(node))",
         replace: "false",
       },
       {
-        file: "src/cluster/rebalancing/shard-steps.ts",
+        file: "src/fleet/cluster/rebalancing/shard-steps.ts",
         find: "if (kept.length > 0) {",
         replace: "if (false) {",
       },
@@ -41,7 +41,7 @@ export const PLANNER_MUTANTS: readonly Mutant[] = Object.freeze([
         replace: "const forLoss = null;",
       },
       {
-        file: "src/cluster/rebalancing/placement-moves.ts",
+        file: "src/fleet/cluster/rebalancing/placement-moves.ts",
         find: "const SPLIT_WAIT_MS_MAX = 120_000;",
         replace: "const SPLIT_WAIT_MS_MAX = 0;",
       },

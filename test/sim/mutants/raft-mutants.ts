@@ -11,7 +11,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "against election safety.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "    this.votes.clear();\n",
         replace: '    if (role !== "candidate") this.votes.clear();\n',
       },
@@ -24,7 +24,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A granted vote is not remembered: the node votes again in the same term, against one vote per term.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "    this.#vote = candidate;\n",
         replace: "",
       },
@@ -39,7 +39,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "completeness.",
     edits: [
       {
-        file: "src/raft/election.ts",
+        file: "src/consensus/raft/election.ts",
         find: "    state.log.isCoveredBy(request.lastIndex, request.lastTerm) &&\n",
         replace: "",
       },
@@ -54,7 +54,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "may still overwrite what was acknowledged.",
     edits: [
       {
-        file: "src/raft/replication.ts",
+        file: "src/consensus/raft/replication.ts",
         find: "  if (held <= state.commit || state.log.termAt(held) !== state.term) return;",
         replace: "  if (held <= state.commit) return;",
       },
@@ -69,7 +69,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "ready, against the promise that a whole fleet serves.",
     edits: [
       {
-        file: "src/raft/election.ts",
+        file: "src/consensus/raft/election.ts",
         find: '  appendToLeader(state, leading, { kind: "noop", index: leading.termStart, term: state.term });\n',
         replace: "",
       },
@@ -84,7 +84,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "and grants an index from the past.",
     edits: [
       {
-        file: "src/raft/reading.ts",
+        file: "src/consensus/raft/reading.ts",
         find: '  if (state.commit < leading.termStart) return "not-ready";\n',
         replace: "",
       },
@@ -99,7 +99,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "overwritten since, against linearizability.",
     edits: [
       {
-        file: "src/raft/reading.ts",
+        file: "src/consensus/raft/reading.ts",
         find: "  if (isQuorumWith(state, state.self)) {",
         replace: '  if (isQuorumWith(state, state.self) || state.role === "leader") {',
       },
@@ -114,7 +114,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "about the present, against linearizability.",
     edits: [
       {
-        file: "src/raft/read-rounds.ts",
+        file: "src/consensus/raft/read-rounds.ts",
         find: "    this.#waiting.push(context);\n",
         replace: "    (this.#underWayRound === 0 ? this.#waiting : this.#underWay).push(context);\n",
       },
@@ -129,7 +129,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "not meet.",
     edits: [
       {
-        file: "src/raft/configuration-change.ts",
+        file: "src/consensus/raft/configuration-change.ts",
         find: "  const draft = new Draft(current, current.voters);",
         replace: "  const draft = new Draft(current, []);",
       },
@@ -144,7 +144,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "without a majority of the voters.",
     edits: [
       {
-        file: "src/raft/quorum.ts",
+        file: "src/consensus/raft/quorum.ts",
         find: "  const incoming = majorityIndex(configuration.voters, measure);",
         replace:
           "  const answers = [...configuration.voters, ...configuration.learners].map((node) => measure.of(node));\n" +
@@ -161,7 +161,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "(Raft §6).",
     edits: [
       {
-        file: "src/raft/quorum.ts",
+        file: "src/consensus/raft/quorum.ts",
         find: "  return Math.min(incoming, majorityIndex(configuration.votersOutgoing, measure));",
         replace: "  return Math.max(incoming, majorityIndex(configuration.votersOutgoing, measure));",
       },
@@ -176,7 +176,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "majorities need not meet.",
     edits: [
       {
-        file: "src/raft/membership.ts",
+        file: "src/consensus/raft/membership.ts",
         find: '  if (state.configurations.currentIndex > state.commit) return "an earlier change is not committed yet";\n',
         replace: "",
       },
@@ -191,7 +191,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "does not hold, against log matching.",
     edits: [
       {
-        file: "src/raft/following.ts",
+        file: "src/consensus/raft/following.ts",
         find: "      if (log.holds(entry.index, entry.term)) continue;\n",
         replace: "      if (log.termAt(entry.index) !== null) continue;\n",
       },
@@ -206,7 +206,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "one entry differ below it, against log matching.",
     edits: [
       {
-        file: "src/raft/following.ts",
+        file: "src/consensus/raft/following.ts",
         find: "  if (previousIndex >= state.commit && !log.holds(previousIndex, previousTerm)) {",
         replace: "  if (previousIndex > log.lastIndex) {",
       },
@@ -231,12 +231,12 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "acknowledged to the newer one.",
     edits: [
       {
-        file: "src/raft/raft.ts",
+        file: "src/consensus/raft/raft.ts",
         find: "    if (message.term < state.term) {",
         replace: '    if (message.term < state.term && message.type !== "append-request") {',
       },
       {
-        file: "src/raft/following.ts",
+        file: "src/consensus/raft/following.ts",
         find: '  if (state.role === "leader" || (state.leader !== null && state.leader !== from)) return false;',
         replace: '  if (state.role === "leader") return false;',
       },
@@ -251,7 +251,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "entries of its own that the leader never had.",
     edits: [
       {
-        file: "src/raft/heartbeat.ts",
+        file: "src/consensus/raft/heartbeat.ts",
         find: "      commit: logIndex(Math.min(peer.match, state.commit)),",
         replace: "      commit: state.commit,",
       },
@@ -264,7 +264,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After a snapshot the first entry behind it is not applied: the replica misses a change.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "    this.handedOut = snapshot.index;\n",
         replace: "    this.handedOut = logIndex(snapshot.index + 1);\n",
       },
@@ -279,7 +279,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "promised.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "    this.outbox.hold(message, this.persistence.receiptToAwait);",
         replace: "    this.outbox.send(message);",
       },
@@ -294,7 +294,7 @@ export const RAFT_MUTANTS: readonly Mutant[] = Object.freeze([
       "older term, and votes again.",
     edits: [
       {
-        file: "src/raft/persistence.ts",
+        file: "src/consensus/raft/persistence.ts",
         find: "      hardState: this.#voteChanged || this.#commitChanged ? hardState() : null,",
         replace: "      hardState: this.#commitChanged ? hardState() : null,",
       },

@@ -9,7 +9,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A leader honours a lease only for as long as its holder uses it, although the holder's clock is slower.",
     edits: [
       {
-        file: "src/raft/leases/granted-leases.ts",
+        file: "src/consensus/raft/leases/granted-leases.ts",
         find: "nowMs - receivedMs < HONOURED_MS",
         replace: "nowMs - receivedMs < HONOURED_MS / 1.125",
       },
@@ -20,7 +20,11 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     name: "lease-follows-wall-clock",
     what: "A holder times its lease by the wall clock, which is set back.",
     edits: [
-      { file: "src/raft/leases/held-lease.ts", find: " || nowMs - request.askedMs >= LEASE_MS", replace: "" },
+      {
+        file: "src/consensus/raft/leases/held-lease.ts",
+        find: " || nowMs - request.askedMs >= LEASE_MS",
+        replace: "",
+      },
     ],
     ...STALE_READ,
   },
@@ -29,17 +33,17 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder times its lease by its ticks, which stop while it is paused.",
     edits: [
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "nowMs - request.askedMs >= LEASE_MS",
         replace: "this.tickMs - request.askedMs >= LEASE_MS",
       },
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "  isIdle(nowMs: number): boolean {",
         replace: "  tickMs = 0;\n  isIdle(nowMs: number): boolean {\n    this.tickMs = nowMs;",
       },
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "return this.host.clock.wallMs() - request.askedWallMs < LEASE_MS;",
         replace: "return true;",
       },
@@ -51,13 +55,13 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A read relies on the check that was made for the previous read.",
     edits: [
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "    if (this.isValid(nowMs)) return true;",
         replace:
           "    const wasValid = this.wasValid;\n    this.wasValid = this.isValid(nowMs);\n    if (wasValid || this.wasValid) return true;",
       },
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "  readonly host: LeaseHost;",
         replace: "  readonly host: LeaseHost;\n  wasValid = false;",
       },
@@ -69,7 +73,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder trusts its monotonic clock alone, which stands still while the machine is suspended.",
     edits: [
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "return this.host.clock.wallMs() - request.askedWallMs < LEASE_MS;",
         replace: "return true;",
       },
@@ -80,14 +84,18 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     name: "transfer-ignores-leases",
     what: "A leader hands over at once, and its successor assumes that the leases have been returned.",
     edits: [
-      { file: "src/raft/leases/leasing.ts", find: "else if (transfer !== null || ", replace: "else if (" },
       {
-        file: "src/raft/transfer.ts",
+        file: "src/consensus/raft/leases/leasing.ts",
+        find: "else if (transfer !== null || ",
+        replace: "else if (",
+      },
+      {
+        file: "src/consensus/raft/transfer.ts",
         find: "awaitsLeases: leading.leases !== null",
         replace: "awaitsLeases: false",
       },
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "null && this.mayHaveLeases)",
         replace: "null && this.mayHaveLeases && !this.handedOver)",
       },
@@ -99,17 +107,17 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A replica knows only of the marks that it has appended since its start, and so commits at once when it is elected.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "null && this.mayHaveLeases)",
         replace: "null && this.mayHaveLeases && this.sawMark)",
       },
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "  handedOver = false;",
         replace: "  handedOver = false;\n  sawMark = false;",
       },
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: '    if (entry.kind !== "membership") return;',
         replace: '    if (entry.kind !== "membership") return;\n    this.sawMark = true;',
       },
@@ -121,7 +129,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A leader stops waiting for a holder as soon as it appends the configuration that removes it.",
     edits: [
       {
-        file: "src/raft/leading.ts",
+        file: "src/consensus/raft/leading.ts",
         find: "of: (node) => (node === self ? this.selfMatch :",
         replace: "of: (node) => (node === self || byNode.get(node)?.departing === true ? this.selfMatch :",
       },
@@ -133,7 +141,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A new leader looks only at its newest configuration, which a forced recovery has just replaced.",
     edits: [
       {
-        file: "src/raft/state.ts",
+        file: "src/consensus/raft/state.ts",
         find: "null && this.mayHaveLeases)",
         replace: "null && this.configuration.leases === true)",
       },
@@ -146,7 +154,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder answers although it has stored a write of the key, which may be committed.",
     edits: [
       {
-        file: "src/replica/leases/leased-replica.ts",
+        file: "src/storage/replica/leases/leased-replica.ts",
         find: "isLeader ? raft.commit : raft.lastIndex",
         replace: "isLeader ? raft.commit : raft.applied",
       },
@@ -158,7 +166,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder treats an unapplied split as an entry that changes no key.",
     edits: [
       {
-        file: "src/replica/leases/written-keys.ts",
+        file: "src/storage/replica/leases/written-keys.ts",
         find: "if (KEYLESS_OPS.has(command.type))",
         replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "split")',
       },
@@ -170,7 +178,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder treats the unapplied end of its shard as an entry that changes no key.",
     edits: [
       {
-        file: "src/replica/leases/written-keys.ts",
+        file: "src/storage/replica/leases/written-keys.ts",
         find: "if (KEYLESS_OPS.has(command.type))",
         replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "merge")',
       },
@@ -182,7 +190,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder judges expiry by the leader's time at the grant.",
     edits: [
       {
-        file: "src/raft/leases/held-lease.ts",
+        file: "src/consensus/raft/leases/held-lease.ts",
         find: "machineMs + (this.#readAtMs - askedMs) * ratio",
         replace: "machineMs + 0 * askedMs * ratio",
       },

@@ -1,8 +1,8 @@
 /** Bugs in automatic recovery, and in what a shard must not reuse after it has lost log entries. */
 import type { Mutant } from "./mutant.ts";
 
-const AUTO_RECOVERY = "src/cluster/recovery/auto-recovery.ts";
-const SHARD_STATE = "src/shard/shard-state.ts";
+const AUTO_RECOVERY = "src/fleet/cluster/recovery/auto-recovery.ts";
+const SHARD_STATE = "src/storage/shard/shard-state.ts";
 
 export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
@@ -35,7 +35,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard without replicas counts as healthy because the map has assigned it to live nodes: it stays down.",
     edits: [
       {
-        file: "src/cluster/recovery/recovery-plan.ts",
+        file: "src/fleet/cluster/recovery/recovery-plan.ts",
         find: "if (canElect && !isGone) return null;",
         replace: "if (canElect) return null;",
       },
@@ -62,7 +62,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard that restarts empty counts fencing tokens from its revision instead of the wall clock: they fall.",
     edits: [
       {
-        file: "src/shard/locks/lock-ops.ts",
+        file: "src/storage/shard/locks/lock-ops.ts",
         find: "shard.locks.tokens.beginEra(era, wallMs);",
         replace: "shard.locks.tokens.beginEra(era, isRecovery ? 0 : wallMs);",
       },
@@ -75,7 +75,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A recovered shard answers reads while it is still empty.",
     edits: [
       {
-        file: "src/replica/repair-gate.ts",
+        file: "src/storage/replica/repair-gate.ts",
         find: 'if (closed.has(shard)) return "closed";',
         replace: 'if (closed.has(shard)) return "tags";',
       },
@@ -88,7 +88,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A surviving replica is kept although the backup is ahead of it.",
     edits: [
       {
-        file: "src/backup/restore/refill.ts",
+        file: "src/streams/backup/restore/refill.ts",
         find: "mark.sequence > lastIndex",
         replace: "mark.sequence < 0",
       },
@@ -101,7 +101,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Values that survive the loss of their tag record can no longer be invalidated.",
     edits: [
       {
-        file: "src/backup/restore/tag-repair.ts",
+        file: "src/streams/backup/restore/tag-repair.ts",
         find: "if (parsed === null) return;",
         replace: "if (parsed === null || recovered.size > 0) return;",
       },
@@ -112,7 +112,9 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "holder-misses-recovery",
     what: "A holder believes in a lost lock until its next renewal.",
-    edits: [{ file: "src/routing/locks/process-locks.ts", find: "use.verify?.();", replace: "void use;" }],
+    edits: [
+      { file: "src/requests/routing/locks/process-locks.ts", find: "use.verify?.();", replace: "void use;" },
+    ],
     world: "shard-refill",
     caughtBy: ["scenario"],
   },
@@ -121,7 +123,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The last answer of a seed provider counts as evidence while the provider fails.",
     edits: [
       {
-        file: "src/cluster/recovery/loss-witness.ts",
+        file: "src/fleet/cluster/recovery/loss-witness.ts",
         find: "poller.listedWithin(periodMs);",
         replace: "poller.listedWithin(periodMs) ?? (poller.problems.length > 0 ? current : null);",
       },
@@ -134,7 +136,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A machine counts as gone as soon as one answer of the seed provider omits it.",
     edits: [
       {
-        file: "src/cluster/recovery/loss-witness.ts",
+        file: "src/fleet/cluster/recovery/loss-witness.ts",
         find: "firstIn(recent, lost)",
         replace: "firstIn(current, lost)",
       },
@@ -147,7 +149,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A survivor recovers the system group on its own provider's word.",
     edits: [
       {
-        file: "src/cluster/recovery/system-recovery.ts",
+        file: "src/fleet/cluster/recovery/system-recovery.ts",
         find: "agreeing * 2 > nodes",
         replace: "agreeing > 0",
       },

@@ -11,7 +11,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A script waits only for earlier reads of its declared keys, so a pipelined GET sees what it writes to another key.",
     "redis",
     {
-      file: "src/server/pipeline/request-footprint.ts",
+      file: "src/runtime/server/pipeline/request-footprint.ts",
       find: "const keys = isDeclared ? declared : null;",
       replace: "const keys = declared;",
     },
@@ -21,7 +21,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A transaction that a split has interrupted begins again at once, so DEL overtakes the SETs before it.",
     "redis-split",
     {
-      file: "src/routing/transactions/transaction-routes.ts",
+      file: "src/requests/routing/transactions/transaction-routes.ts",
       find: "router.handover.readdress({ job, deadlineMs, sink }, count);",
       replace: "restartTransaction(router, job, count, deadlineMs, sink, true);",
     },
@@ -31,7 +31,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A script that exceeds the step limit keeps the writes that it has made.",
     "redis",
     {
-      file: "src/scripts/lua-scripts.ts",
+      file: "src/execution/scripts/lua-scripts.ts",
       find: "undo(rolledBack(text))",
       replace: "interpreter.steps < 0 ? rolledBack(text) : undo(rolledBack(text))",
     },
@@ -41,7 +41,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "On the byte path, a write does not wait for an earlier read of its key.",
     "redis",
     {
-      file: "src/server/byte-path/byte-path.ts",
+      file: "src/runtime/server/byte-path/byte-path.ts",
       find: "keys: [keyHash] }",
       replace: "keys: [] }",
     },
@@ -51,7 +51,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
     "redis",
     {
-      file: "src/server/pipeline/request-footprint.ts",
+      file: "src/runtime/server/pipeline/request-footprint.ts",
       find: '"unordered" : "multi-step";',
       replace: '"unordered" : "log";',
     },
@@ -61,7 +61,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A read counts as a command in the log without being one, so it sees the write behind it.",
     "redis",
     {
-      file: "src/server/admission.ts",
+      file: "src/runtime/server/admission.ts",
       find: 'request.footprint.path === "log") runLoggedRead',
       replace: 'request.footprint.path === "script") runLoggedRead',
     },
@@ -71,7 +71,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A retried MGET returns newer values than the GET behind it.",
     "redis",
     {
-      file: "src/routing/transactions/cross-shard-read.ts",
+      file: "src/requests/routing/transactions/cross-shard-read.ts",
       find: "this.#sink.onLateRead?.();",
       replace: "this.#firstAnswers = null;",
     },
@@ -81,7 +81,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A cross-shard script that holds some keys commits to further ones, although another transaction has locked them.",
     "redis-contention",
     {
-      file: "src/shard/transactions/key-locks.ts",
+      file: "src/storage/shard/transactions/key-locks.ts",
       find: "return ![...further].some((key) => this.#queues.has(key));",
       replace: "return true;",
     },
@@ -91,7 +91,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A transaction with SWAPDB or FUNCTION is refused when a split separates the keys of its DEL or MSET.",
     "redis-split",
     {
-      file: "src/routing/splits/replan.ts",
+      file: "src/requests/routing/splits/replan.ts",
       find: "divides && step.shard",
       replace: "divides && steps.length === 0 && step.shard",
     },
@@ -101,14 +101,14 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A shard drops the staged pieces of a transaction that it has voted for.",
     "redis",
     {
-      file: "src/shard/transactions/two-phase-participant.ts",
+      file: "src/storage/shard/transactions/two-phase-participant.ts",
       find: "this.#shard.observers.prepared(command.id);",
       replace:
         "this.#shard.observers.prepared(command.id); if (command.options?.staged) this.#staged.take(command.options.staged);",
     },
   ),
   mutant("deleted-user-stays-connected", "The connections of a deleted user keep their rights.", "redis", {
-    file: "src/server/sign-out.ts",
+    file: "src/runtime/server/sign-out.ts",
     find: "const isSignedOut = signedOut.includes(client.user);",
     replace: "const isSignedOut = signedOut.length < 0;",
   }),
@@ -117,7 +117,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A near cache keeps a value that another program has changed.",
     "watches",
     {
-      file: "src/api/near/near-cache.ts",
+      file: "src/library/api/near/near-cache.ts",
       find: "entry.version < revision",
       replace: "entry.version > revision",
     },
@@ -127,9 +127,13 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "quiet-watch-makes-no-progress",
     what: "The position of a watch advances only with changes under its prefix.",
     edits: [
-      { file: "src/changes/served-watches.ts", find: "watched.revision = change.revision;", replace: "" },
       {
-        file: "src/changes/served-watches.ts",
+        file: "src/streams/changes/served-watches.ts",
+        find: "watched.revision = change.revision;",
+        replace: "",
+      },
+      {
+        file: "src/streams/changes/served-watches.ts",
         find: "if (missed.length > 0 && (",
         replace: "if (false && (",
       },
@@ -142,7 +146,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A live map ignores deletions.",
     "watched-deployment",
     {
-      file: "src/api/live-map.ts",
+      file: "src/library/api/live-map.ts",
       find: "else this.#set(key, bytes ?",
       replace: "else if (bytes) this.#set(key, bytes ?",
     },
@@ -153,7 +157,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A watcher that is behind misses changes without an error.",
     "watches",
     {
-      file: "src/changes/watch-reader.ts",
+      file: "src/streams/changes/watch-reader.ts",
       find: "this.#place = following.place;",
       replace: "this.#place = this.#feed.end;",
     },

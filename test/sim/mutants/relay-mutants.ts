@@ -5,7 +5,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
   {
     name: "relay-forwards-one-direction",
     what: "A relay passes on what the dialling node sends, but not the responses.",
-    edits: [{ file: "src/transport/relay/tunnels.ts", find: "pipe(onward, incoming);", replace: "" }],
+    edits: [{ file: "src/network/transport/relay/tunnels.ts", find: "pipe(onward, incoming);", replace: "" }],
     world: "broken-links",
     caughtBy: ["scenario"],
   },
@@ -13,7 +13,11 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "relay-is-safe-to-stop",
     what: "A node calls itself safe to stop while two others depend on it as their relay.",
     edits: [
-      { file: "src/status/health/health-reports.ts", find: "relays: relays.inUse,", replace: "relays: []," },
+      {
+        file: "src/fleet/status/health/health-reports.ts",
+        find: "relays: relays.inUse,",
+        replace: "relays: [],",
+      },
     ],
     world: "broken-links",
     caughtBy: ["scenario"],
@@ -23,7 +27,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member that does not respond counts as a replica until gossip suspects it.",
     edits: [
       {
-        file: "src/status/health/health-verdicts.ts",
+        file: "src/fleet/status/health/health-verdicts.ts",
         find: 'if (silent.has(member)) return "it does not respond";',
         replace: "",
       },
@@ -36,7 +40,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A stalled disk counts as working until a client's write waits for it.",
     edits: [
       {
-        file: "src/status/health/write-probe.ts",
+        file: "src/fleet/status/health/write-probe.ts",
         find: "() => resolve(STALLED)",
         replace: "() => resolve(standing.diskStalled ? STALLED : null)",
       },
@@ -49,7 +53,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Readiness and the gauges count voters whose disks take no writes.",
     edits: [
       {
-        file: "src/status/health/readiness.ts",
+        file: "src/fleet/status/health/readiness.ts",
         find: "health.unwritable.size > 0",
         replace: "health.unwritable.size < 0",
       },
@@ -61,7 +65,11 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "status-counts-unwritable-voters",
     what: "The status counts every voter that its leader has not missed.",
     edits: [
-      { file: "src/status/health/health-verdicts.ts", find: "{ ...report, lagging }", replace: "report" },
+      {
+        file: "src/fleet/status/health/health-verdicts.ts",
+        find: "{ ...report, lagging }",
+        replace: "report",
+      },
     ],
     world: "health-verdicts",
     caughtBy: ["scenario"],

@@ -7,7 +7,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A leader takes the word of a voter that is in a later term, and confirms a read that misses its successor's writes.",
     edits: [
       {
-        file: "src/raft/reading.ts",
+        file: "src/consensus/raft/reading.ts",
         find: "leading === null || term !== state.term ||",
         replace: "leading === null || term < state.term ||",
       },
@@ -20,7 +20,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "In a joint configuration an incoming voter confirms a read, while the outgoing voters have elected another leader.",
     edits: [
       {
-        file: "src/raft/reading.ts",
+        file: "src/consensus/raft/reading.ts",
         find: "(votersOutgoing.length === 0 || areMajority(votersOutgoing, self, other))",
         replace: "votersOutgoing.length >= 0",
       },
@@ -33,7 +33,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A follower answers a confirmed read before it has applied the leader's commit index.",
     edits: [
       {
-        file: "src/routing/replica-reads/replica-reads.ts",
+        file: "src/requests/routing/replica-reads/replica-reads.ts",
         find: "      each.index = index;",
         replace: "      each.index = Math.max(1, Math.min(index, group?.raft.applied ?? index));",
       },
@@ -46,12 +46,12 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A replica that has split neither tells its router nor checks the keys of a read, and reports those that have moved as absent.",
     edits: [
       {
-        file: "src/replica/confirmed-reads.ts",
+        file: "src/storage/replica/confirmed-reads.ts",
         find: " || isMisplacedQuery(cache, query)) return undefined;",
         replace: ") return undefined;",
       },
       {
-        file: "src/node/assembly/shard-machines.ts",
+        file: "src/fleet/node/assembly/shard-machines.ts",
         find: "      node.router.noteLayout(layoutVersion);\n",
         replace: "",
       },
@@ -64,7 +64,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A replica answers for a key that a prepared transaction has locked, and so shows half of that transaction.",
     edits: [
       {
-        file: "src/replica/confirmed-reads.ts",
+        file: "src/storage/replica/confirmed-reads.ts",
         find: "if (cache.hasToWait(query) || ",
         replace: "if (",
       },
@@ -78,7 +78,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A replica judges expiry by its newest entry instead of the leader's time, and returns a key that has expired.",
     edits: [
       {
-        file: "src/routing/replica-reads/replica-reads.ts",
+        file: "src/requests/routing/replica-reads/replica-reads.ts",
         find: "      each.nowMs = nowMs;",
         replace: "      each.nowMs = 0;",
       },

@@ -7,7 +7,7 @@ export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A lower replication factor is acknowledged, but the map keeps the higher one.",
     edits: [
       {
-        file: "src/cluster/map-machine.ts",
+        file: "src/fleet/cluster/map-machine.ts",
         find: "{ ...map, version: map.version + 1, replicationFactor, raisedFrom }",
         replace:
           "{ ...map, version: map.version + 1, replicationFactor: Math.max(replicationFactor, map.replicationFactor), raisedFrom }",
@@ -21,7 +21,7 @@ export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Writes are not paced while an automatic split brings in memory.",
     edits: [
       {
-        file: "src/replica/capacity/capacity.ts",
+        file: "src/storage/replica/capacity/capacity.ts",
         find: "if (relief !== null) this.#paceGrowth(relief);",
         replace: "",
       },

@@ -2,7 +2,7 @@
 import type { FaultKind } from "../../../src/sim/fault-kind.ts";
 import type { Mutant } from "./mutant.ts";
 
-const SPLITTER = "src/shard/split/shard-splitter.ts";
+const SPLITTER = "src/storage/shard/split/shard-splitter.ts";
 
 /** The faults of a world in which `workloads` run while shards split. */
 function during(...workloads: readonly FaultKind[]): NonNullable<Mutant["options"]> {
@@ -55,7 +55,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A router that learns of a split sends its unanswered writes again, although the parent may have applied them.",
     edits: [
       {
-        file: "src/routing/splits/handover.ts",
+        file: "src/requests/routing/splits/handover.ts",
         find: 'if (pending.kind !== "write" || pending.uncertain === 0) unsent.push',
         replace: "unsent.push",
       },
@@ -69,7 +69,7 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After a split, a new request is sent before an earlier one for the same key has been refused and sent again.",
     edits: [
       {
-        file: "src/routing/splits/handover.ts",
+        file: "src/requests/routing/splits/handover.ts",
         find: "    if (isOrdered(request)) for (const family of this.#familiesOf(request)) this.#blocked.add(family);",
         replace: "    void request;",
       },
@@ -107,13 +107,13 @@ export const SPLIT_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A child without a checkpoint is opened after a restart with only its own log, and lacks the keys of its parent.",
     edits: [
       {
-        file: "src/host/group-splits.ts",
+        file: "src/consensus/host/group-splits.ts",
         find: "return groups.filter(({ group }) => usable.has(group) && !this.#children.has(group));",
         replace:
           "return groups.map((each) => (this.#children.delete(each.group) ? { ...each, checkpoint: null } : each));",
       },
       {
-        file: "src/host/group-splits.ts",
+        file: "src/consensus/host/group-splits.ts",
         find: "isTaken: group.takeCheckpoint()",
         replace: "isTaken: () => false",
       },

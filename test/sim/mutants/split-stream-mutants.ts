@@ -7,7 +7,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard that has split meanwhile is sent again without its children: the consumer loses their keys.",
     edits: [
       {
-        file: "src/changes/stream/stream-intake.ts",
+        file: "src/streams/changes/stream/stream-intake.ts",
         find: "const shardCount = splitCount || this.#session.founding;",
         replace: "const shardCount = Math.min(splitCount || 1, this.merger.shardCountOf(shard));",
       },
@@ -20,7 +20,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A copy drops the keys that leave in a split, and begins the child without them.",
     edits: [
       {
-        file: "src/changes/stream/mirror.ts",
+        file: "src/streams/changes/stream/mirror.ts",
         find: "this.shard(child).splitter.adopt(half);",
         replace: "this.shard(child).splitter.adopt({ ...half, keyspace: half.keyspace.createEmpty() });",
       },
@@ -33,7 +33,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After the first shard has split, a replica looks for keys in children that have not split off yet.",
     edits: [
       {
-        file: "src/read-replica/partial-shard-map.ts",
+        file: "src/streams/read-replica/partial-shard-map.ts",
         find: "return this.holderOf(super.shardOf(key));",
         replace: "return super.shardOf(key);",
       },
@@ -46,7 +46,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A restore does not replay the changes after a split: keys return as they were before the split.",
     edits: [
       {
-        file: "src/backup/history/final-records.ts",
+        file: "src/streams/backup/history/final-records.ts",
         find: 'if (record.type === "libraries") continue;',
         replace:
           'if (record.type === "libraries" || (event.type === "commit" && this.#index.shard(record.shard).splitter.count > 0)) continue;',

@@ -9,7 +9,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A shard that has prepared its part lets others at the keys: they see half of a transaction, or write between its steps.",
     edits: [
       {
-        file: "src/shard/transactions/key-locks.ts",
+        file: "src/storage/shard/transactions/key-locks.ts",
         find: "    if (this.count === 0) return false;\n",
         replace: "    if (this.count >= 0) return false;\n",
       },
@@ -24,7 +24,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
       "without the shards that have given it up.",
     edits: [
       {
-        file: "src/shard/transactions/two-phase-participant.ts",
+        file: "src/storage/shard/transactions/two-phase-participant.ts",
         find:
           '    session.remember(sequence, FAULTS["transaction-ended"]);\n' +
           '    stored?.settle(FAULTS["transaction-ended"]);\n',
@@ -39,7 +39,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The keys of a transaction that does not commit stay claimed: whoever wants them waits for ever.",
     edits: [
       {
-        file: "src/shard/transactions/two-phase-participant.ts",
+        file: "src/storage/shard/transactions/two-phase-participant.ts",
         find: "    this.claims.release(claim);\n    this.#advance(index);\n    return replies;\n",
         replace:
           "    if (commits) this.claims.release(claim);\n    this.#advance(index);\n    return replies;\n",
@@ -53,7 +53,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A caller is answered, and the other shards do their parts, though nobody knows whether the deciding one has committed.",
     edits: [
       {
-        file: "src/routing/transactions/two-phase-coordinator.ts",
+        file: "src/requests/routing/transactions/two-phase-coordinator.ts",
         find: "          if (error.ambiguous) this.#findOut(error);\n",
         replace:
           "          if (error.ambiguous && this.#predicted.size === this.#others.length) this.#promise([]);\n" +
@@ -68,7 +68,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A read from several shards does not ask whether a transaction came between their answers: MGET sees half of it.",
     edits: [
       {
-        file: "src/routing/transactions/cross-shard-read.ts",
+        file: "src/requests/routing/transactions/cross-shard-read.ts",
         find: "    if (changed > before || applied < before) this.#isWhole = false;\n",
         replace: "    if (changed > applied || applied < before) this.#isWhole = false;\n",
       },
@@ -81,7 +81,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One shard does not follow when two databases change their places: each of them has a part of the other.",
     edits: [
       {
-        file: "src/shard/ops/swap-databases.ts",
+        file: "src/storage/shard/ops/swap-databases.ts",
         find: "    if (first === second) return null;\n",
         replace: "    if (first === second || shard.keyspace.size % 2 === 1) return null;\n",
       },
@@ -94,7 +94,7 @@ export const TRANSACTION_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Whoever has no answer and repeats the change of two databases has it done once more on the shard that decides: they are as before there.",
     edits: [
       {
-        file: "src/shard/sessions/session-commands.ts",
+        file: "src/storage/shard/sessions/session-commands.ts",
         find: "      if (known !== undefined) return known;\n    }\n",
         replace:
           '      const isSwap = JSON.stringify(command).includes("swap-databases");\n' +

@@ -7,12 +7,12 @@ export const WITHOUT_DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The planner sees members of weight 0 as alive. They get no shards, but become voters of the system group.",
     edits: [
       {
-        file: "src/cluster/rebalancing/placement-plan.ts",
+        file: "src/fleet/cluster/rebalancing/placement-plan.ts",
         find: "holders.map((member) => {",
         replace: "map.members.map((member) => {",
       },
       {
-        file: "src/cluster/rebalancing/member-facts.ts",
+        file: "src/fleet/cluster/rebalancing/member-facts.ts",
         find: "state: placementState(member)",
         replace: "state: member.state",
       },
@@ -25,7 +25,7 @@ export const WITHOUT_DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member of weight 0 that is cut off gives up its cluster at once, so a node beside it founds a second one.",
     edits: [
       {
-        file: "src/node/membership/orphan-watch.ts",
+        file: "src/fleet/node/joining/orphan-watch.ts",
         find: "this.#connectedAtMs >= ORPHAN_SILENCE_MS",
         replace: "this.#connectedAtMs >= 0",
       },

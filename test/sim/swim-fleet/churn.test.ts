@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { type ChurnResult, runChurn } from "../../../src/sim/swim-fleet/churn.ts";
-import { detectionOf } from "../../../src/sim/swim-fleet/detection.ts";
-import { disseminationOf } from "../../../src/sim/swim-fleet/dissemination.ts";
-import { distributionOf } from "../../../src/sim/swim-fleet/distribution.ts";
-import { FIRST_PROBE_PERIODS_LIMIT } from "../../../src/sim/swim-fleet/expectations.ts";
+import { type ChurnResult, runChurn } from "./churn.ts";
+import { detectionOf } from "./detection.ts";
+import { disseminationOf } from "./dissemination.ts";
+import { distributionOf } from "./distribution.ts";
+import { FIRST_PROBE_PERIODS_LIMIT } from "./expectations.ts";
 
 describe("detection among 64", () => {
   const churns = Array.from({ length: 10 }, (_, seed) =>

@@ -1,14 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { distributionOf } from "../../../src/sim/swim-fleet/distribution.ts";
+import { LAN_OPTIONS } from "../../../src/consensus/swim/options.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { distributionOf } from "./distribution.ts";
 import {
   FIRST_PROBE_PERIODS_LIMIT,
   firstProbePeriods,
   firstProbeWaitPeriods,
   gossipMissChance,
   leftAloneChance,
-} from "../../../src/sim/swim-fleet/expectations.ts";
-import { LAN_OPTIONS } from "../../../src/swim/options.ts";
+} from "./expectations.ts";
 
 describe("the expected first probe", () => {
   it("tends to e / (e - 1) whole periods, and to one period in continuous time", () => {

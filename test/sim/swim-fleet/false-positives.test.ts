@@ -5,8 +5,8 @@ import {
   type LifeguardParts,
   NOTHING_OF_LIFEGUARD,
   runFalsePositives,
-} from "../../../src/sim/swim-fleet/false-positives.ts";
-import type { Slowness } from "../../../src/sim/swim-fleet/fleet-member.ts";
+} from "./false-positives.ts";
+import type { Slowness } from "./fleet-member.ts";
 
 /** 6 of 60 members slow for 16 s, once. */
 function run(slowness: Slowness, lifeguard: LifeguardParts): FalsePositives {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { formedFleet } from "../../../src/sim/swim-fleet/fleet-formation.ts";
-import type { FleetMember } from "../../../src/sim/swim-fleet/fleet-member.ts";
-import type { SwimFleetOptions } from "../../../src/sim/swim-fleet/fleet-options.ts";
-import { SwimFleet } from "../../../src/sim/swim-fleet/swim-fleet.ts";
+import { formedFleet } from "./fleet-formation.ts";
+import type { FleetMember } from "./fleet-member.ts";
+import type { SwimFleetOptions } from "./fleet-options.ts";
+import { SwimFleet } from "./swim-fleet.ts";
 
 /** A lossy fleet in which one member crashes, one pauses and one joins. */
 function history(seed: bigint, options: Partial<SwimFleetOptions> = {}): string {

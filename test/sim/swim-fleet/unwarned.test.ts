@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { unwarned } from "../../../src/sim/swim-fleet/unwarned.ts";
-import type { SwimMessage } from "../../../src/swim/messages.ts";
+import type { SwimMessage } from "../../../src/consensus/swim/messages.ts";
 import { idOf } from "../../swim/virtual-network.ts";
+import { unwarned } from "./unwarned.ts";
 
 const suspect: SwimMessage = { type: "suspect", member: idOf(2), incarnation: 0, accuser: idOf(1) };
 const ping: SwimMessage = { type: "ping", sequence: 7, target: idOf(2) };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { NodeId } from "../../../src/base/ids.ts";
-import type { ClusterNode } from "../../../src/node/cluster-node.ts";
-import { notReadyReason, ReadinessWatch } from "../../../src/status/health/readiness.ts";
+import type { ClusterNode } from "../../../src/fleet/node/cluster-node.ts";
+import { notReadyReason, ReadinessWatch } from "../../../src/fleet/status/health/readiness.ts";
+import type { NodeId } from "../../../src/foundation/base/ids.ts";
 
 const SOMEBODY = "00000000000000aa" as NodeId;
 

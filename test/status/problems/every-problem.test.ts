@@ -5,11 +5,11 @@
 import { describe, expect, test } from "vitest";
 import { statusCommand } from "../../../cli/operator/show.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
-import { shardId } from "../../../src/base/ids.ts";
-import { addDiscardReport } from "../../../src/cluster/settings/discard-reports.ts";
-import { PROBLEM_KINDS, type ProblemKind } from "../../../src/contracts/problems.ts";
-import type { ClusterStatus } from "../../../src/contracts/status.ts";
-import { problemMetricsText } from "../../../src/http/problem-metrics.ts";
+import { addDiscardReport } from "../../../src/fleet/cluster/settings/discard-reports.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { PROBLEM_KINDS, type ProblemKind } from "../../../src/requests/contracts/problems.ts";
+import type { ClusterStatus } from "../../../src/requests/contracts/status.ts";
+import { problemMetricsText } from "../../../src/runtime/http/problem-metrics.ts";
 import { failingCommand, plantFailure } from "../../../src/sim/failing-script.ts";
 import { VirtualBucket } from "../../../src/sim/virtual-bucket.ts";
 import { troubles } from "../../../web/views/troubles.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { BlockList } from "../../../src/store/collections/block-list.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { BlockList } from "../../../src/storage/store/collections/block-list.ts";
 
 const pageOf = (number) => `${number}\xff`.repeat(number % 9);
 

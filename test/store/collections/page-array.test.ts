@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { PageArray } from "../../../src/store/collections/page-array.ts";
-import { SortedSet } from "../../../src/store/collections/sorted-set.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { PageArray } from "../../../src/storage/store/collections/page-array.ts";
+import { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
 
 test("an array and its copies each behave as a plain array, while pages are sealed", () => {
   const random = new Random(5, 6);

@@ -1,12 +1,12 @@
 /** Lists and streams that are large enough to keep their pages outside the heap. */
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { LIST_PAGE_FORM } from "../../../src/store/collections/compressed-page.ts";
-import { OrderedTable } from "../../../src/store/collections/ordered-table.ts";
-import { PageSeals } from "../../../src/store/collections/page-seals.ts";
-import { ENTRY_PAGES } from "../../../src/store/collections/stream.ts";
-import { TextList } from "../../../src/store/collections/text-list.ts";
-import { packCollection, unpackCollection } from "../../../src/store/engine/packed-collection.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { LIST_PAGE_FORM } from "../../../src/storage/store/collections/compressed-page.ts";
+import { OrderedTable } from "../../../src/storage/store/collections/ordered-table.ts";
+import { PageSeals } from "../../../src/storage/store/collections/page-seals.ts";
+import { ENTRY_PAGES } from "../../../src/storage/store/collections/stream.ts";
+import { TextList } from "../../../src/storage/store/collections/text-list.ts";
+import { packCollection, unpackCollection } from "../../../src/storage/store/engine/packed-collection.ts";
 
 const textOf = (number) => `${number}\xff`.padEnd(number % 997 === 0 ? 300 : 200, "\0.");
 const numbers = (count) => Array.from({ length: count }, (_, at) => at + 1);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { SharedItems } from "../../../src/store/collections/shared-items.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { SharedItems } from "../../../src/storage/store/collections/shared-items.ts";
 
 test.each([1, 2, 3])("copies of copies stay as they were, whichever of them change (seed %i)", (seed) => {
   const random = new Random(seed, 1);

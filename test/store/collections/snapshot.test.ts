@@ -1,11 +1,11 @@
 /** Collections in snapshots: told in parts, as they were when the snapshot began, and equal on the replica that is made of them. */
 import { describe, expect, it } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import type { SnapshotChunk } from "../../../src/shard/snapshot/snapshot-record.ts";
-import type { SortedSet } from "../../../src/store/collections/sorted-set.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/wire/snapshot-codec.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import type { SnapshotChunk } from "../../../src/storage/shard/snapshot/snapshot-record.ts";
+import type { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
 import { CallDriver } from "../../commands/call-driver.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 

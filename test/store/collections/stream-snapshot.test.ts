@@ -1,10 +1,10 @@
 /** Streams in snapshots: as they were when the snapshot began, and equal on the replica that is made of them. */
 import { expect, it } from "vitest";
-import { logIndex } from "../../../src/base/ids.ts";
-import { Random } from "../../../src/base/random.ts";
-import type { CacheMachine } from "../../../src/shard/cache-machine.ts";
-import type { SessionOp } from "../../../src/shard/log-op.ts";
-import type { Reply } from "../../../src/shard/reply.ts";
+import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import type { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
+import type { SessionOp } from "../../../src/storage/shard/log-op.ts";
+import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { CallDriver } from "../../commands/call-driver.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 

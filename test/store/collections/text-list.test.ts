@@ -1,11 +1,11 @@
 /** A list of any length against a plain array, and what a copy or a snapshot keeps of it. */
 import { expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { TextList } from "../../../src/store/collections/text-list.ts";
-import { TextHash } from "../../../src/store/text-hash.ts";
-import { finish } from "../../../src/store/work.ts";
-import { ByteReader } from "../../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { TextList } from "../../../src/storage/store/collections/text-list.ts";
+import { TextHash } from "../../../src/storage/store/text-hash.ts";
+import { finish } from "../../../src/storage/store/work.ts";
 
 function textsOf(list: TextList): readonly string[] {
   return list.range(0, list.size - 1);

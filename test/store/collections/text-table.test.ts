@@ -1,12 +1,12 @@
 /** A table of any size against a plain map: what is in it, in what order it is met, and what a copy or a snapshot keeps of it. */
 import { strictEqual } from "node:assert/strict";
 import { describe, expect, it } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { type TableShape, TextTable } from "../../../src/store/collections/text-table.ts";
-import { TextHash } from "../../../src/store/text-hash.ts";
-import { finish } from "../../../src/store/work.ts";
-import { ByteReader } from "../../../src/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/wire/byte-writer.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
+import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { type TableShape, TextTable } from "../../../src/storage/store/collections/text-table.ts";
+import { TextHash } from "../../../src/storage/store/text-hash.ts";
+import { finish } from "../../../src/storage/store/work.ts";
 
 const HASH: TableShape = { width: 2, smallMembersMax: 20, smallBytesMax: 64 };
 const SET: TableShape = { ...HASH, width: 1 };

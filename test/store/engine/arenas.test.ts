@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { Arenas, SLOT_BYTES } from "../../../src/store/engine/arenas.ts";
+import { Arenas, SLOT_BYTES } from "../../../src/storage/store/engine/arenas.ts";
 
 const ARENA_BYTES = 32 * 2 ** 20;
 const taken = (arenas, count) => Array.from({ length: count }, () => arenas.take());

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { DividedKeyspace } from "../../../src/store/engine/divided-keyspace.ts";
-import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { DividedKeyspace } from "../../../src/storage/store/engine/divided-keyspace.ts";
+import { SegmentKeyspace } from "../../../src/storage/store/engine/segment-keyspace.ts";
 import { Model } from "../../conformance/keyspace.ts";
 
 const leaves = (key) => key.charCodeAt(key.length - 1) % 2 === 1;

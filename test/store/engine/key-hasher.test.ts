@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KeyHasher } from "../../../src/store/engine/key-hasher.ts";
+import { KeyHasher } from "../../../src/storage/store/engine/key-hasher.ts";
 
 const counting = new DataView(Uint8Array.from({ length: 16 }, (_, at) => at).buffer);
 

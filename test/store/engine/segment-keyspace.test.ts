@@ -1,10 +1,10 @@
 /** Where the engine keeps data, and how much memory that takes. Its behaviour is covered by test/conformance/keyspace.ts. */
 import { describe, expect, test } from "vitest";
-import { Random } from "../../../src/base/random.ts";
-import { KeyHasher } from "../../../src/store/engine/key-hasher.ts";
-import { SegmentKeyspace } from "../../../src/store/engine/segment-keyspace.ts";
-import { ENGINE_COSTS } from "../../../src/store/memory-cost.ts";
-import { hashKind } from "../../../src/store/values/hash.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { KeyHasher } from "../../../src/storage/store/engine/key-hasher.ts";
+import { SegmentKeyspace } from "../../../src/storage/store/engine/segment-keyspace.ts";
+import { ENGINE_COSTS } from "../../../src/storage/store/memory-cost.ts";
+import { hashKind } from "../../../src/storage/store/values/hash.ts";
 
 const MIB = 2 ** 20;
 const keyOf = (number) => `key:${String(number).padStart(12, "0")}`;

@@ -16,7 +16,7 @@ const BUNDLED = ["src", "cli", "web", "packaging"];
 const ALIASES: Readonly<Record<string, string>> = {
   "crema-node": "src/index.ts",
   "crema-node/client": "src/client-index.ts",
-  "crema-node/local": "src/local/index.ts",
+  "crema-node/local": "src/library/local/index.ts",
 };
 
 export class FileGraph {

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { shardId } from "../../../src/base/ids.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../src/base/limits.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { shardId } from "../../../src/foundation/base/ids.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import {
   BACKUP_FRAME_BYTES_MAX,
   BackupEntriesWriter,
@@ -12,8 +12,8 @@ import {
   decodeBackupFrame,
   encodeBackupBlock,
   encodeBackupFailed,
-} from "../../../src/wire/backup/backup-codec.ts";
-import { WireError } from "../../../src/wire/wire-error.ts";
+} from "../../../src/network/wire/backup/backup-codec.ts";
+import { WireError } from "../../../src/network/wire/wire-error.ts";
 import { generatedBytes } from "../../support/generated-bytes.ts";
 import { binaryString } from "../arbitrary-bytes.ts";
 import { blockOf, entry, fileParts, SMALL_FILE } from "../backup-support.ts";

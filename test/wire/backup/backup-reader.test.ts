@@ -1,8 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { CremaError } from "../../../src/base/errors.ts";
-import { encodeBackupFailed, encodeBackupHeader } from "../../../src/wire/backup/backup-codec.ts";
-import { BackupFault, type BackupPart, BackupReader } from "../../../src/wire/backup/backup-reader.ts";
-import { crc32c } from "../../../src/wire/crc32c.ts";
+import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { encodeBackupFailed, encodeBackupHeader } from "../../../src/network/wire/backup/backup-codec.ts";
+import {
+  BackupFault,
+  type BackupPart,
+  BackupReader,
+} from "../../../src/network/wire/backup/backup-reader.ts";
+import { crc32c } from "../../../src/network/wire/crc32c.ts";
 import {
   blockOf,
   CLUSTER,

@@ -1,8 +1,11 @@
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RESP_PARSER_LIMITS, type RespParserLimits } from "../../../src/wire/resp/resp-limits.ts";
-import { RespRequestParser } from "../../../src/wire/resp/resp-request-parser.ts";
+import {
+  DEFAULT_RESP_PARSER_LIMITS,
+  type RespParserLimits,
+} from "../../../src/network/wire/resp/resp-limits.ts";
+import { RespRequestParser } from "../../../src/network/wire/resp/resp-request-parser.ts";
 
 interface Parsed {
   readonly requests: string[][];

@@ -1,9 +1,9 @@
 /** A cache that overwrites its keys all the time, with a bucket that is slow or away, and a replacement that starts before it ends. */
 import { Buffer } from "node:buffer";
-import { findArchivedState } from "../../../backup/archive/archive-reader.ts";
-import { CremaError } from "../../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
-import { isRestoring } from "../../../cluster/settings/restore-state.ts";
+import { isRestoring } from "../../../fleet/cluster/settings/restore-state.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import { findArchivedState } from "../../../streams/backup/archive/archive-reader.ts";
 import { RestorableTimes } from "../../checkers/restorable-times.ts";
 import type { BootOptions } from "../../fleet-options.ts";
 import type { FleetLife } from "../../machine.ts";

@@ -1,6 +1,6 @@
 /** Automatic backups under outages, lost objects, a rival cluster, clock steps and paused writers, up to the final backup of the fleet. */
-import { CremaError } from "../../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import { BackupAge } from "../../checkers/backup-age.ts";
 import type { BootOptions } from "../../fleet-options.ts";
 import type { FleetLife } from "../../machine.ts";

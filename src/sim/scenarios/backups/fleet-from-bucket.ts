@@ -1,7 +1,8 @@
 /** `--backup-to` and `--restore-from`: the backup survives its writers, and a new fleet restores it exactly once. */
-import { CremaError } from "../../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
-import { isRestoring, PENDING } from "../../../cluster/settings/restore-state.ts";
+
+import { isRestoring, PENDING } from "../../../fleet/cluster/settings/restore-state.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { FleetLife } from "../../machine.ts";
 import { memberProgram } from "../../program.ts";
 import { VirtualBucket } from "../../virtual-bucket.ts";

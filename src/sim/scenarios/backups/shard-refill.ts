@@ -2,12 +2,13 @@
  * Shards lose all their replicas, or all but one that lags, in a cluster with `--backup-to`. No client and no later backup may see them
  * without their keys, although the bucket fails and the refilling node pauses. Tags, functions and locks hold across the recovery.
  */
-import { findArchivedState } from "../../../backup/archive/archive-reader.ts";
-import { restoredState } from "../../../backup/history/restored-state.ts";
-import { CremaError } from "../../../base/errors.ts";
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
-import { repairStateOf } from "../../../cluster/settings/repair-state.ts";
-import { promisedReply } from "../../../contracts/promised-reply.ts";
+
+import { repairStateOf } from "../../../fleet/cluster/settings/repair-state.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
+import { findArchivedState } from "../../../streams/backup/archive/archive-reader.ts";
+import { restoredState } from "../../../streams/backup/history/restored-state.ts";
 import type { FleetLife } from "../../machine.ts";
 import { memberProgram } from "../../program.ts";
 import { VirtualBucket } from "../../virtual-bucket.ts";

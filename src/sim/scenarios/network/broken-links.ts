@@ -2,7 +2,7 @@
  * Partial partitions that last: one broken link, two halves with a bridge, or a star. One node still reaches all others, so every node
  * must serve every shard within 10 s and from then on. When the network is repaired, no relay stays in use.
  */
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Scenario } from "../scenario.ts";
 import type { ScenarioWorld } from "../scenario-world.ts";
 

@@ -2,8 +2,9 @@
  * Every health verdict is a prediction, and this script tests it. It impairs members of an idle cluster, takes the verdicts of a sound
  * node, and then does what they allow: it stops that node, or writes through it.
  */
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
-import { isDown, troublesIn } from "../../../status/health/status-problems.ts";
+
+import { isDown, troublesIn } from "../../../fleet/status/health/status-problems.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { FleetLife } from "../../machine.ts";
 import { call } from "../automatic-recovery.ts";
 import type { Scenario } from "../scenario.ts";

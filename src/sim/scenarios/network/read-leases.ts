@@ -2,8 +2,9 @@
  * Each trial gives all replicas of one key a lease, keeps one holder from learning of a change, and writes the key. At the moment of the
  * acknowledgement, no replica may answer with the old value. That holder has the slowest clock that leases allow, and the others the fastest.
  */
-import { type GroupId, groupOfShard, shardOfGroup } from "../../../base/ids.ts";
-import type { Raft } from "../../../raft/raft.ts";
+
+import type { Raft } from "../../../consensus/raft/raft.ts";
+import { type GroupId, groupOfShard, shardOfGroup } from "../../../foundation/base/ids.ts";
 import { driftingClockOf, FASTEST_RATE, SLOWEST_RATE } from "../../drifting-clock.ts";
 import type { FleetLife } from "../../machine.ts";
 import type { Scenario } from "../scenario.ts";

@@ -2,9 +2,10 @@
  * `--trust-seed-provider`. A fleet that loses most of its machines must recover without a command, and a partition must never look like
  * that loss, whichever of the tolerated faults the provider has. @see docs/decisions/0015-forced-recovery.md
  */
-import { randomNodeId } from "../../../base/ids.ts";
-import { findMember } from "../../../cluster/cluster-map.ts";
-import { ballotOf } from "../../../cluster/recovery/recovery.ts";
+
+import { findMember } from "../../../fleet/cluster/cluster-map.ts";
+import { ballotOf } from "../../../fleet/cluster/recovery/recovery.ts";
+import { randomNodeId } from "../../../foundation/base/ids.ts";
 import type { FleetLife, Machine } from "../../machine.ts";
 import { call, demandNothingReused, usePast } from "../automatic-recovery.ts";
 import type { Scenario } from "../scenario.ts";

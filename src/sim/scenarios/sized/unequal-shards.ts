@@ -2,7 +2,7 @@
  * The shards of one machine grow much larger than the others, so equal numbers of replicas are unequal loads. Then a machine drains.
  * The checker of evictions fails the run if any key is evicted.
  */
-import { SYSTEM_GROUP } from "../../../base/ids.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import { call } from "../automatic-recovery.ts";
 import type { Scenario } from "../scenario.ts";
 

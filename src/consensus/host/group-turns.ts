@@ -1,0 +1,281 @@
+/**
+ * The turns in which the groups of a node are served: whoever has something to do is marked, and at the end of the event loop's turn all
+ * that were marked write together, send together, and apply as long as there is time.
+ */
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { GroupWrite, LogStore } from "../../foundation/ports/log-store.ts";
+import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import type { Entry } from "../raft/entry.ts";
+import { entryBytes } from "../raft/log.ts";
+import type { HostProbe } from "./multi-raft-events.ts";
+import type { HostOptions } from "./options.ts";
+import type { RaftGroup } from "./raft-group.ts";
+import { type RaftFrames, RaftOutbox } from "./raft-outbox.ts";
+import type { WriteWatch } from "./write-watch.ts";
+
+/** Groups that became dirty again within one turn are served again at most this often before the event loop goes on. */
+const ROUNDS_PER_TURN_MAX = 8;
+
+/** How frames leave this node. */
+export interface FrameFlush extends RaftFrames {
+  /** A {@link flush} will follow at the end of this turn: what others write until then can leave with it. */
+  awaitFlush(): void;
+  flush(): void;
+}
+
+export interface GroupTurnsParts {
+  readonly clock: Clock;
+  readonly turns: TurnNotes;
+  readonly store: LogStore;
+  readonly transport: FrameFlush;
+  readonly options: Pick<HostOptions, "applySliceMs">;
+  readonly probe: HostProbe | null;
+  readonly writes: WriteWatch;
+  readonly counters: {
+    turns: number;
+    writes: number;
+    entriesAppended: number;
+    messagesSent: number;
+    messagesDropped: number;
+  };
+  /** `node` needs a snapshot of `group`. */
+  readonly onSnapshotWanted: (group: GroupId, node: NodeId) => void;
+  readonly onWriteTimed: (tookMs: number) => void;
+  /** `group` met an error: it is to stop. */
+  readonly fail: (group: RaftGroup<unknown>, error: unknown) => void;
+}
+
+export class GroupTurns {
+  readonly #parts: GroupTurnsParts;
+  readonly #outbox: RaftOutbox;
+  /** Groups to be served, in the order in which they were marked, each once: {@link RaftGroup.isDirty} says which are here. */
+  #dirty: RaftGroup<unknown>[] = [];
+  /** The list of the round before, empty: lists that are used again allocate nothing. */
+  #served: RaftGroup<unknown>[] = [];
+  /** Groups with something to apply for which the last turn had no time. */
+  readonly #late = new Set<RaftGroup<unknown>>();
+  /** Work that begins the next turn. */
+  #preludes: (() => void)[] = [];
+  #turnScheduled = false;
+  #inTurn = false;
+  #closed = false;
+  #isTimingWrite = false;
+  /** Where groups began, which the store has not been told yet. Always empty in memory mode. */
+  readonly #beginnings = new Map<GroupId, GroupWrite>();
+
+  constructor(parts: GroupTurnsParts) {
+    this.#parts = parts;
+    this.#outbox = new RaftOutbox(parts.transport, parts.counters);
+  }
+
+  /** Where a group began is written with the first turn that serves it. */
+  began(beginning: GroupWrite): void {
+    this.#beginnings.set(beginning.group, beginning);
+  }
+
+  /** The replica of `group` is gone. */
+  forget(group: GroupId): void {
+    this.#beginnings.delete(group);
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#dirty = [];
+    this.#late.clear();
+  }
+
+  mark(group: RaftGroup<unknown>): void {
+    if (!group.isDirty) {
+      group.isDirty = true;
+      this.#dirty.push(group);
+    }
+    this.#schedule();
+  }
+
+  /** Runs `work` at the start of the next turn, so that what it proposes or sends leaves with that turn. */
+  before(work: () => void): void {
+    this.#preludes.push(work);
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#turnScheduled || this.#inTurn || this.#closed) return;
+    this.#turnScheduled = true;
+    this.#parts.transport.awaitFlush();
+    this.#parts.clock.defer(() => {
+      this.#turnScheduled = false;
+      this.#turn();
+    });
+  }
+
+  #turn(): void {
+    if (this.#closed) {
+      // Others may have written, and wait for it.
+      this.#parts.transport.flush();
+      return;
+    }
+    this.#parts.counters.turns++;
+    this.#parts.turns.beginsDeferred();
+    this.#parts.turns.begins("raft", "");
+    this.#inTurn = true;
+    this.#runPreludes();
+    const deadlineMs = this.#parts.clock.nowMs() + this.#parts.options.applySliceMs;
+    for (let round = 0; this.#hasWork && round < ROUNDS_PER_TURN_MAX; round++) {
+      this.#round(deadlineMs);
+      if (this.#parts.clock.nowMs() > deadlineMs) break;
+    }
+    this.#outbox.sendAll();
+    this.#parts.transport.flush();
+    this.#inTurn = false;
+    this.#parts.turns.endsDeferred();
+    if (this.#hasWork || this.#preludes.length > 0) this.#schedule();
+  }
+
+  #runPreludes(): void {
+    const preludes = this.#preludes;
+    if (preludes.length === 0) return;
+    this.#preludes = [];
+    for (const work of preludes) work();
+  }
+
+  get #hasWork(): boolean {
+    return this.#dirty.length > 0 || this.#late.size > 0;
+  }
+
+  #round(deadlineMs: number): void {
+    const dirty = this.#dirty;
+    this.#dirty = this.#served;
+    for (const group of dirty) group.isDirty = false;
+    const writes: GroupWrite[] = [];
+    const receipts: Receipt[] = [];
+    for (const group of dirty) {
+      if (group.closed) continue;
+      try {
+        this.#collect(group, writes, receipts);
+      } catch (error) {
+        this.#parts.fail(group, error);
+      }
+    }
+    if (writes.length > 0) {
+      this.#write(writes, receipts);
+      // The sync overlaps with applying and sending.
+      this.#parts.store.startWriting?.();
+    }
+    this.#apply(dirty, deadlineMs);
+    dirty.length = 0;
+    this.#served = dirty;
+  }
+
+  /** Applies what `groups` have, as long as there is time. Who finds none is first in the next turn. */
+  #apply(groups: readonly RaftGroup<unknown>[], deadlineMs: number): void {
+    let hasTime = true;
+    if (this.#late.size > 0) {
+      const late = [...this.#late];
+      this.#late.clear();
+      hasTime = this.#applyEach(late, hasTime, deadlineMs);
+    }
+    this.#applyEach(groups, hasTime, deadlineMs);
+  }
+
+  /** Whether there is time left. */
+  #applyEach(groups: readonly RaftGroup<unknown>[], hadTime: boolean, deadlineMs: number): boolean {
+    let hasTime = hadTime;
+    for (const group of groups) {
+      if (group.closed || !group.hasWorkToApply) continue;
+      if (!hasTime) {
+        this.#late.add(group);
+        continue;
+      }
+      try {
+        if (!group.applyUntil(deadlineMs) || group.raft.hasReady()) this.mark(group);
+      } catch (error) {
+        this.#parts.fail(group, error);
+      }
+      hasTime = this.#parts.clock.nowMs() <= deadlineMs;
+    }
+    return hasTime;
+  }
+
+  #collect(group: RaftGroup<unknown>, writes: GroupWrite[], receipts: Receipt[]): void {
+    group.beginTurn();
+    const beginning = this.#takeBeginning(group.id);
+    if (!group.raft.hasReady()) {
+      if (beginning !== null) {
+        writes.push(beginning);
+        receipts.push({ group, receipt: 0 });
+      }
+      return;
+    }
+    const ready = group.raft.ready();
+    this.#parts.probe?.ready(group, ready);
+    const checkpoint = group.takeReady(ready);
+    for (const message of ready.messages)
+      if (!group.acks.isRepeated(message)) this.#outbox.post(group.id, message);
+    for (const node of ready.snapshotsWanted) this.#parts.onSnapshotWanted(group.id, node);
+    const { persist } = ready;
+    if (persist !== null) this.#countEntries(group, persist.entries);
+    if (persist !== null || beginning !== null) {
+      const installed = persist?.snapshot ?? null;
+      writes.push({
+        group: group.id,
+        base: installed ?? beginning?.base ?? null,
+        checkpoint: installed === null ? (beginning?.checkpoint ?? null) : checkpoint,
+        entries: persist?.entries ?? [],
+        hardState: persist?.hardState ?? beginning?.hardState ?? null,
+      });
+      receipts.push({ group, receipt: persist?.receipt ?? 0 });
+    }
+    if (group.raft.hasReady()) this.mark(group);
+  }
+
+  #countEntries(group: RaftGroup<unknown>, entries: readonly Entry[]): void {
+    this.#parts.counters.entriesAppended += entries.length;
+    if (!this.#parts.store.durable) return;
+    let bytes = 0;
+    for (const entry of entries) bytes += entryBytes(entry);
+    group.appended(bytes);
+  }
+
+  #takeBeginning(id: GroupId): GroupWrite | null {
+    if (this.#beginnings.size === 0) return null;
+    const beginning = this.#beginnings.get(id) ?? null;
+    this.#beginnings.delete(id);
+    return beginning;
+  }
+
+  #write(writes: readonly GroupWrite[], receipts: readonly Receipt[]): void {
+    this.#parts.counters.writes++;
+    this.#parts.writes.given();
+    const { clock, store } = this.#parts;
+    const beganMs = store.durable && !this.#isTimingWrite ? clock.nowMs() : null;
+    if (beganMs !== null) this.#isTimingWrite = true;
+    store.write(writes, (error) => {
+      if (beganMs !== null) {
+        this.#isTimingWrite = false;
+        this.#parts.onWriteTimed(clock.nowMs() - beganMs);
+      }
+      this.#parts.writes.confirmed();
+      for (const { group, receipt } of receipts) {
+        if (group.closed) continue;
+        if (error !== null) {
+          this.#parts.fail(group, error);
+          continue;
+        }
+        if (receipt === 0) continue;
+        try {
+          group.raft.persisted(receipt);
+        } catch (thrown) {
+          this.#parts.fail(group, thrown);
+        }
+        if (!group.closed && group.raft.hasReady()) this.mark(group);
+      }
+    });
+  }
+}
+
+/** What a write of the store confirms; 0: only where the group began. */
+interface Receipt {
+  readonly group: RaftGroup<unknown>;
+  readonly receipt: number;
+}

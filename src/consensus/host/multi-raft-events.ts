@@ -1,0 +1,57 @@
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import type { Configuration } from "../raft/configuration.ts";
+import type { RaftMessage } from "../raft/messages.ts";
+import type { OverruledError } from "../raft/overruled.ts";
+import type { Leadership, Ready } from "../raft/ready.ts";
+import type { Tombstone } from "../raft/tombstone.ts";
+import type { TakenCheckpoint } from "./group-checkpoints.ts";
+import type { GroupProbe } from "./observers.ts";
+import type { RaftGroup } from "./raft-group.ts";
+
+/** What the groups of a node report to the rest of it. */
+export interface MultiRaftEvents {
+  onLeadership(group: GroupId, leadership: Leadership): void;
+  onConfiguration(group: GroupId, configuration: Configuration): void;
+  /** `node` needs a snapshot of `group`. */
+  onSnapshotWanted(group: GroupId, node: NodeId): void;
+  /** A message for a group that is not here. Whoever knows may open the group and return true. */
+  onUnknownGroup(group: GroupId, from: NodeId, message: RaftMessage): boolean;
+  /** Nothing came from `node`, asked or unasked, for longer than an election timeout. The groups know already. */
+  onSilent(node: NodeId): void;
+  /** An invariant broke: the group has stopped on this node. */
+  onGroupFailed(group: GroupId, error: unknown): void;
+  /** The machine of a group has halted at an entry; `error`: what was thrown, or null. @see quarantine/entry-guard.ts */
+  onHalt?(group: GroupId, error: unknown): void;
+  /** The group lost, with the power of others, what was committed here. Its replica was destroyed, to be filled again. */
+  onOverruled(group: GroupId, error: OverruledError): void;
+  /** The replica belonged to a group that a merge has ended, and was destroyed. */
+  onOutdated(group: GroupId): void;
+  onCheckpoint(taken: TakenCheckpoint): void;
+  /** It will be tried again. */
+  onCheckpointFailed(group: GroupId, error: Error): void;
+  /** Writes wait for the store for an election timeout; or again none did for several. */
+  onStoreStalled(stalled: boolean): void;
+  /** A durable store has confirmed a write after `tookMs`. Only one write at a time is timed. */
+  onWriteTimed?(tookMs: number): void;
+}
+
+/**
+ * Reports safety-relevant events to the simulator's checkers as they happen. Production has no probe, and pays one check per
+ * turn and entry. A probe only records, and must not throw: the host would treat that as a broken invariant of the group.
+ */
+export interface HostProbe extends GroupProbe<RaftGroup<unknown>> {
+  /** A replica began on this node, empty, founding or from the store. */
+  opened(group: RaftGroup<unknown>): void;
+  /** What the core handed out, before anything of it is done. */
+  ready(group: RaftGroup<unknown>, ready: Ready): void;
+  /** The replica was destroyed for good; `tombstone` is what stays. */
+  removed(group: RaftGroup<unknown>, tombstone: Tombstone): void;
+  /** The group has reached a later generation. `replica` was destroyed, and `tombstone` replaces all that was promised. */
+  outdated(group: GroupId, replica: RaftGroup<unknown> | undefined, tombstone: Tombstone): void;
+  /** The store had lost a replica's data: it begins anew, as if it had been destroyed. Before it is opened. */
+  buried(group: GroupId, tombstone: Tombstone): void;
+  /** The replica is about to become the only voter of its group, whatever the others were promised. */
+  forced(group: RaftGroup<unknown>): void;
+  /** The group stopped on this node: an invariant broke, or the store failed. */
+  failed(group: RaftGroup<unknown>, error: unknown): void;
+}

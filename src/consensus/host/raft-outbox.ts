@@ -1,0 +1,99 @@
+/**
+ * The messages of one turn, of all groups: what goes to one peer is one frame, or a few if it is much. What the link does not
+ * take is dropped; raft says it again. What keeps a group alive (heartbeats, votes, acknowledgements, of which a turn has at most some for each
+ * group) goes ahead of the entries of large values that wait, and is taken when those are not any more.
+ */
+import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import type { FrameManner } from "../../network/transport/frame-stream.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { encodeRaftMessage } from "../../network/wire/raft-codec.ts";
+import type { RaftMessage } from "../raft/messages.ts";
+
+export interface RaftFrames {
+  /** Starts a raft frame to `node`; null when the link is down or congested: for one that is not `usual` much later. */
+  beginFrame(node: NodeId, manner: FrameManner): ByteWriter | null;
+  /** Whether what goes to `node` now has to wait, unless it goes ahead. */
+  isHeldUp(node: NodeId): boolean;
+  endFrame(node: NodeId): void;
+}
+
+/** A frame beyond this takes no further message. One message holds at most one entry beyond 1 MiB, so none is too large. */
+const FRAME_BYTES_AIM = 2 * 1024 * 1024;
+
+interface OutgoingMessage {
+  readonly group: GroupId;
+  readonly message: RaftMessage;
+}
+
+export class RaftOutbox {
+  readonly #frames: RaftFrames;
+  readonly #counters: { messagesSent: number; messagesDropped: number };
+  readonly #waiting = new Map<NodeId, OutgoingMessage[]>();
+
+  constructor(frames: RaftFrames, counters: { messagesSent: number; messagesDropped: number }) {
+    this.#frames = frames;
+    this.#counters = counters;
+  }
+
+  post(group: GroupId, message: RaftMessage): void {
+    const waiting = this.#waiting.get(message.to);
+    if (waiting === undefined) this.#waiting.set(message.to, [{ group, message }]);
+    else waiting.push({ group, message });
+  }
+
+  sendAll(): void {
+    for (const [node, messages] of this.#waiting) {
+      if (messages.length === 0) continue;
+      let sent = 0;
+      while (sent < messages.length && !this.#frames.isHeldUp(node)) {
+        const count = this.#sendFrame(node, messages, sent, "usual");
+        if (count === 0) break;
+        sent += count;
+      }
+      if (sent < messages.length) sent += this.#sendSorted(node, messages.slice(sent));
+      this.#counters.messagesSent += sent;
+      this.#counters.messagesDropped += messages.length - sent;
+      messages.length = 0;
+    }
+  }
+
+  /** The link is busy, or takes no entries: what depends on nothing before it goes first. Answers how many were sent. */
+  #sendSorted(node: NodeId, messages: readonly OutgoingMessage[]): number {
+    const free = messages.filter(({ message }) => message.type !== "append-request");
+    const appends = messages.filter(({ message }) => message.type === "append-request");
+    const sentFree = this.#sendSeries(node, free, "ahead");
+    const sent = this.#sendSeries(node, appends, "usual");
+    const light = appends.slice(sent).filter(({ message }) => isLight(message));
+    return sentFree + sent + this.#sendSeries(node, light, "light");
+  }
+
+  /** As many of `messages` as the link takes, in as many frames as that needs. */
+  #sendSeries(node: NodeId, messages: readonly OutgoingMessage[], manner: FrameManner): number {
+    let sent = 0;
+    while (sent < messages.length) {
+      const count = this.#sendFrame(node, messages, sent, manner);
+      if (count === 0) break;
+      sent += count;
+    }
+    return sent;
+  }
+
+  /** As many messages from `first` on as one frame should hold; 0 when the link takes none. */
+  #sendFrame(node: NodeId, messages: readonly OutgoingMessage[], first: number, manner: FrameManner): number {
+    const writer = this.#frames.beginFrame(node, manner);
+    if (writer === null) return 0;
+    const start = writer.length;
+    let next = first;
+    while (next < messages.length && writer.length - start < FRAME_BYTES_AIM) {
+      const { group, message } = messages[next++] as OutgoingMessage;
+      writer.varint(group);
+      encodeRaftMessage(writer, message);
+    }
+    this.#frames.endFrame(node);
+    return next - first;
+  }
+}
+
+function isLight(message: RaftMessage): boolean {
+  return message.type !== "append-request" || message.entries.length === 0;
+}

@@ -1,0 +1,221 @@
+/**
+ * The log of one replica, held in memory from its base on. The base is the position of the state machine's
+ * checkpoint: entries at or below it are gone, and only its index and term are known. This class orders
+ * entries. Which of them are durable, committed or applied is tracked elsewhere. Entries are held by
+ * reference until they are archived, which copies their data into reused memory.
+ */
+import { assert } from "../../foundation/base/assert.ts";
+import { ByteQueue, CHUNK_BYTES } from "../../foundation/base/byte-queue.ts";
+import { type LogIndex, logIndex, type Term } from "../../foundation/base/ids.ts";
+import type { Entry } from "./entry.ts";
+
+/** Counted for each entry besides its data, so that a million empty entries are not free. */
+export const ENTRY_OVERHEAD_BYTES = 32;
+
+/** A larger entry stays in its own buffer, because copying it would lengthen the turn noticeably. */
+const ARCHIVED_BYTES_MAX = 2 * 1024 * 1024;
+
+/** A data entry whose data lies in the archive. */
+interface ArchivedEntry {
+  readonly kind: "archived";
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly position: number;
+  readonly length: number;
+}
+
+type HeldEntry = Entry | ArchivedEntry;
+
+/** The bytes of one entry, for every limit in bytes. */
+export function entryBytes(entry: Entry): number {
+  return entry.kind === "data" ? ENTRY_OVERHEAD_BYTES + entry.data.length : ENTRY_OVERHEAD_BYTES;
+}
+
+/** Invariants: indexes are contiguous from the base on, and terms never fall. @see Raft Figure 3, Log Matching */
+export class RaftLog {
+  #baseIndex: LogIndex;
+  #baseTerm: Term;
+  #entries: HeldEntry[] = [];
+  readonly #archive = new ByteQueue();
+  /** The number of leading entries that {@link archiveTo} has passed. */
+  #archivedCount = 0;
+  /**
+   * For each entry, the bytes of the log up to and including it, counted from the first base. Sums are
+   * differences of these.
+   */
+  #bytesUpTo: number[] = [];
+  #bytesAtBase = 0;
+
+  constructor(baseIndex: LogIndex, baseTerm: Term) {
+    this.#baseIndex = baseIndex;
+    this.#baseTerm = baseTerm;
+  }
+
+  get baseIndex(): LogIndex {
+    return this.#baseIndex;
+  }
+
+  get baseTerm(): Term {
+    return this.#baseTerm;
+  }
+
+  get lastIndex(): LogIndex {
+    return (this.#baseIndex + this.#entries.length) as LogIndex;
+  }
+
+  get lastTerm(): Term {
+    return this.#at(this.#entries.length - 1)?.term ?? this.#baseTerm;
+  }
+
+  /** Bytes of all entries held. */
+  get bytes(): number {
+    return this.#bytesThrough(this.lastIndex) - this.#bytesAtBase;
+  }
+
+  /** The term of the entry at `index`; null if unknown, below the base or beyond the end. */
+  termAt(index: number): Term | null {
+    if (index === this.#baseIndex) return this.#baseTerm;
+    return this.#at(index - this.#baseIndex - 1)?.term ?? null;
+  }
+
+  /** Whether this log holds an entry (or its base) with this index and term. */
+  holds(index: LogIndex, term: Term): boolean {
+    return this.termAt(index) === term;
+  }
+
+  /** Whether a log that ends in (`lastTerm`, `lastIndex`) is at least as up to date as this one. @see Raft §5.4.1 */
+  isCoveredBy(lastIndex: LogIndex, lastTerm: Term): boolean {
+    return isAtLeast(lastTerm, lastIndex, this.lastTerm, this.lastIndex);
+  }
+
+  /** Adds one entry at the end. */
+  append(entry: Entry): void {
+    assert(entry.index === this.lastIndex + 1, "entries are appended without gaps", { index: entry.index });
+    assert(entry.term >= this.lastTerm, "terms in a log never fall", {
+      index: entry.index,
+      term: entry.term,
+    });
+    this.#bytesUpTo.push(this.#bytesThrough(this.lastIndex) + entryBytes(entry));
+    this.#entries.push(entry);
+  }
+
+  /** Drops the entries at and above `index`. */
+  truncateFrom(index: LogIndex): void {
+    assert(index > this.#baseIndex && index <= this.lastIndex, "a truncation lies within the log", { index });
+    const kept = index - this.#baseIndex - 1;
+    this.#entries.length = kept;
+    this.#bytesUpTo.length = kept;
+    this.#archivedCount = Math.min(this.#archivedCount, kept);
+  }
+
+  /** Entries `from` .. `to`, fewer if they exceed `bytesMax`, but at least one. */
+  slice(from: number, to: number, bytesMax: number): Entry[] {
+    assert(from > this.#baseIndex && to <= this.lastIndex, "a slice lies within the log", { from, to });
+    if (from > to) return [];
+    const first = from - this.#baseIndex - 1;
+    const limit = this.#bytesThrough(from - 1) + bytesMax;
+    let low = first + 1;
+    let high = to - this.#baseIndex;
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if ((this.#bytesUpTo[middle - 1] as number) <= limit) low = middle;
+      else high = middle - 1;
+    }
+    const entries = this.#entries.slice(first, low);
+    return first < this.#archivedCount ? entries.map((entry) => this.#restored(entry)) : (entries as Entry[]);
+  }
+
+  /**
+   * Releases the buffers of the entries up to `index`, which are unlikely to be read again, and keeps a copy of their data. The entries
+   * wait until they fill a chunk, so a quiet log allocates none.
+   */
+  archiveTo(index: LogIndex): void {
+    const waitingBytes =
+      this.#bytesThrough(index) - this.#bytesThrough(this.#baseIndex + this.#archivedCount);
+    if (waitingBytes < CHUNK_BYTES) return;
+    for (; this.#archivedCount < index - this.#baseIndex; this.#archivedCount++) {
+      const entry = this.#entries[this.#archivedCount] as Entry;
+      if (entry.kind !== "data" || entry.data.length > ARCHIVED_BYTES_MAX) continue;
+      const { buffer, byteOffset, length } = entry.data;
+      const position = this.#archive.end;
+      this.#archive.push(new DataView(buffer), byteOffset, length);
+      this.#entries[this.#archivedCount] = {
+        kind: "archived",
+        index: entry.index,
+        term: entry.term,
+        position,
+        length,
+      };
+    }
+  }
+
+  /** Bytes of the entries above `after` up to and including `to`. */
+  bytesBetween(after: LogIndex, to: LogIndex): number {
+    return this.#bytesThrough(to) - this.#bytesThrough(after);
+  }
+
+  /**
+   * The last index <= `index` whose term is <= `term`, or the base. Both sides of a failed consistency check
+   * use it to skip a whole conflicting term at once. @see Raft §5.3
+   */
+  lastIndexWithin(index: number, term: Term): LogIndex {
+    let low = 0;
+    let high = Math.max(0, Math.min(index, this.lastIndex) - this.#baseIndex);
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if ((this.#entries[middle - 1] as HeldEntry).term <= term) low = middle;
+      else high = middle - 1;
+    }
+    return logIndex(this.#baseIndex + low);
+  }
+
+  /** Moves the base up to `index` and drops the entries up to there. */
+  compactTo(index: LogIndex): void {
+    const term = this.termAt(index);
+    assert(term !== null, "the new base lies within the log", { index });
+    const dropped = index - this.#baseIndex;
+    this.#bytesAtBase = this.#bytesThrough(index);
+    this.#entries = this.#entries.slice(dropped);
+    this.#archivedCount = Math.max(0, this.#archivedCount - dropped);
+    const oldest = this.#entries.find((entry) => entry.kind === "archived");
+    this.#archive.dropBefore(oldest?.position ?? this.#archive.end);
+    this.#bytesUpTo = this.#bytesUpTo.slice(dropped);
+    this.#baseIndex = index;
+    this.#baseTerm = term;
+  }
+
+  /** Replaces the log by an empty one after a snapshot at (`baseIndex`, `baseTerm`). */
+  reset(baseIndex: LogIndex, baseTerm: Term): void {
+    this.#entries = [];
+    this.#archivedCount = 0;
+    this.#archive.dropBefore(this.#archive.end);
+    this.#bytesUpTo = [];
+    this.#bytesAtBase = 0;
+    this.#baseIndex = baseIndex;
+    this.#baseTerm = baseTerm;
+  }
+
+  /**
+   * Reading an array before its beginning would make V8 stop optimizing this line for good
+   * (docs/internals/profiling.md).
+   */
+  #at(position: number): HeldEntry | undefined {
+    return position < 0 ? undefined : this.#entries[position];
+  }
+
+  #restored(entry: HeldEntry): Entry {
+    if (entry.kind !== "archived") return entry;
+    const { index, term, position, length } = entry;
+    return { kind: "data", index, term, data: this.#archive.read(position, length) };
+  }
+
+  #bytesThrough(index: number): number {
+    const position = index - this.#baseIndex - 1;
+    return position < 0 ? this.#bytesAtBase : (this.#bytesUpTo[position] as number);
+  }
+}
+
+/** Whether the log end (`term`, `index`) is at least as up to date as the other one. @see Raft §5.4.1 */
+export function isAtLeast(term: Term, index: LogIndex, otherTerm: Term, otherIndex: LogIndex): boolean {
+  return term > otherTerm || (term === otherTerm && index >= otherIndex);
+}

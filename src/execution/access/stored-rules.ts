@@ -1,0 +1,12 @@
+/** Which rules can be stored as text, in an ACL file or for other members. */
+import { credentialLines } from "../../network/wire/credential-lines.ts";
+
+/** Whether `word` is read back unchanged at the end of a line of an ACL file. */
+export function survivesSaving(word: string): boolean {
+  return !/[ \t]/.test(word) && credentialLines(Buffer.from(word, "latin1"))[0]?.text === word;
+}
+
+/** Whether a valid rule, as `ACL LIST` shows it, needs `SINCE.utf8Rules`: older members read it as Latin-1, and refuse it. */
+export function needsUtf8Rules(rule: string): boolean {
+  return rule.startsWith("+") ? !survivesSaving(rule.toLowerCase()) : rule.includes("\xa0");
+}

@@ -1,0 +1,74 @@
+/** Single bits: SETBIT and GETBIT. */
+
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { BIT_OFFSET_TOO_LARGE } from "../../../storage/shard/metering/limit-replies.ts";
+import { defineCommand, oneKey } from "../define-command.ts";
+import type { ReplyForm } from "../replies/reply-forms.ts";
+import { integerForm } from "../replies/reply-forms.ts";
+import { STRING_LIMIT } from "../shared/differences.ts";
+import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
+
+export const SETBIT = defineCommand({
+  name: "setbit",
+  executes: "node",
+  arity: 4,
+  flags: ["write", "denyoom"],
+  keys: oneKey("RW access update"),
+  family: "write",
+  order: "keys",
+  group: "string",
+  categories: ["bitmap"],
+  syntax: "key offset value",
+  summary: "Sets or clears the bit at offset of the string value. Creates the key if it doesn't exist.",
+  differences: STRING_LIMIT,
+  since: SINCE.bits,
+  run(context) {
+    const offset = parseBitOffset(context.arg(2));
+    const value = context.arg(3);
+    const isTooLarge =
+      offset !== null && offset >= VALUE_BYTES_MAX * 8 && !context.shardApi.allows(SINCE.longStrings);
+    if (isTooLarge && context.isScripted === true && context.shardApi.allows(SINCE.atomicLimits))
+      context.reply(BIT_OFFSET_TOO_LARGE);
+    else if (offset === null || isTooLarge) context.refuse(BIT_OFFSET_INVALID);
+    else if (value !== "0" && value !== "1") context.refuse("ERR bit is not an integer or out of range");
+    else {
+      const key = context.arg(1);
+      context.writeKey(key, { type: "set-bit", key, offset, bit: value === "1" ? 1 : 0 }, integerForm);
+    }
+  },
+});
+
+/** By place in the byte, from the highest bit on. Behind the end of a value there are zeros. */
+const BIT_FORMS = Array.from(
+  { length: 8 },
+  (_, at): ReplyForm =>
+    (writer, byte) => {
+      const bits = typeof byte === "string" && byte !== "" ? byte.charCodeAt(0) : 0;
+      writer.integer((bits >> (7 - at)) & 1);
+    },
+);
+
+export const GETBIT = defineCommand({
+  name: "getbit",
+  executes: "node",
+  arity: 3,
+  flags: ["readonly", "fast"],
+  keys: oneKey("RO access"),
+  family: "read",
+  order: "keys",
+  group: "string",
+  categories: ["bitmap"],
+  syntax: "key offset",
+  summary: "Returns a bit value by offset.",
+  run(context) {
+    const offset = parseBitOffset(context.arg(2));
+    if (offset === null) {
+      context.refuse(BIT_OFFSET_INVALID);
+      return;
+    }
+    const key = context.arg(1);
+    const at = Math.floor(offset / 8);
+    context.readKey(key, { type: "get-range", key, first: at, last: at }, BIT_FORMS[offset % 8] as ReplyForm);
+  },
+});

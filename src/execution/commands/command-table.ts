@@ -1,0 +1,22 @@
+/** The table of data commands. The server adds the commands that need a connection. */
+import { CommandIndex, type ShardCommands } from "../../storage/shard/execution/command-table.ts";
+import * as all from "./all-commands.ts";
+import type { CommandSpec } from "./command-spec.ts";
+import { awaitReady } from "./shared/await-ready.ts";
+
+/** Every command that needs no connection, in alphabetical order. */
+export const DATA_COMMANDS: readonly CommandSpec[] = Object.freeze(
+  Object.values(all).sort((left, right) => (left.name < right.name ? -1 : 1)),
+);
+
+const redisCommands: ShardCommands = new CommandIndex(
+  DATA_COMMANDS.flatMap(({ inShard }) => inShard ?? []),
+  ({ name }) => name,
+);
+const internal = awaitReady(redisCommands);
+
+/** The commands that execute in the shard, for the state machine and for the code that routes requests to it. `entries` has those of Redis. */
+export const SHARD_COMMANDS: ShardCommands = Object.freeze({
+  entries: redisCommands.entries,
+  find: (name: string) => redisCommands.find(name) ?? (name === internal.name ? internal : undefined),
+});

@@ -1,0 +1,42 @@
+/** FLUSHALL and FLUSHDB: remove every key, or every key of one database, on every shard. ASYNC and SYNC are accepted; the answer always means done. */
+
+import { clearing } from "../../../storage/shard/log-op.ts";
+import type { CommandSpec } from "../command-spec.ts";
+import { defineCommand, NO_KEYS } from "../define-command.ts";
+import { SYNTAX_ERROR } from "../replies/error-text.ts";
+import { allShards, gather } from "../shared/scatter-gather.ts";
+
+export const FLUSHALL = flushSpec("flushall", "Removes all keys from all databases.");
+export const FLUSHDB = flushSpec("flushdb", "Removes all keys from the current database.");
+
+function flushSpec(name: string, summary: string): CommandSpec {
+  return defineCommand({
+    name,
+    executes: "node",
+    arity: -1,
+    flags: ["write"],
+    keys: NO_KEYS,
+    family: "keyspace",
+    order: "alone",
+    group: "server",
+    categories: ["keyspace", "dangerous"],
+    syntax: "[ASYNC|SYNC]",
+    summary,
+    differences: "Atomic per shard. OK means that every shard was flushed.",
+    run(context) {
+      const option = context.args[1]?.toUpperCase();
+      if (context.args.length > 2 || (option !== undefined && option !== "ASYNC" && option !== "SYNC")) {
+        context.refuse(SYNTAX_ERROR);
+        return;
+      }
+      const { shardApi, timeoutMs } = context;
+      const command = clearing(shardApi, name === "flushdb" ? context.database : null);
+      gather(
+        context,
+        allShards(shardApi),
+        (shard, sink) => shardApi.write(shard, command, timeoutMs, sink),
+        () => context.ok(),
+      );
+    },
+  });
+}

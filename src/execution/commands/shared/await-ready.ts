@@ -1,0 +1,38 @@
+/**
+ * `await-ready key command [argument ...]` waits until the blocking `command` would be served from `key`, and takes nothing. Clients cannot send
+ * it: a node uses it for blocking commands whose keys are on several shards. Needs `SINCE.crossShardExecution`.
+ */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { AWAIT_READY } from "../../../storage/shard/blocking/wait-line.ts";
+import { checkedCommand, type ShardCommands } from "../../../storage/shard/execution/command-table.ts";
+import { READ_ONLY_EFFECTS, type ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
+import type { ShardContext } from "../../../storage/shard/execution/shard-context.ts";
+import { ErrorReply } from "../../../storage/shard/reply.ts";
+
+/** `commands`: those that it can wait for. */
+export function awaitReady(commands: ShardCommands): ShardCommand {
+  const isServed = (context: ShardContext): boolean => {
+    const args = context.args.slice(2);
+    const spec = checkedCommand(commands, args);
+    if (spec instanceof ErrorReply) return true;
+    return spec.waits?.isServed(context.withArguments(args), context.arg(1)) ?? true;
+  };
+  return {
+    ...READ_ONLY_EFFECTS,
+    name: AWAIT_READY,
+    arity: -3,
+    flags: ["readonly", "blocking"],
+    group: "generic",
+    syntax: "key command [argument [argument ...]]",
+    summary: "Waits until a blocking command would be served.",
+    since: SINCE.crossShardExecution,
+    firstKey: 1,
+    lastKey: 1,
+    keyStep: 1,
+    findKeys: undefined,
+    keyFlags: "RO",
+    keyAccess: undefined,
+    waits: { forMs: () => 0, ofKey: (args) => args, isServed },
+    run: (context) => (isServed(context) ? 1 : null),
+  };
+}

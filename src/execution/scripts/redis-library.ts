@@ -1,0 +1,174 @@
+/** The library `redis`, by which scripts reach the data. */
+
+import { sha1 } from "../../foundation/base/sha1.ts";
+import { listFor } from "../../foundation/base/short-list.ts";
+import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../commands/server/redis-version.ts";
+import type { Arguments, Native, ResumableNative } from "../lua/libraries/library.ts";
+import { toNumber, toText } from "../lua/runtime/arithmetic.ts";
+import { RECORD_BYTES } from "../lua/runtime/prices.ts";
+import { type LuaTable, type LuaValue, NOTHING } from "../lua/runtime/value.ts";
+import { tableWith } from "./lua-reply-writer.ts";
+import { ScriptFailure, type ScriptRun } from "./script-run.ts";
+
+const REPL_ALL = 3;
+/** Converting and checking one argument, also of a command that is then rejected. */
+const ARGUMENT_STEPS = 8;
+/** A command that fails or is rejected. */
+const FAILURE_STEPS = 60;
+
+/** What libraries of functions find as well while they are read. */
+export const sharedFields: Readonly<Record<string, Native | LuaValue>> = Object.freeze({
+  /** Every replica runs the script, so that nobody would know whose log to read. The arguments are checked. */
+  log(args, check) {
+    if (args.length < 2) throw failure(check, "redis.log() requires two arguments or more.");
+    const level = toNumber(check.interpreter, args[0]);
+    if (level === undefined) throw failure(check, "First argument must be a number (log level).");
+    if (level < 0 || level > 3) throw failure(check, "Invalid debug level.");
+    return NOTHING;
+  },
+  LOG_DEBUG: 0,
+  LOG_VERBOSE: 1,
+  LOG_NOTICE: 2,
+  LOG_WARNING: 3,
+  REDIS_VERSION: FORMER_REDIS_VERSION.text,
+  REDIS_VERSION_NUM: FORMER_REDIS_VERSION.number,
+} satisfies Record<string, Native | LuaValue>);
+
+/** Sets the version in the library `redis` of `globals`. */
+export function reportVersion(globals: LuaTable, isCurrent: boolean): void {
+  const { text, number } = isCurrent ? REDIS_VERSION : FORMER_REDIS_VERSION;
+  const redis = globals.get("redis") as LuaTable;
+  redis.set("REDIS_VERSION", text);
+  redis.set("REDIS_VERSION_NUM", number);
+}
+
+/** `current`: the script that runs. */
+export function redisLibrary(current: () => ScriptRun): Readonly<Record<string, Native | LuaValue>> {
+  const call = (args: readonly LuaValue[], check: Arguments): LuaValue | ScriptFailure => {
+    const texts = commandOf(args, check);
+    return texts instanceof ScriptFailure
+      ? texts
+      : current().call(texts, check.interpreter, args === check.interpreter.statementArgs);
+  };
+  return Object.freeze({
+    ...sharedFields,
+    call(args, check) {
+      const result = call(args, check);
+      if (result instanceof ScriptFailure) throw check.interpreter.thrown(commandError(check, result));
+      return result;
+    },
+    pcall(args, check) {
+      const result = call(args, check);
+      return result instanceof ScriptFailure ? commandError(check, result) : result;
+    },
+    error_reply(args, { interpreter }) {
+      interpreter.chargeBytes(RECORD_BYTES);
+      const [text] = args;
+      if (args.length !== 1 || typeof text !== "string")
+        return errorTable("ERR wrong number or type of arguments");
+      const message = text.startsWith("-") ? text.slice(1) : text;
+      const space = message.indexOf(" ");
+      if (space >= 0) {
+        interpreter.charge(space >>> 8);
+        return errorTable(message);
+      }
+      interpreter.chargeBytes(message.length);
+      return errorTable(`ERR ${message}`);
+    },
+    status_reply(args, { interpreter }) {
+      interpreter.chargeBytes(RECORD_BYTES);
+      const [text] = args;
+      if (args.length === 1 && typeof text === "string") return tableWith("ok", text);
+      return errorTable("ERR wrong number or type of arguments");
+    },
+    sha1hex(args, check) {
+      if (args.length !== 1) throw failure(check, "wrong number of arguments");
+      const text = toText(check.interpreter, args[0]) ?? "";
+      check.interpreter.spend(text.length);
+      check.interpreter.charge(text.length);
+      check.interpreter.chargeBytes(128);
+      return sha1(text);
+    },
+    setresp(args, check) {
+      if (args.length !== 1) throw failure(check, "redis.setresp() requires one argument.");
+      if (args[0] !== 2 && args[0] !== 3) throw failure(check, "RESP version must be 2 or 3.");
+      current().isResp3 = args[0] === 3;
+      return NOTHING;
+    },
+    acl_check_cmd(args, check) {
+      const texts = args.map((arg) => toText(check.interpreter, arg) ?? "");
+      for (const { length } of texts) check.interpreter.charge(ARGUMENT_STEPS + (length >>> 3));
+      if (texts.length === 0)
+        throw failure(check, "Please specify at least one argument for this redis lib call");
+      const answer = current().mayRun(texts);
+      if (answer === null) throw failure(check, "Invalid command passed to redis.acl_check_cmd()");
+      return answer;
+    },
+    /** What scripts write always reaches all replicas. */
+    set_repl(args, check) {
+      if (args.length !== 1) throw failure(check, "redis.set_repl() requires one argument.");
+      if (args[0] === REPL_ALL) return NOTHING;
+      throw failure(check, "Only REPL_ALL is supported: all replicas run the script.");
+    },
+    replicate_commands: () => true,
+    REPL_NONE: 0,
+    REPL_AOF: 1,
+    REPL_SLAVE: 2,
+    REPL_REPLICA: 2,
+    REPL_ALL,
+  } satisfies Record<string, Native | LuaValue>);
+}
+
+/** The forms of `call` and `pcall` that suspend the script while their command waits. */
+export function resumableRedisCalls(current: () => ScriptRun): Readonly<Record<string, ResumableNative>> {
+  const calling = (isProtected: boolean): ResumableNative =>
+    function* (args, check) {
+      const texts = commandOf(args, check);
+      const result =
+        texts instanceof ScriptFailure ? texts : yield* current().callResumably(texts, check.interpreter);
+      if (!(result instanceof ScriptFailure)) return result;
+      if (isProtected) return commandError(check, result);
+      throw check.interpreter.thrown(commandError(check, result));
+    };
+  return { call: calling(false), pcall: calling(true) };
+}
+
+function commandOf(args: readonly LuaValue[], check: Arguments): string[] | ScriptFailure {
+  if (args.length === 0) {
+    return new ScriptFailure("ERR Please specify at least one argument for this redis lib call");
+  }
+  check.interpreter.charge(args.length * ARGUMENT_STEPS);
+  const texts = listFor<string>(args.length);
+  for (let at = 0; at < args.length; at++) {
+    const arg = args[at];
+    if (typeof arg === "number") texts[at] = argumentText(arg);
+    else if (typeof arg === "string") texts[at] = arg;
+    else return new ScriptFailure("ERR Lua redis lib command arguments must be strings or integers");
+  }
+  check.interpreter.charge((texts[0] as string).length >>> 3);
+  return texts;
+}
+
+/** An error of the script. */
+export function failure({ interpreter }: Arguments, text: string): object {
+  interpreter.chargeBytes(RECORD_BYTES);
+  return interpreter.thrown(errorTable(`ERR ${text}`));
+}
+
+function commandError({ interpreter }: Arguments, { text }: ScriptFailure): LuaTable {
+  interpreter.charge(FAILURE_STEPS);
+  interpreter.chargeBytes(RECORD_BYTES + text.length);
+  return errorTable(text, true);
+}
+
+function errorTable(text: string, isOfCommand = false): LuaTable {
+  const table = tableWith("err", text);
+  if (isOfCommand) table.set("ignore_error_stats_update", true);
+  return table;
+}
+
+/** Numbers keep all their digits, which `tostring` cuts. */
+function argumentText(value: number): string {
+  if (Number.isFinite(value)) return String(value);
+  return Number.isNaN(value) ? "nan" : value > 0 ? "inf" : "-inf";
+}

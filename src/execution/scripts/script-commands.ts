@@ -1,0 +1,82 @@
+/** The commands that scripts can use: those about data. */
+
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
+import { CommandIndex } from "../../storage/shard/execution/command-table.ts";
+import { REDIS_COMMANDS } from "../access/redis-commands.ts";
+import { type CommandFacts, hasOneKey } from "../commands/command-facts.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { DATA_COMMANDS } from "../commands/command-table.ts";
+
+/** A command, and what has to be known of it for every call: worked out once, because a script calls again and again. */
+export interface ScriptCommand {
+  readonly spec: CommandSpec;
+  readonly isForbidden: boolean;
+  readonly isFast: boolean;
+  readonly writes: boolean;
+  readonly needsMemory: boolean;
+  /** Its first argument is its only key. */
+  readonly hasOneKey: boolean;
+}
+
+const commands = new CommandIndex<ScriptCommand>(
+  DATA_COMMANDS.map((spec) => ({
+    spec,
+    isForbidden: spec.flags.includes("noscript"),
+    isFast: spec.flags.includes("fast"),
+    writes: spec.flags.includes("write"),
+    needsMemory: spec.flags.includes("denyoom"),
+    hasOneKey: spec.firstKey === 1 && hasOneKey(spec),
+  })),
+  ({ spec }) => spec.name,
+);
+
+const KEYLESS = {
+  arity: 3,
+  flags: [],
+  firstKey: 0,
+  lastKey: 0,
+  keyStep: 0,
+  findKeys: undefined,
+  keyFlags: null,
+  keyAccess: undefined,
+  family: "server",
+  order: "free",
+  group: "server",
+  syntax: "",
+  summary: "",
+} as const;
+const ONE_CHANNEL = { last: 1, arePatterns: false };
+
+/** The commands that a script run implements itself, with the facts that the access check reads. */
+export const BUILT_IN_COMMANDS = Object.freeze({
+  publish: { ...KEYLESS, name: "publish", channels: ONE_CHANNEL },
+  spublish: { ...KEYLESS, name: "spublish", channels: ONE_CHANNEL },
+  info: { ...KEYLESS, name: "info", arity: -1 },
+  pubsub: { ...KEYLESS, name: "pubsub", arity: -2 },
+  wait: { ...KEYLESS, name: "wait" },
+} satisfies Record<string, CommandFacts>);
+
+/** `name`: in any case. */
+export function scriptCommand(name: string): ScriptCommand | undefined {
+  return commands.find(name);
+}
+
+/**
+ * As {@link scriptCommand}, for a running script. A command that the cluster version does not allow yet is unknown, as it is to replicas of the
+ * older release, which run the same script and must get the same result.
+ */
+export function availableCommand(name: string, gate: VersionGate): ScriptCommand | undefined {
+  const command = commands.find(name);
+  const since = command?.spec.since;
+  return since === undefined || gate.allows(since) ? command : undefined;
+}
+
+/** Names of all of them. */
+export function scriptCommandNames(): readonly string[] {
+  return [...DATA_COMMANDS.map(({ name }) => name), ...Object.keys(BUILT_IN_COMMANDS)];
+}
+
+/** Whether `name`, in lower case, is a Redis command. Replicas must agree on this, so the list must not grow without a cluster version. */
+export function isRedisCommand(name: string): boolean {
+  return REDIS_COMMANDS.has(name);
+}

@@ -1,0 +1,450 @@
+/** One run of a script: what its commands may do, and how they are carried out. */
+
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import {
+  COMMAND_BYTES_MAX,
+  KEY_BYTES_MAX,
+  SCRIPT_DATA_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from "../../foundation/base/limits.ts";
+import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
+import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
+import { copySteps, STEPS_PER_LOOKUP } from "../../storage/shard/metering/prices.ts";
+import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
+import type { ScriptOrder } from "../../storage/shard/scripts/script-runner.ts";
+import { detached } from "../../storage/store/flat-string.ts";
+import { forEachKey } from "../commands/command-facts.ts";
+import type { CommandSpec } from "../commands/command-spec.ts";
+import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
+import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
+import {
+  channelTooLong,
+  NOT_AN_INTEGER,
+  SHORT_OF_MEMORY,
+  valueTooLarge,
+} from "../commands/replies/error-text.ts";
+import { integerForm, plainForm, type ReplyForm, verbatimForm } from "../commands/replies/reply-forms.ts";
+import { exampleOf } from "../commands/server/debug-protocol.ts";
+import { SLEEP_SECONDS_MAX, sleepMsOf } from "../commands/server/debug-sleep.ts";
+import { parseInteger } from "../commands/shared/number-arguments.ts";
+import type { Interpreter } from "../lua/runtime/interpreter.ts";
+import type { LuaValue } from "../lua/runtime/value.ts";
+import { type CallCounts, CallReport } from "./call-report.ts";
+import { LockedKeyCheck } from "./legacy/locked-key-check.ts";
+import { LuaReplyWriter, tableWith, VALUE_BYTES } from "./lua-reply-writer.ts";
+import { ScriptCall } from "./script-call.ts";
+import {
+  availableCommand,
+  BUILT_IN_COMMANDS,
+  isRedisCommand,
+  type ScriptCommand,
+} from "./script-commands.ts";
+import { ScriptRation } from "./script-ration.ts";
+import type { ScriptRights } from "./script-rights.ts";
+import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
+
+/** Steps of the script that a command takes, beside those for what it is told and answers. */
+const COMMAND_STEPS = 200;
+/** 128 bytes of a collection. */
+const SEARCHED_PER_STEP_SHIFT = 7;
+/** Of one that goes on for long. */
+const FURTHER_STEPS = 50_000;
+
+const WRONG_NUMBER = "ERR Wrong number of args calling Redis command from script";
+const NOT_ALLOWED = "ERR This Redis command is not allowed from script";
+const READ_ONLY = "ERR Write commands are not allowed from read-only scripts.";
+const DENIED = Object.freeze({
+  command: "ERR The user executing the script can't run this command or subcommand",
+  key: "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
+  channel:
+    "ERR The user executing the script can't access at least one of the channels mentioned in the command arguments",
+});
+const SLEEPS_TOO_LONG = `ERR a script sleeps for ${SLEEP_SECONDS_MAX} seconds at most`;
+const ELSEWHERE =
+  "CROSSSLOT Script attempted to access a key on another shard: declare all keys, with one {hash tag}";
+
+/** What its commands may not do, whoever runs it. */
+export interface RunLimits {
+  readonly isReadOnly: boolean;
+  /** There is memory for commands that need some, or the script goes on without. */
+  readonly mayGrow: boolean;
+}
+
+/** A command that is running, or the result of one that needs no shard. */
+type Begun = ScriptCall | LuaValue | ScriptFailure;
+
+export class ScriptRun {
+  /** The protocol that answers are told in. */
+  isResp3 = false;
+  /** What it publishes: kind of the channel, its name, the message. They go out when all replicas will have run it, once. */
+  readonly messages: (readonly [command: string, channel: string, text: string])[] = [];
+  /** How long its client waits for the answer, besides. The script itself has one moment, which does not pass. */
+  sleepMs = 0;
+  /** null: nobody wants to know. */
+  readonly report: CallReport | null;
+  /** It has declared no key, and used none: it could as well begin anew on another shard. */
+  #isUnbound: boolean;
+  #hasWritten = false;
+  /** Of the current command. */
+  #ignoresReply = false;
+  #grantedBytes = 0;
+  /** When the script began. */
+  readonly #shardBytes: number;
+  /** The one that its next command concerns. */
+  #database: number;
+  readonly #command: ScriptOrder;
+  #lockedKeys: LockedKeyCheck | null = null;
+  readonly #limits: RunLimits;
+  readonly #shardApi: ScriptShardApi;
+  readonly #rights: ScriptRights;
+  /** Memory is short, and commands are refused by what they add. Otherwise a shortage refuses every command that needs memory. */
+  readonly #isRationed: boolean;
+  /** null unless the script is rationed and runs on one shard. The trial of a cross-shard script has a ration of its own. */
+  readonly #ration: ScriptRation | null;
+
+  constructor(
+    command: ScriptOrder,
+    limits: RunLimits,
+    shardApi: ScriptShardApi,
+    rights: ScriptRights,
+    counts: CallCounts,
+  ) {
+    this.#command = command;
+    this.report = command.tells === undefined ? null : new CallReport(counts, command.tells === "calls");
+    this.#database = command.database;
+    this.#isUnbound = command.keys.length === 0;
+    this.#limits = limits;
+    this.#shardApi = shardApi;
+    this.#shardBytes = shardApi.shard.copiedBytes;
+    this.#rights = rights;
+    this.#isRationed = !limits.mayGrow && shardApi.allows(SINCE.removalsAtLimit);
+    this.#ration =
+      this.#isRationed && command.execute === undefined ? new ScriptRation(shardApi.shard) : null;
+  }
+
+  /** Carries out a command, and answers a value or an error. `ignoresReply`: the script cannot see the value. */
+  call(args: readonly string[], interpreter: Interpreter, ignoresReply: boolean): LuaValue | ScriptFailure {
+    this.#ignoresReply = ignoresReply;
+    const command = availableCommand(args[0] as string, this.#shardApi);
+    const begun = this.#begin(command, args, interpreter);
+    if (begun instanceof ScriptCall) begun.advance(FURTHER_STEPS, false);
+    return this.#end(command, args, begun, interpreter);
+  }
+
+  /** As {@link call}. Yields while an operation of the command waits. */
+  *callResumably(
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): Generator<undefined, LuaValue | ScriptFailure> {
+    const command = availableCommand(args[0] as string, this.#shardApi);
+    const begun = this.#begin(command, args, interpreter);
+    while (begun instanceof ScriptCall && !begun.advance(FURTHER_STEPS, true)) yield;
+    return this.#end(command, args, begun, interpreter);
+  }
+
+  #begin(command: ScriptCommand | undefined, args: readonly string[], interpreter: Interpreter): Begun {
+    const { entryMeter } = this.#shardApi.shard;
+    entryMeter.beginScriptCommand(COMMAND_STEPS);
+    entryMeter.charge(argumentSteps(args));
+    return command === undefined
+      ? this.#carryOutOther((args[0] as string).toLowerCase(), args, interpreter)
+      : this.#start(command, args, interpreter);
+  }
+
+  #end(
+    command: ScriptCommand | undefined,
+    args: readonly string[],
+    begun: Begun,
+    interpreter: Interpreter,
+  ): LuaValue | ScriptFailure {
+    const { entryMeter } = this.#shardApi.shard;
+    const name = args[0] as string;
+    const result =
+      begun instanceof ScriptCall ? this.#resultOf(begun, command?.writes === true, interpreter) : begun;
+    if (result instanceof ScriptFailure && result.outcome === "rejected") {
+      // A rejected command has not paid its base price.
+      entryMeter.beginScriptCommand(0);
+      entryMeter.charge(COMMAND_STEPS);
+    }
+    if (this.report !== null) {
+      const known = command?.spec.name ?? (isRedisCommand(name.toLowerCase()) ? name.toLowerCase() : null);
+      if (result instanceof ScriptFailure) this.report.note(known, args, result.outcome, result.text);
+      else this.report.note(known, args, "ok", null);
+    }
+    return result;
+  }
+
+  #start(
+    command: ScriptCommand,
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): ScriptCall | ScriptFailure {
+    const { spec } = command;
+    if (!arityAllows(spec.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
+    const database = this.#database;
+    const named = database === 0 ? args : argumentsIn(database, spec, args);
+    const refusal = this.#refusalOf(command, args, named);
+    if (refusal !== null) return new ScriptFailure(refusal);
+    this.#ration?.limit(command);
+    interpreter.spend(COMMAND_STEPS);
+    for (const arg of args) interpreter.allocate(arg.length);
+    const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
+    interpreter.spend(searched);
+    this.#shardApi.shard.entryMeter.prepay(searched);
+    const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#shardApi, database);
+    spec.run(call);
+    return call;
+  }
+
+  #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
+    if (this.#isRationed && !this.#hasWritten && call.errorText === SHORT_OF_MEMORY)
+      return new ScriptFailure(SHORT_OF_MEMORY);
+    if (call.errorText !== null)
+      return new ScriptFailure(call.exceedsLimit ? this.#limit(call.errorText) : call.errorText, "failed");
+    this.#hasWritten ||= writes;
+    this.#database = call.selected ?? call.database;
+    return this.#told(call.form, call.value, interpreter);
+  }
+
+  /** Ends the script at the limit that `text` names. Returns `text`, as an ordinary error, if the entry's version has no rollback. */
+  #limit(text: string): string {
+    if (this.#shardApi.allows(SINCE.atomicLimits)) throw new LimitExceeded(rolledBack(text));
+    return text;
+  }
+
+  /** What scripts have besides the commands about data. */
+  #carryOutOther(name: string, args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    if (name === "publish" || name === "spublish") return this.#publish(name, args, interpreter);
+    if (name === "wait") return this.#wait(args, interpreter);
+    if (this.#isInspection(name)) {
+      const spec = BUILT_IN_COMMANDS[name];
+      const refusal = arityAllows(spec.arity, args.length) ? this.#denialOf(spec, args) : WRONG_NUMBER;
+      return refusal === null
+        ? this.#inspect([name, ...args.slice(1)], interpreter)
+        : new ScriptFailure(refusal);
+    }
+    if (name === "debug" && this.#rights.mayDebug) return this.#debug(args, interpreter);
+    return new ScriptFailure(
+      isRedisCommand(name) ? NOT_ALLOWED : "ERR Unknown Redis command called from script",
+    );
+  }
+
+  #isInspection(name: string): name is "info" | "pubsub" {
+    return (name === "info" || name === "pubsub") && this.#shardApi.allows(SINCE.scriptInspection);
+  }
+
+  /** Replicas would get different replies. So the script moves to the node that received it, and only its writes are replicated. */
+  #inspect(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    const { execute, inspect } = this.#command;
+    if (execute === undefined) throw new OtherShardsNeeded();
+    if (inspect === undefined) return new ScriptFailure(NOT_ALLOWED);
+    for (const arg of args) interpreter.allocate(arg.length);
+    const { reply, steps } = inspect(args);
+    interpreter.spend(COMMAND_STEPS + steps);
+    if (reply instanceof ErrorReply) return new ScriptFailure(reply.text, "failed");
+    return this.#told(args[0] === "info" ? verbatimForm : plainForm, reply, interpreter);
+  }
+
+  #told(form: ReplyForm, value: Reply, interpreter: Interpreter): LuaValue {
+    if (form === integerForm && typeof value === "number") {
+      interpreter.allocate(VALUE_BYTES);
+      return value;
+    }
+    const writer = new LuaReplyWriter(this.isResp3);
+    form(writer, value);
+    this.#grantFor(writer.bytes + writer.meteredBytes, interpreter);
+    interpreter.allocate(writer.bytes);
+    if (interpreter.isMetered) interpreter.allocate(writer.meteredBytes);
+    return writer.value;
+  }
+
+  /** A script may read stored data and write it again without using up its own memory, up to the size of that data. */
+  #grantFor(replyBytes: number, interpreter: Interpreter): void {
+    if (!this.#shardApi.allows(SINCE.largerScripts)) return;
+    const storedBytes = this.#command.copiedBytes?.() ?? this.#shardBytes;
+    const bytes = Math.min(2 * replyBytes, Math.min(SCRIPT_DATA_BYTES_MAX, storedBytes) - this.#grantedBytes);
+    this.#grantedBytes += bytes;
+    interpreter.grantBytes(bytes);
+  }
+
+  /** What the script has written lies nowhere else while it runs. */
+  #wait(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
+    if (args.slice(1).some((arg) => parseInteger(arg) === null)) return new ScriptFailure(NOT_AN_INTEGER);
+    const denial = this.#denialOf(BUILT_IN_COMMANDS.wait, args);
+    if (denial !== null) return new ScriptFailure(denial);
+    interpreter.spend(COMMAND_STEPS);
+    return 0;
+  }
+
+  #debug(args: readonly string[], interpreter: Interpreter): LuaValue | ScriptFailure {
+    const [, subcommand = "", argument = ""] = args;
+    if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
+    interpreter.spend(COMMAND_STEPS);
+    switch (subcommand.toLowerCase()) {
+      case "protocol": {
+        const example = exampleOf(argument);
+        return typeof example === "string"
+          ? new ScriptFailure(example)
+          : this.#told(example, null, interpreter);
+      }
+      case "sleep": {
+        const forMs = sleepMsOf(argument);
+        if (typeof forMs === "string") return new ScriptFailure(forMs);
+        if (this.sleepMs + forMs > SLEEP_SECONDS_MAX * 1_000) return new ScriptFailure(SLEEPS_TOO_LONG);
+        this.sleepMs += forMs;
+        return tableWith("ok", "OK");
+      }
+      default:
+        return new ScriptFailure("ERR of DEBUG scripts can use PROTOCOL and SLEEP only");
+    }
+  }
+
+  /** Most scripts ignore the number of subscribers, and need not leave their shard for it. */
+  #publish(
+    name: "publish" | "spublish",
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): LuaValue | ScriptFailure {
+    const [, channel = "", text = ""] = args;
+    if (args.length !== 3) return new ScriptFailure(WRONG_NUMBER);
+    if (this.#limits.isReadOnly) return new ScriptFailure(READ_ONLY);
+    if (channel.length > KEY_BYTES_MAX) return new ScriptFailure(this.#limit(channelTooLong(channel.length)));
+    if (text.length > VALUE_BYTES_MAX) return new ScriptFailure(this.#limit(valueTooLarge(text.length)));
+    const denial = this.#denialOf(BUILT_IN_COMMANDS[name], args);
+    if (denial !== null) return new ScriptFailure(denial);
+    interpreter.spend(COMMAND_STEPS);
+    interpreter.allocate(channel.length + text.length);
+    this.messages.push([name, channel, text]);
+    const { isConfined, execute } = this.#command;
+    const staysOnShard = (this.#ignoresReply || isConfined === true) && execute === undefined;
+    if (staysOnShard || !this.#shardApi.allows(SINCE.scriptInspection)) return 0;
+    return this.#inspect([name, channel], interpreter);
+  }
+
+  /** What a command may have to go through that is not quick on large collections. */
+  #collectionBytes(spec: CommandSpec, args: readonly string[]): number {
+    const { keyspace } = this.#shardApi.shard;
+    let bytes = 0;
+    forEachKey(spec, args, (key) => {
+      const entry = keyspace.get(key);
+      if (entry !== undefined && !entry.isString) bytes += entry.valueBytes;
+    });
+    return bytes;
+  }
+
+  /** Whether the caller may run a command with these arguments; null: there is no such command. */
+  mayRun(args: readonly string[]): boolean | null {
+    const name = (args[0] as string).toLowerCase();
+    const command = availableCommand(name, this.#shardApi);
+    if (name === "publish" || name === "spublish" || name === "wait" || this.#isInspection(name))
+      return this.#denialOf(BUILT_IN_COMMANDS[name], [name, args[1] ?? ""]) === null;
+    if (command === undefined) return isRedisCommand(name) ? this.#rights.mayAll : null;
+    return this.#denialOf(command.spec, args) === null;
+  }
+
+  /** `named`: `args` with the names that keys have in the database. */
+  #refusalOf(command: ScriptCommand, args: readonly string[], named: readonly string[]): string | null {
+    const { spec } = command;
+    const tooLarge = sizeRefusalOf(command, args, this.#database, this.#shardApi);
+    if (tooLarge !== null) return this.#limit(tooLarge);
+    if (command.isForbidden) return NOT_ALLOWED;
+    if (spec.group === "stream" && spec.mayWait?.(args) === true)
+      return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
+    if (this.#limits.isReadOnly && command.writes) return this.#command.onCopy?.writeRefusal ?? READ_ONLY;
+    // Redis refuses a command for lack of memory only before the first write.
+    if (!this.#limits.mayGrow && command.needsMemory && !this.#isRationed)
+      return this.#hasWritten ? this.#limit(SHORT_OF_MEMORY) : SHORT_OF_MEMORY;
+    if (this.#command.execute !== undefined) return this.#denialOf(spec, args);
+    if (spec.family === "keyspace" && this.#shardApi.shardMap.count > 1) {
+      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
+      return `ERR ${spec.name} concerns all shards, and a script works on one`;
+    }
+    let refusal: string | null = null;
+    if (command.hasOneKey) refusal = this.#refusalOfPlace(named[1] as string);
+    else
+      forEachKey(spec, named, (key) => {
+        refusal ??= this.#refusalOfPlace(key);
+      });
+    return refusal ?? this.#denialOf(spec, args);
+  }
+
+  /** Why a key cannot be used that lies elsewhere, or belongs to somebody; null when it can. */
+  #refusalOfPlace(key: string): string | null {
+    // Whoever was asked has found the shard by the keys that are declared.
+    if (key !== this.#command.keys[0] && this.#shardApi.shardOf(key) !== this.#command.shard) {
+      if (this.#isUnbound) throw new WrongShard(this.#shardApi.shardOf(key));
+      if (this.#shardApi.allows(SINCE.crossShardExecution)) throw new OtherShardsNeeded();
+      return ELSEWHERE;
+    }
+    this.#isUnbound = false;
+    const { shard } = this.#shardApi;
+    // A script claims its whole shard, so every other claim that exists while it runs is queued behind it and holds nothing.
+    if (shard.entry.allows(SINCE.exactKeyLocks)) return null;
+    this.#lockedKeys ??= new LockedKeyCheck(shard, this.#command.keys);
+    return this.#lockedKeys.refusalOf(key);
+  }
+
+  #denialOf(spec: CheckedCommand, args: readonly string[]): string | null {
+    if (this.#rights.mayAll) return null;
+    const missing = missingPermission(this.#rights, spec, args);
+    return missing === null ? null : DENIED[missing.reason];
+  }
+}
+
+/** The price of checking, hashing and copying the arguments of a command. */
+function argumentSteps(args: readonly string[]): number {
+  let bytes = 0;
+  for (const { length } of args) bytes += length;
+  return args.length * STEPS_PER_LOOKUP + copySteps(4 * bytes);
+}
+
+/** V8 shares the characters of a longer string with its slices and concatenations. */
+const SHARED_LENGTH_MIN = 13;
+
+/** A copy of `text` that keeps no larger string of the script alive once it is stored. */
+function storable(text: string): string {
+  return text.length < SHARED_LENGTH_MIN ? text : detached(text);
+}
+
+/** Ends a script that has done nothing yet, and whose first key lies elsewhere. It cannot catch this. */
+export class WrongShard {
+  /** Its error, where it cannot be sent on: in a transaction. */
+  readonly parts: readonly Reply[];
+
+  constructor(shard: number) {
+    this.parts = ["^", shard, "-", ELSEWHERE];
+  }
+}
+
+/** A command that was refused, or failed. */
+export class ScriptFailure {
+  readonly text: string;
+  readonly outcome: "rejected" | "failed";
+
+  constructor(text: string, outcome: "rejected" | "failed" = "rejected") {
+    this.text = text;
+    this.outcome = outcome;
+  }
+}
+
+/** What a door refuses before it reaches a shard, which relies on that. */
+function sizeRefusalOf(
+  command: ScriptCommand,
+  args: readonly string[],
+  database: number,
+  gate: VersionGate,
+): string | null {
+  let refusal: string | null = null;
+  let bytes = 0;
+  for (const { length } of args) {
+    bytes += length;
+    if (length > VALUE_BYTES_MAX) refusal ??= valueTooLarge(length);
+  }
+  if (bytes > COMMAND_BYTES_MAX) refusal ??= valueTooLarge(bytes);
+  if (command.hasOneKey) return refusal ?? refusalOfKey(args[1] as string, database, gate);
+  forEachKey(command.spec, args, (key) => {
+    refusal ??= refusalOfKey(key, database, gate);
+  });
+  return refusal;
+}

@@ -1,0 +1,216 @@
+/**
+ * How a node becomes a member: it asks any member, which has the map changed and answers the map that lists it.
+ */
+
+import { type Address, formatAddress } from "../../foundation/base/address.ts";
+import { isBytes } from "../../foundation/base/arguments.ts";
+import { type ClusterVersion, firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { tooOld } from "../../network/transport/handshake.ts";
+import type { PeerLinks } from "../../network/transport/peer-links.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import { ByteReader } from "../../network/wire/byte-reader.ts";
+import { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { Identity } from "../../network/wire/handshake-codec.ts";
+import { WireError } from "../../network/wire/wire-error.ts";
+import {
+  decodeMap,
+  encodeMap,
+  readBoots,
+  readIdentity,
+  withWorker,
+  writeBoots,
+  writeIdentity,
+  writeWorker,
+} from "./cluster-codec.ts";
+import { type ClusterMap, findMember, type MemberIdentity, type WorkerIdentity } from "./cluster-map.ts";
+import type { MapStore } from "./map-store.ts";
+import { acceptsState } from "./recovery/timeline.ts";
+import type { SystemGroup } from "./system-group.ts";
+
+const METHOD_JOIN = "cluster.join";
+const TIMEOUT_MS = 5_000;
+/** Early enough for the response to arrive within {@link TIMEOUT_MS}. */
+const EXPLAIN_AFTER_MS = 4_000;
+/** How often the map is looked at while it has not arrived. */
+const POLL_MS = 10;
+
+export interface AdmissionParts {
+  readonly calls: Rpc;
+  readonly links: PeerLinks;
+  readonly clock: Clock;
+  readonly store: MapStore;
+  readonly system: SystemGroup;
+  readonly version: ClusterVersion;
+  /** undefined: this node is alone on its machine. */
+  readonly worker: WorkerIdentity | undefined;
+  /** Why nobody may join through this node, for people; null when everybody may. */
+  readonly refusal: (applicant: MemberIdentity) => string | null;
+  /** The cause and the remedy if the system group has lost its majority; else null. */
+  readonly lostMajority: () => string | null;
+}
+
+export class Admission {
+  /** Applicants that this node has accepted, and that its map may not list yet. */
+  pending = 0;
+  readonly #parts: AdmissionParts;
+
+  constructor(parts: AdmissionParts) {
+    this.#parts = parts;
+    parts.calls.handle(METHOD_JOIN, (params, from, _timeoutMs, speaks) => {
+      const reader = new ByteReader(bytesOf(params));
+      const plain = readIdentity(reader);
+      const formerBoots = readBoots(reader);
+      const identity = reader.remaining > 0 ? withWorker(reader, plain) : plain;
+      reader.expectEnd();
+      this.#refuseTooOld(from, speaks);
+      const { map } = parts.store;
+      if (map !== null && from.clusterId !== null && !acceptsState(map, from.node, from.timeline))
+        throw new CremaError("CREMA_REMOVED", `a recovery has superseded the state of node ${from.node}`);
+      return this.#admit(identity, formerBoots, speaks);
+    });
+  }
+
+  /** Asks the node at `address` to have `identity`, who had `formerBoots`, admitted; answers the map that lists it. */
+  async ask(
+    address: Address,
+    identity: MemberIdentity,
+    formerBoots: readonly BootNonce[],
+  ): Promise<ClusterMap> {
+    const { calls, worker } = this.#parts;
+    const call = async (asWorker: WorkerIdentity | undefined): Promise<ClusterMap> => {
+      const writer = new ByteWriter(128);
+      writeIdentity(writer, identity);
+      writeBoots(writer, formerBoots);
+      if (asWorker !== undefined) writeWorker(writer, { worker: asWorker });
+      const needs =
+        identity.weight === 0 ? SINCE.membersWithoutData : asWorker === undefined ? 1 : SINCE.workers;
+      const options = { timeoutMs: TIMEOUT_MS, needs };
+      return decodeMap(
+        bytesOf((await calls.callAddress(address, METHOD_JOIN, writer.take(), options)).value),
+      );
+    };
+    try {
+      return await call(worker);
+    } catch (error) {
+      // A member of an older release admits the first worker as an ordinary node.
+      const isOlder = error instanceof CremaError && error.code === "CREMA_PROTOCOL";
+      if (isOlder && identity.weight === 0) throw needsUpgrade();
+      if (!isOlder || worker?.number !== 1) throw error;
+      return call(undefined);
+    }
+  }
+
+  /**
+   * Has `member` added to the map, whose program speaks cluster versions up to `speaks`; answers the version that lists it.
+   * CREMA_REMOVED, CREMA_ID_CONFLICT, CREMA_PROTOCOL.
+   */
+  async add(member: MemberIdentity, formerBoots: readonly BootNonce[], speaks: number): Promise<number> {
+    const { system, version } = this.#parts;
+    // No more than is in force: an older member would have to read it.
+    const proved = Math.min(speaks, version.current);
+    const { worker, ...alone } = member;
+    const knowsWorkers = version.allows(SINCE.workers);
+    if (!knowsWorkers && worker !== undefined && worker.number > 1)
+      throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
+        retryable: true,
+      });
+    if (member.weight === 0 && !version.allows(SINCE.membersWithoutData)) throw needsUpgrade();
+    const command = {
+      type: "add-member",
+      member: knowsWorkers ? member : alone,
+      formerBoots,
+      speaks: proved,
+    } as const;
+    const result = await system.propose(command, TIMEOUT_MS);
+    if (result.type === "applied") return result.version;
+    if (result.reason === "too-old" && proved < speaks) {
+      const message = "the cluster version was just raised; try again";
+      throw new CremaError("CREMA_NOT_READY", message, { retryable: true });
+    }
+    const codes = { removed: "CREMA_REMOVED", "too-old": "CREMA_PROTOCOL" } as const;
+    const code = result.reason in codes ? codes[result.reason as keyof typeof codes] : "CREMA_ID_CONFLICT";
+    throw new CremaError(code, result.message);
+  }
+
+  /** Said before anything is proposed, and in words that its log can show. The map machine would refuse it as well. */
+  #refuseTooOld(from: Identity, speaks: number): void {
+    const { links, version } = this.#parts;
+    if (speaks >= version.current) return;
+    const { code, message } = tooOld(formatAddress(from.address), speaks, version.current);
+    links.onTooOld(from, message);
+    throw new CremaError(code, message);
+  }
+
+  async #admit(
+    member: MemberIdentity,
+    formerBoots: readonly BootNonce[],
+    speaks: number,
+  ): Promise<Uint8Array> {
+    const { store, links } = this.#parts;
+    if (store.map === null) {
+      throw new CremaError("CREMA_NOT_READY", "this node has not joined a cluster yet", { retryable: true });
+    }
+    const refusal = this.#parts.refusal(member);
+    if (refusal !== null) throw new CremaError("CREMA_NOT_READY", refusal, { retryable: true });
+    links.setPeer(member.nodeId, member.address);
+    this.pending++;
+    try {
+      return await this.#mapListing(
+        member.nodeId,
+        await this.#explained(this.add(member, formerBoots, speaks)),
+      );
+    } finally {
+      this.pending--;
+    }
+  }
+
+  /** As `adding`, but reports a lost majority, which the joining node would otherwise see only as a timeout. */
+  #explained(adding: Promise<number>): Promise<number> {
+    const { clock, lostMajority } = this.#parts;
+    return new Promise((resolve, reject) => {
+      const timer = clock.setTimer(EXPLAIN_AFTER_MS, () => {
+        const reason = lostMajority();
+        if (reason !== null) reject(new CremaError("CREMA_NOT_READY", reason, { retryable: true }));
+      });
+      void adding.then(resolve, reject).finally(() => timer.cancel());
+    });
+  }
+
+  /** This node's map, once it has reached `version` and lists `node`. */
+  #mapListing(node: NodeId, version: number): Promise<Uint8Array> {
+    const { store, clock } = this.#parts;
+    const deadlineMs = clock.nowMs() + TIMEOUT_MS;
+    return new Promise((resolve, reject) => {
+      const check = (): void => {
+        const { map } = store;
+        if (map !== null && map.version >= version && findMember(map, node) !== null) {
+          resolve(encodeMap(map));
+        } else if (clock.nowMs() > deadlineMs) {
+          reject(
+            new CremaError("CREMA_TIMEOUT", "this node has not received the new cluster map", {
+              retryable: true,
+            }),
+          );
+        } else {
+          clock.setTimer(POLL_MS, check);
+        }
+      };
+      check();
+    });
+  }
+}
+
+/** Why a cluster of an older version has no members of weight 0. */
+export const WEIGHT_NEEDS_UPGRADE = `weight 0 needs release ${firstRelease(SINCE.membersWithoutData)} on all members, and then 'crema upgrade'`;
+
+function needsUpgrade(): CremaError {
+  return new CremaError("CREMA_NOT_READY", WEIGHT_NEEDS_UPGRADE, { retryable: true });
+}
+
+function bytesOf(value: unknown): Uint8Array {
+  if (isBytes(value)) return value;
+  throw new WireError("malformed join message: expected bytes", 0);
+}

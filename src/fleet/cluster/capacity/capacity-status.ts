@@ -1,0 +1,159 @@
+/** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
+
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Fit } from "../../placement/limited-replicas.ts";
+import { shardsOf } from "../../placement/shard-map.ts";
+import { addUsage, NO_USAGE, type Usage } from "../../placement/usage.ts";
+import type { ClusterMap } from "../cluster-map.ts";
+import type { GroupReport } from "../group-report.ts";
+import { holdersIn } from "../holders.ts";
+import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
+import { isMakingRoom, placementPlan } from "../rebalancing/placement-plan.ts";
+import type { FleetUsage } from "./fleet-usage.ts";
+import { MoveBudget } from "./move-budget.ts";
+
+/** The data on one machine, over all its replicas and workers. */
+export interface MachineUsage {
+  /** The node id, or the id that the workers of the machine share. */
+  readonly machine: string;
+  /** Accounted bytes, as `maxMemoryBytes` counts them. */
+  readonly bytes: number;
+  /** The configured limit, or what the memory of the machine allows if that is less. null: no limit. */
+  readonly bytesMax: number | null;
+  readonly keys: number;
+  /** null: no limit. */
+  readonly keysMax: number | null;
+}
+
+/**
+ * The worst result of a failure. `no-majority`: some group would stop. `no-room`: all groups would continue, but the lost replicas
+ * would not fit within the limits of the other machines.
+ */
+export type LossOutcome = "safe" | "no-room" | "no-majority";
+
+/** An estimate of the data that would exceed the limits of the machines, counted once. It is evicted, or else writes are refused. */
+export interface ExcessData {
+  readonly bytes: number;
+  readonly keys: number;
+}
+
+/** The memory of a cluster, and its reserves. */
+export interface CapacityStatus {
+  /** The machines that responded. */
+  readonly machines: readonly MachineUsage[];
+  /** The number of different hosts that the members advertise. Absent in the status of a node before release 0.5.0. */
+  readonly hosts?: number;
+  /** The result of losing any one host, with all members on it. */
+  readonly machineLoss: LossOutcome;
+  /** The most data that would not fit after the loss of one host. Absent if all would fit, and before release 0.6.0. */
+  readonly machineLossExcess?: ExcessData;
+  /** The result of losing any one zone. null if no member has a zone. */
+  readonly zoneLoss: LossOutcome | null;
+  /** Human-readable goals of placement that cannot be met for lack of memory. */
+  readonly unmetGoals: readonly string[];
+}
+
+type Reports = ReadonlyMap<number, GroupReport>;
+/** The machines of each host or zone. */
+type Domains = ReadonlyMap<string, ReadonlySet<NodeId>>;
+
+/** Counts only on the machines in `usage`: the others have not responded. */
+export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Reports): CapacityStatus {
+  const used = new Map<NodeId, Usage>();
+  const zones = new Map<string, Set<NodeId>>();
+  const hosts = new Map<string, Set<NodeId>>();
+  for (const member of holdersIn(map)) {
+    const machine = machineOf(member);
+    const host = hostOf({ address: machineAddress(map, member) });
+    hosts.set(host, (hosts.get(host) ?? new Set<NodeId>()).add(machine));
+    zones.set(member.zone, (zones.get(member.zone) ?? new Set<NodeId>()).add(machine));
+    const shards = usage.members.get(member.nodeId)?.shards.values();
+    if (shards !== undefined) used.set(machine, [...shards].reduce(addUsage, used.get(machine) ?? NO_USAGE));
+  }
+  const plan = placementPlan(map, usage);
+  const fitsOf = (domains: Domains): readonly Fit[] =>
+    plan.fitsAfter([...domains.values()].map((lost) => [...lost]));
+  const worstOf = (domains: Domains, fits: readonly Fit[]): LossOutcome => {
+    if (!keepsMajorities(map, usage, reports, [...domains.values()])) return "no-majority";
+    return fits.some((fit) => fit.lacking > 0 || excessOf(fit) !== null) ? "no-room" : "safe";
+  };
+  const hostFits = fitsOf(hosts);
+  const [excess] = hostFits
+    .flatMap((fit) => excessOf(fit) ?? [])
+    .sort((left, right) => right.bytes - left.bytes);
+  const finite = (limit = Number.POSITIVE_INFINITY) => (Number.isFinite(limit) ? Math.floor(limit) : null);
+  return {
+    machines: [...used].map(([machine, { bytes, entries }]) => {
+      const limit = usage.machines.get(machine)?.limit;
+      return {
+        machine,
+        bytes,
+        bytesMax: finite(limit?.bytes),
+        keys: entries,
+        keysMax: finite(limit?.entries),
+      };
+    }),
+    hosts: hosts.size,
+    machineLoss: worstOf(hosts, hostFits),
+    ...(excess === undefined ? {} : { machineLossExcess: excess }),
+    zoneLoss: holdersIn(map).some(({ zone }) => zone !== "") ? worstOf(zones, fitsOf(zones)) : null,
+    unmetGoals: unmetGoals(map, usage),
+  };
+}
+
+/** What placement cannot achieve for lack of memory. Empty while the limit of some machine is unknown. */
+export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
+  if (holdersIn(map).some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
+    return [];
+  const plan = placementPlan(map, usage);
+  const { unmet, shards, overfilling, displaced } = plan;
+  // Such a plan covers only the repair.
+  if (displaced.size > 0) return [];
+  const budget = new MoveBudget(map, usage);
+  const blocked = shards.filter(
+    (row, shard) => !overfilling.has(shard) && !budget.has(shard, row, false),
+  ).length;
+  const ofShards = (count: number): string => `${count} of ${map.shardCount} shards`;
+  const goals = [
+    ...(unmet.copies > 0 ? [`to keep all copies of ${ofShards(unmet.copies)}`] : []),
+    ...(unmet.zones > 0 ? [`to spread ${ofShards(unmet.zones)} over the zones`] : []),
+    ...(unmet.limits > 0
+      ? [`to keep ${unmet.limits} of ${machineCount(holdersIn(map))} machines below their limits`]
+      : []),
+  ];
+  if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
+  // The cluster is about to help itself.
+  if (goals.length > 0 && isMakingRoom(map, plan)) return [];
+  return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
+}
+
+/** Whether every group has a majority of voters that keep up, without any one of the failure `domains`. */
+function keepsMajorities(
+  map: ClusterMap,
+  usage: FleetUsage,
+  reports: Reports,
+  domains: readonly ReadonlySet<NodeId>[],
+): boolean {
+  const domainOf = new Map(
+    domains.flatMap((domain) => [...domain].map((machine) => [machine, domain] as const)),
+  );
+  return shardsOf(map).allGroups.every((group) => {
+    const report = reports.get(group);
+    if (report?.isLeader !== true) return false;
+    return [report.voters, report.votersOutgoing].every((voters) => {
+      const live = voters
+        .filter((node) => !report.lagging.includes(node))
+        .map((node) => machineOfNode(map, node))
+        .filter((machine) => usage.machines.has(machine))
+        .map((machine) => domainOf.get(machine));
+      const survives = (lost: unknown) => live.filter((domain) => domain !== lost).length * 2 > voters.length;
+      return voters.length === 0 || (live.length > 0 && live.every(survives));
+    });
+  });
+}
+
+/** The data that would not fit, rounded for people; null if everything fits. */
+export function excessOf({ excess }: Fit): ExcessData | null {
+  const [bytes, keys] = [Math.ceil(excess.bytes), Math.ceil(excess.entries)];
+  return bytes + keys > 0 ? { bytes, keys } : null;
+}

@@ -1,0 +1,108 @@
+/** Asks the members for their usage and limits: regularly on the leader of the system group, and on demand elsewhere. */
+
+import type { Gossip } from "../../../consensus/host/gossip.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { type ClusterMap, findMember } from "../cluster-map.ts";
+import { holdersIn } from "../holders.ts";
+import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
+import { decodeUsage, encodeUsage, type MemberUsage } from "./member-usage.ts";
+
+const METHOD_USAGE = "node.usage";
+const CALL_OPTIONS = Object.freeze({ timeoutMs: 800, needs: SINCE.replicationFactorChanges });
+const POLL_MS = 2_000;
+const RETRY_MS = 100;
+/** After the members have changed, placement waits this long for one that has never reported. */
+const FIRST_REPORT_MS = 3_000;
+
+export interface UsagePollDeps {
+  readonly clock: Clock;
+  readonly calls: Rpc;
+  readonly gossip: Pick<Gossip, "member">;
+}
+
+interface Poll {
+  readonly atMs: number;
+  readonly map: ClusterMap;
+  readonly usage: FleetUsage;
+}
+
+/** Both ends of the call for a member's usage. */
+export class UsagePoll {
+  readonly #self: NodeId;
+  readonly #deps: UsagePollDeps;
+  #own: (() => MemberUsage) | null = null;
+  #last: Poll | null = null;
+  #isPolling = false;
+
+  constructor(self: NodeId, deps: UsagePollDeps) {
+    this.#self = self;
+    this.#deps = deps;
+  }
+
+  /** Reports `own` as the usage of this node. */
+  serve(own: () => MemberUsage): void {
+    this.#own = own;
+    this.#deps.calls.handle(METHOD_USAGE, () => encodeUsage(own()));
+  }
+
+  /** The usage now. A member that does not respond is omitted, unless `earlier` has its report. */
+  async gather(map: ClusterMap, earlier?: FleetUsage): Promise<FleetUsage> {
+    const members = new Map([...(earlier?.members ?? [])].filter(([node]) => findMember(map, node) !== null));
+    // The replicas of a member that is gone say nothing about today's sizes.
+    for (const [node, usage] of members)
+      if (!this.#canAsk(node)) members.set(node, { ...usage, shards: new Map() });
+    const others = holdersIn(map).filter(({ nodeId }) => nodeId !== this.#self && this.#canAsk(nodeId));
+    await Promise.allSettled(
+      others.map(async ({ nodeId }) =>
+        members.set(
+          nodeId,
+          decodeUsage(await this.#deps.calls.call(nodeId, METHOD_USAGE, null, CALL_OPTIONS)),
+        ),
+      ),
+    );
+    if (this.#own !== null) members.set(this.#self, this.#own());
+    return fleetUsage(map, members, (node) => this.#isTooOld(node));
+  }
+
+  /** The usage to plan `map` with; null while it is outdated or incomplete. Starts a poll if one is due, and calls `onPolled` after it. */
+  forPlanning(map: ClusterMap, membersChangedAtMs: number, onPolled: () => void): FleetUsage | null {
+    const nowMs = this.#deps.clock.nowMs();
+    const last = this.#last;
+    const isCurrent = last !== null && last.atMs >= membersChangedAtMs && isSamePhase(last.map, map);
+    const isAwaited = ({ nodeId }: { nodeId: NodeId }) =>
+      this.#canAsk(nodeId) && !last?.usage.members.has(nodeId);
+    const waits = nowMs - membersChangedAtMs < FIRST_REPORT_MS && holdersIn(map).some(isAwaited);
+    if (!this.#isPolling && (!isCurrent || nowMs - last.atMs >= (waits ? RETRY_MS : POLL_MS))) {
+      this.#isPolling = true;
+      void this.gather(map, last?.usage).then((usage) => {
+        this.#last = { atMs: nowMs, map, usage };
+        this.#isPolling = false;
+        onPolled();
+      });
+    }
+    return isCurrent && !waits ? last.usage : null;
+  }
+
+  /** The map may list a new member before gossip does. */
+  #canAsk(node: NodeId): boolean {
+    const state = this.#deps.gossip.member(node)?.state;
+    return state !== "dead" && state !== "left" && !this.#isTooOld(node);
+  }
+
+  #isTooOld(node: NodeId): boolean {
+    return (this.#deps.gossip.member(node)?.meta.protocolMax ?? CALL_OPTIONS.needs) < CALL_OPTIONS.needs;
+  }
+}
+
+/** A split changes the sizes of all shards, and the end of a pause releases many moves at once. */
+function isSamePhase(before: ClusterMap, now: ClusterMap): boolean {
+  return (
+    before.shardCount === now.shardCount &&
+    before.split?.isDoubling === now.split?.isDoubling &&
+    before.split?.mergePhase === now.split?.mergePhase &&
+    before.settings.rebalancePaused === now.settings.rebalancePaused
+  );
+}

@@ -1,0 +1,468 @@
+/**
+ * The way of this node into a cluster: drives the pure founding protocol with calls, a resolver and a timer until this
+ * node has founded or joined. After that it keeps answering others, and keeps gossip supplied with the seeds.
+ */
+
+import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ClusterId } from "../../../foundation/base/ids.ts";
+import type { Random } from "../../../foundation/base/random.ts";
+import type { KeyHashName } from "../../../foundation/base/slots.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { Machine } from "../../../foundation/ports/machine.ts";
+import type { Resolver } from "../../../foundation/ports/network.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { MemberIdentity } from "../cluster-map.ts";
+import type { ControlPlane } from "../control-plane.ts";
+import { SeedPoller } from "../seeds/seed-poller.ts";
+import type { SeedProvider } from "../seeds/seed-provider.ts";
+import {
+  type AcceptorState,
+  decodeFoundingAnswer,
+  decodeFoundingMessage,
+  encodeFoundingAnswer,
+  encodeFoundingMessage,
+  Founding,
+  type FoundingAction,
+  type FoundingMessage,
+  type FoundingOptions,
+} from "./founding.ts";
+import type { Listening } from "./listening.ts";
+import { NO_DATA_MEMBER } from "./reports.ts";
+import { isIpAddress } from "./seed-list.ts";
+import { SeedResolver } from "./seed-resolver.ts";
+
+const METHOD_FOUNDING = "cluster.founding";
+const CALL_TIMEOUT_MS = 2_000;
+/** Names behind the seeds are resolved anew this often, for ever. */
+const RESOLVE_MS = 10_000;
+
+export type JoiningReport =
+  | { readonly type: "seed-unreachable" | "seed-reachable"; readonly seed: Address; readonly reason: string }
+  | { readonly type: "log"; readonly level: "info" | "warn"; readonly message: string };
+
+export interface JoiningParts {
+  readonly identity: () => MemberIdentity;
+  readonly seeds: readonly Address[];
+  readonly providers: readonly SeedProvider[];
+  /** The port of provided addresses that name none. */
+  readonly providedPort: number;
+  readonly options: {
+    readonly bootstrap: FoundingOptions["bootstrap"];
+    readonly bootstrapExpect: number;
+    readonly foundingDelayMs: number;
+    readonly shards: number;
+    readonly keyHash: KeyHashName;
+    readonly restoreFrom?: string;
+    readonly replicationFactor: number;
+  };
+  /** The newest cluster version that this program speaks. */
+  readonly speaks: number;
+  readonly clock: Clock;
+  /** Nothing is founded before it is over. */
+  readonly listening: Listening;
+  readonly random: Random;
+  readonly resolver: Resolver;
+  readonly machine: Machine;
+  /** Where this node listens. */
+  readonly bound: Address;
+  readonly calls: Rpc;
+  readonly control: ControlPlane;
+  /** What an earlier life of this node promised; null: nothing. */
+  readonly acceptor: AcceptorState | null;
+  /** Resolves once a promise outlives this process; until then nobody is told of it. null in memory mode: at once. */
+  readonly keepPromise: ((state: AcceptorState) => Promise<void>) | null;
+  /** Members of some cluster that gossip has met, alive: the way in when no seed is of use any more. Asked again each time. */
+  readonly members: () => readonly Address[];
+  /** Addresses behind the seeds, for gossip. */
+  readonly onSeedsResolved: (addresses: readonly Address[]) => void;
+  readonly onReport: (report: JoiningReport) => void;
+  /** Rejects if this node must not join through `address`. */
+  readonly checkCluster: (address: Address) => Promise<void>;
+  /**
+   * The cluster at `address` took this node in, gave it up before it heard of that, and takes nobody in twice: under
+   * this id there is no way in any more.
+   */
+  readonly onRefusedForEver: (address: Address) => void;
+}
+
+/** A member of a cluster that spoke to this address. */
+interface Speaker {
+  readonly from: Address;
+  readonly clusterId: ClusterId;
+}
+
+/** More are of no use: one that answers is enough. */
+const SPEAKERS_MAX = 8;
+
+export class Joining {
+  readonly #parts: JoiningParts;
+  readonly #resolver: SeedResolver;
+  /** By address, the first ones. */
+  readonly #speakers = new Map<string, Speaker>();
+  /** null before the start: until then this node does not know what it will say of itself. */
+  #founding: Founding | null = null;
+  /** null: this node has no providers. */
+  readonly #poller: SeedPoller | null;
+  #fixedSeeds: readonly Address[];
+  /** The fixed seeds, and those that the providers list. */
+  #seeds: readonly Address[];
+  /** Counts changes of `#seeds`, so that a slow lookup cannot bring back an older list. */
+  #listings = 0;
+  #timer: Timer | null = null;
+  #resolveTimer: Timer | null = null;
+  #joining = false;
+  #membersTried = 0;
+  /** The newest promise that is not kept durably yet, and with it all before. */
+  #keeping: Promise<void> | null = null;
+  #closed = false;
+  #waitingFor = "this node has not started yet";
+
+  constructor(parts: JoiningParts) {
+    this.#parts = parts;
+    this.#fixedSeeds = parts.seeds;
+    this.#seeds = parts.seeds;
+    this.#poller =
+      parts.providers.length === 0
+        ? null
+        : new SeedPoller({
+            providers: parts.providers,
+            port: parts.providedPort,
+            clock: parts.clock,
+            random: parts.random.fork(),
+            onChange: () => this.#listed(),
+            log: (level, message) => parts.onReport({ type: "log", level, message }),
+          });
+    this.#resolver = new SeedResolver({
+      ...parts,
+      advertised: () => parts.identity().address,
+      seeds: () => this.#seeds,
+    });
+    parts.calls.handle(METHOD_FOUNDING, (params, _from, _timeoutMs, speaks) => {
+      const { listening } = parts;
+      const message = decodeFoundingMessage(params);
+      const isStranger = parts.control.clusterId === null && message.from.boot !== parts.identity().boot;
+      if (isStranger && this.#resolver.askedBy(message.from.seeds)) this.#resolveForEver();
+      const isBallot = message.type === "prepare" || message.type === "accept";
+      // Whoever has a say in a founding has listened, too.
+      return isBallot && !listening.isOver
+        ? listening.over.then(() => this.#answer(message, speaks))
+        : this.#answer(message, speaks);
+    });
+    void parts.listening.over.then(() => {
+      this.#founding?.listened(parts.clock.nowMs());
+      this.#drive();
+    });
+  }
+
+  /** What stands between this node and a cluster, for people. */
+  get waitingFor(): string {
+    const isFirst =
+      this.isSeeking && this.#parts.identity().weight === 0 && !this.#waitingFor.includes(NO_DATA_MEMBER);
+    return [
+      ...(isFirst ? [NO_DATA_MEMBER] : []),
+      this.#waitingFor,
+      ...this.providerProblems,
+      ...(this.#poller?.advice ?? []),
+    ].join("; ");
+  }
+
+  /** null: this node has no seed providers. */
+  get poller(): SeedPoller | null {
+    return this.#poller;
+  }
+
+  get providerProblems(): readonly string[] {
+    return this.#poller?.problems ?? [];
+  }
+
+  /** This node runs, and knows of no cluster. */
+  get isSeeking(): boolean {
+    return !this.#closed && this.#parts.control.clusterId === null && this.#founding?.isSeeking === true;
+  }
+
+  /** Somebody has told this node of others. */
+  get hasSeeds(): boolean {
+    return this.#seeds.length > 0 || this.#poller !== null;
+  }
+
+  /** A member of `clusterId` speaks to this address, though this node has no cluster. @see Founding.spokenTo */
+  spokenTo(from: Address, clusterId: ClusterId): void {
+    if (this.#parts.control.clusterId !== null || this.#closed) return;
+    const key = formatAddress(from);
+    if (this.#speakers.has(key) || this.#speakers.size >= SPEAKERS_MAX) return;
+    this.#speakers.set(key, { from, clusterId });
+    this.#founding?.spokenTo(from, clusterId, this.#parts.clock.nowMs());
+    this.#drive();
+  }
+
+  start(): void {
+    this.#waitingFor = "this node is checking whether an existing cluster expects a member at its address";
+    this.#founding = this.#newFounding();
+    this.#poller?.announce(this.#parts.identity().address);
+    this.#poller?.setPace(this.#parts.control.clusterId === null ? "fast" : "slow");
+    this.#resolveForEver();
+    this.#drive();
+  }
+
+  /** This node has entered a cluster. */
+  entered(): void {
+    if (this.#founding !== null) this.#poller?.setPace("slow");
+  }
+
+  /** More seeds, given while running: tried at once, unless this node belongs to a cluster already. Returns a function that withdraws them. */
+  addSeeds(seeds: readonly Address[]): () => void {
+    const news = seeds.filter((seed) => !this.#seeds.some((known) => sameAddress(known, seed)));
+    if (news.length === 0) return () => {};
+    this.#setFixedSeeds([...this.#fixedSeeds, ...news]);
+    return () => this.#setFixedSeeds(this.#fixedSeeds.filter((seed) => !news.includes(seed)));
+  }
+
+  #setFixedSeeds(seeds: readonly Address[]): void {
+    if (this.#closed) return;
+    this.#fixedSeeds = seeds;
+    this.#seeds = [...seeds, ...(this.#poller?.addresses ?? [])];
+    this.#listings++;
+    this.#resolveForEver();
+    if (this.#parts.control.clusterId !== null || this.#founding === null) return;
+    this.#founding = this.#newFounding();
+    this.#drive();
+  }
+
+  /** This node has another address: it says so to whoever asks, and the names of the seeds are looked up now. */
+  moved(): void {
+    if (this.#founding === null || this.#closed) return;
+    this.#poller?.announce(this.#parts.identity().address);
+    if (this.#parts.control.clusterId === null) this.#founding = this.#newFounding();
+    this.#resolveForEver();
+    this.#drive();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#timer?.cancel();
+    this.#resolveTimer?.cancel();
+    this.#poller?.close();
+  }
+
+  #listed(): void {
+    const { addresses = [], isComplete = true } = this.#poller ?? {};
+    this.#seeds = [...this.#fixedSeeds, ...addresses];
+    this.#listings++;
+    this.#resolver.prune();
+    this.#founding?.seedsListed(this.#seeds, isComplete, this.#parts.clock.nowMs());
+    this.#resolveForEver();
+    this.#drive();
+  }
+
+  #answer(message: FoundingMessage, speaks: number): unknown {
+    const { control, clock } = this.#parts;
+    if (this.#founding === null || this.#closed)
+      throw new CremaError("CREMA_NOT_READY", "this node is starting or closed", { retryable: true });
+    const answer = this.#founding.handle(message, control.clusterId, clock.nowMs(), speaks);
+    this.#drive();
+    const encoded = encodeFoundingAnswer(answer);
+    return this.#keeping === null ? encoded : this.#keeping.then(() => encoded);
+  }
+
+  #newFounding(): Founding {
+    const { identity, options, speaks, random, clock } = this.#parts;
+    const { bootstrap, bootstrapExpect, foundingDelayMs, shards, replicationFactor, keyHash } = options;
+    const isProvided = this.#poller !== null;
+    const onlyJoins =
+      identity().weight === 0 || (isProvided && bootstrap === "auto" && bootstrapExpect === 0);
+    const founding = new Founding({
+      self: identity(),
+      seeds: this.#seeds,
+      isProvided,
+      options: {
+        bootstrap: onlyJoins ? "never" : bootstrap,
+        bootstrapExpect,
+        foundingDelayMs,
+        shardCount: shards,
+        replicationFactor,
+        speaks,
+        ...(keyHash === "crc16" ? { keyHash } : {}),
+        ...(options.restoreFrom ? { restores: true } : {}),
+      },
+      random: random.fork(),
+      nowMs: clock.nowMs(),
+      settled: this.#parts.control.clusterId !== null,
+      // Even if the period is over: it must not found a cluster before it has been told who spoke.
+      listens: true,
+      onPersist: (state) => this.#keep(state),
+      // What was promised under the old list of seeds, or in an earlier life, still binds.
+      ...this.#promised(),
+    });
+    if (this.#poller?.isComplete === true) founding.seedsListed(this.#seeds, true, clock.nowMs());
+    for (const { from, clusterId } of this.#speakers.values())
+      founding.spokenTo(from, clusterId, clock.nowMs());
+    if (this.#parts.listening.isOver) founding.listened(clock.nowMs());
+    return founding;
+  }
+
+  #promised(): { readonly acceptor?: AcceptorState } {
+    const acceptor = this.#founding?.acceptorState ?? this.#parts.acceptor;
+    return acceptor === null ? {} : { acceptor };
+  }
+
+  #keep(state: AcceptorState): void {
+    const { keepPromise } = this.#parts;
+    if (keepPromise === null) return;
+    const keeping = keepPromise(state);
+    this.#keeping = keeping;
+    void keeping.then(() => {
+      if (this.#keeping === keeping) this.#keeping = null;
+    });
+  }
+
+  #drive(): void {
+    if (this.#closed || this.#founding === null) return;
+    if (!this.#founding.done) this.#founding.membersMet(this.#parts.members(), this.#parts.clock.nowMs());
+    this.#founding.advance(this.#parts.clock.nowMs());
+    const actions = this.#founding.takeActions();
+    // What follows from a promise waits for it: our own counts in our own ballot.
+    if (this.#keeping === null) this.#actAll(actions);
+    else if (actions.length > 0) void this.#keeping.then(() => this.#actAll(actions));
+    this.#arm();
+  }
+
+  #actAll(actions: readonly FoundingAction[]): void {
+    for (const action of actions) if (!this.#closed) this.#act(action);
+  }
+
+  #arm(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    const atMs = this.#founding?.nextDeadlineMs() ?? Number.POSITIVE_INFINITY;
+    if (this.#closed || !Number.isFinite(atMs)) return;
+    const delayMs = Math.max(1, atMs - this.#parts.clock.nowMs());
+    this.#timer = this.#parts.clock.setTimer(delayMs, () => this.#drive());
+  }
+
+  #act(action: FoundingAction): void {
+    switch (action.type) {
+      case "call":
+        this.#call(action);
+        return;
+      case "found":
+        this.#found(action.value);
+        return;
+      case "join":
+        void this.#join(action.address);
+        return;
+      case "report":
+        this.#report(action);
+    }
+  }
+
+  #call({ id, to, message, needs }: Extract<FoundingAction, { type: "call" }>): void {
+    const { calls, clock } = this.#parts;
+    const founding = this.#founding;
+    if (founding === null) return;
+    calls
+      .callAddress(to, METHOD_FOUNDING, encodeFoundingMessage(message), { timeoutMs: CALL_TIMEOUT_MS, needs })
+      .then(
+        ({ value, self, speaks }) => {
+          try {
+            founding.onAnswer(id, decodeFoundingAnswer(value), self, clock.nowMs(), speaks);
+          } catch (error) {
+            founding.onFailure(id, `malformed response: ${String(error)}`, clock.nowMs());
+          }
+          this.#drive();
+        },
+        (error: unknown) => {
+          founding.onFailure(id, error instanceof Error ? error.message : String(error), clock.nowMs());
+          this.#drive();
+        },
+      );
+  }
+
+  #found(value: Parameters<ControlPlane["found"]>[0]): void {
+    const alone = value.voters.length === 1;
+    this.#report({
+      type: "report",
+      level: "info",
+      message: `founding cluster ${value.clusterId} with ${alone ? "this node alone" : `${value.voters.length} nodes`}`,
+    });
+    const { bootstrap } = this.#parts.options;
+    const name = this.#seeds.find(({ host }) => !isIpAddress(host) && host !== "localhost");
+    if (alone && bootstrap === "auto" && name !== undefined) {
+      const message =
+        `${formatAddress(name)} resolves only to this node: if several nodes share this name, each may ` +
+        "have founded its own cluster; set --bootstrap-expect to the number of nodes on all of them";
+      this.#parts.onReport({ type: "log", level: "warn", message });
+    }
+    this.#parts.control.found(value);
+  }
+
+  async #join(address: Address): Promise<void> {
+    if (this.#joining || this.#closed) return;
+    this.#joining = true;
+    try {
+      await this.#parts.checkCluster(address);
+      await this.#parts.control.join(address);
+    } catch (error) {
+      if (error instanceof CremaError && error.code === "CREMA_REMOVED")
+        this.#parts.onRefusedForEver(address);
+      const reason = error instanceof CremaError || error instanceof Error ? error.message : String(error);
+      this.#waitingFor = `joining through ${formatAddress(address)}: ${reason}`;
+      await this.#joinThroughMember();
+      if (this.#parts.control.clusterId === null)
+        this.#founding?.joinFailed(reason, this.#parts.clock.nowMs());
+    } finally {
+      this.#joining = false;
+      this.#drive();
+    }
+  }
+
+  /**
+   * A seed that told of its cluster may be gone for good before it could take this node in. Whom gossip met through it can do so,
+   * too. One of them is tried each time the seed was of no use; only then, for then nothing is founded meanwhile.
+   */
+  async #joinThroughMember(): Promise<void> {
+    const members = this.#parts.members();
+    const address = members[this.#membersTried++ % Math.max(1, members.length)];
+    if (address === undefined || this.#closed || this.#parts.control.clusterId !== null) return;
+    try {
+      await this.#parts.checkCluster(address);
+      await this.#parts.control.join(address);
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error);
+      this.#waitingFor = `joining through ${formatAddress(address)}: ${reason}`;
+    }
+  }
+
+  #report(report: Extract<FoundingAction, { type: "report" }>): void {
+    this.#waitingFor = report.message;
+    const { code, seed, level, message } = report;
+    if ((code === "seed-unreachable" || code === "seed-reachable") && seed !== undefined) {
+      this.#parts.onReport({ type: code, seed, reason: message });
+    }
+    this.#parts.onReport({ type: "log", level, message });
+  }
+
+  #resolveForEver(): void {
+    this.#resolveTimer?.cancel();
+    if (this.#closed || !this.hasSeeds) return;
+    this.#resolveTimer = this.#parts.clock.setTimer(RESOLVE_MS, () => this.#resolveForEver());
+    void this.#resolveAll(this.#seeds);
+  }
+
+  /** Each name on its own: a slow one keeps nobody waiting. */
+  async #resolveAll(seeds: readonly Address[]): Promise<void> {
+    const { clock } = this.#parts;
+    const listing = this.#listings;
+    const found = await Promise.all(
+      seeds.map(async (seed) => {
+        // A provider may list hundreds of addresses, which stand for themselves.
+        if (this.#poller !== null && isIpAddress(seed.host)) return [seed];
+        const addresses = await this.#resolver.resolve(seed);
+        if (!this.#closed) this.#founding?.seedsResolved(seed, addresses, clock.nowMs());
+        this.#drive();
+        return addresses;
+      }),
+    );
+    if (!this.#closed && listing === this.#listings) this.#parts.onSeedsResolved(found.flat());
+  }
+}

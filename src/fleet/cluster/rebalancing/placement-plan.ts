@@ -1,0 +1,144 @@
+/** Asks the planner about a cluster map. The planner sees machines; this file translates from members and back to their workers. */
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import { Machines } from "../../placement/machines.ts";
+import {
+  type FleetPlan,
+  planFleet,
+  type Resharding,
+  type ReshardPolicy,
+  type ShardLimits,
+} from "../../placement/planner.ts";
+import { planSystemVoters } from "../../placement/system-voters.ts";
+import type { FleetSizes } from "../../placement/usage.ts";
+import { type ClusterMap, isWantedAnywhere, type MapMember } from "../cluster-map.ts";
+import type { FleetTrends } from "../control-situation.ts";
+import { holdersIn } from "../holders.ts";
+import { hostOf, machineCount, machineOf } from "../machine-members.ts";
+import { shardLimitsOf, shardModeOf } from "../settings/shard-mode.ts";
+import { fewestShardsOf, isSplitting } from "../split-commands.ts";
+import { isPair } from "./electorate.ts";
+import { withLeader } from "./replica-lists.ts";
+
+/** The planner's result for a cluster map. */
+export interface PlacementPlan extends Omit<FleetPlan, "rows"> {
+  /** Nodes per shard, the preferred leader first. */
+  readonly shards: readonly (readonly NodeId[])[];
+  readonly systemVoters: readonly NodeId[];
+}
+
+/** Limits with which only a lack of memory causes a split. */
+const MEMORY_ONLY: ShardLimits = Object.freeze({
+  shardsMin: 1,
+  shardsMax: Number.POSITIVE_INFINITY,
+  splitSizeBytes: Number.POSITIVE_INFINITY,
+  splitAfterMs: 1,
+  mergeAfterMs: 1,
+});
+
+/** The latest plan of each map and sizes, because it is asked for many times. `trends` is the text of the trends that it has used. */
+const plans = new WeakMap<
+  ClusterMap,
+  WeakMap<object, { readonly trends: string; readonly plan: PlacementPlan }>
+>();
+const roomSplits = new WeakMap<PlacementPlan, readonly Resharding[]>();
+
+/** The plan for the members of `map`, whether or not rebalancing is paused. Without `sizes`, every node has room for everything. */
+export function placementPlan(
+  map: ClusterMap,
+  sizes?: FleetSizes,
+  trends: Partial<FleetTrends> = {},
+): PlacementPlan {
+  const { slow = [], isGrowing } = trends;
+  const distrusted = [...(trends.distrusted ?? [])].filter((node) => !isWantedAnywhere(map, node));
+  const text = `${distrusted} ${[...slow]} ${isGrowing === true}`;
+  const bySizes = plans.get(map) ?? new WeakMap();
+  plans.set(map, bySizes);
+  const cached = bySizes.get(sizes ?? map);
+  if (cached?.trends === text) return cached.plan;
+
+  const trusted = holdersIn(map).filter(({ nodeId }) => !distrusted.includes(nodeId));
+  const suffice =
+    machineCount(trusted.filter(({ state }) => state === "alive")) >= Math.max(3, map.replicationFactor);
+  let plan = distrusted.length > 0 && suffice ? planFor(map, trusted, sizes, trends) : null;
+  if (plan === null || plan.fit.lacking > 0 || plan.overfilling.size > 0)
+    plan = planFor(map, holdersIn(map), sizes, trends);
+  bySizes.set(sizes ?? map, { trends: text, plan });
+  return plan;
+}
+
+/** Whether the cluster chooses its number of shards, and no operator has paused that. */
+export function mayReshard(map: ClusterMap): boolean {
+  return shardModeOf(map) === "auto" && !map.settings.rebalancePaused && map.split?.isPaused !== true;
+}
+
+/** `limits`, and what the cluster map says about merges. */
+export function policyOf(map: ClusterMap, limits: ShardLimits): ReshardPolicy {
+  const hasRelapsed = map.shards.some(({ generation }) => generation !== undefined);
+  return { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
+}
+
+/** Whether a split is in progress, or about to begin because the data does not fit now or would not after the loss of a machine. */
+export function isMakingRoom(map: ClusterMap, plan: PlacementPlan): boolean {
+  if (isSplitting(map)) return true;
+  const shardsMax = shardLimitsOf(map)?.shardsMax ?? 0;
+  if (!mayReshard(map) || shardsMax < 2 * map.shardCount) return false;
+  return splitsForRoom(map, plan).some(({ waitMs }) => waitMs === 0);
+}
+
+/** The split for memory that `--shards auto` would make; null if it would make none. */
+export function suggestedSplit(map: ClusterMap, sizes: FleetSizes): Resharding | null {
+  return splitsForRoom(map, placementPlan(map, sizes))[0] ?? null;
+}
+
+function splitsForRoom({ shardCount }: ClusterMap, plan: PlacementPlan): readonly Resharding[] {
+  const splits =
+    roomSplits.get(plan) ??
+    plan
+      .reshardings({ ...MEMORY_ONLY, fewestShards: shardCount })
+      .filter(({ cause }) => cause === "memory" || cause === "loss");
+  roomSplits.set(plan, splits);
+  return splits;
+}
+
+function planFor(
+  map: ClusterMap,
+  holders: readonly MapMember[],
+  sizes: FleetSizes | undefined,
+  { slow, isGrowing = false }: Partial<FleetTrends>,
+): PlacementPlan {
+  const machines = new Machines(
+    holders.map((member) => {
+      const { nodeId: id, zone, weight, state } = member;
+      const isReluctant = member.avoidsLeadership === true || slow?.has(id) === true;
+      return { id, zone, host: hostOf(member), weight, state, isReluctant, machine: machineOf(member) };
+    }),
+  );
+  const { members } = machines;
+  const current = map.shards.map(({ wanted }) => wanted);
+  const voters = planSystemVoters(members, machines.of(map.systemVoters));
+  const { rows, ...plan } = planFleet({
+    sizes: sizes ?? { shards: [], machines: new Map() },
+    isGrowing,
+    shards: map.shardCount,
+    replicationFactor: map.replicationFactor,
+    members,
+    current: current.map((row) => machines.of(row)),
+  });
+  const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
+  const led = rows.map((row) => ledTogether(row, voters, living));
+  const [systemVoters = []] = machines.assign([voters], [map.systemVoters]);
+  return { ...plan, shards: machines.assign(led, current), systemVoters };
+}
+
+/**
+ * Where two machines live, the one that decides for the system group decides for every shard: then the other may die, and nothing
+ * stops. Were the shards shared out, the death of either would stop half of them. @see electorate.ts
+ */
+function ledTogether(
+  row: readonly NodeId[],
+  [first]: readonly NodeId[],
+  living: readonly NodeId[],
+): readonly NodeId[] {
+  const isShared = isPair(living) && living.every((node) => row.includes(node));
+  return isShared && first !== undefined && living.includes(first) ? withLeader(row, first) : row;
+}

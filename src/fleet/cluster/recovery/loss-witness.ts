@@ -1,0 +1,163 @@
+/**
+ * A node's vote on a recovery of the system group: whether its own seed providers confirm that the lost machines are gone. A node
+ * that waits to join votes too. @see docs/decisions/0015-forced-recovery.md
+ */
+import { type Address, formatAddress, parseAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Resolver } from "../../../foundation/ports/network.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import { type ClusterMap, findMember, type MapMember } from "../cluster-map.ts";
+import { isIpAddress } from "../founding/seed-list.ts";
+import { machineAddress } from "../machine-members.ts";
+import type { SeedPoller } from "../seeds/seed-poller.ts";
+
+const METHOD_VOTE = "cluster.recovery-vote";
+const CALL_OPTIONS = Object.freeze({ timeoutMs: 2_000, needs: SINCE.recoveryVotes });
+/** After a request, the providers are polled at the fast pace for this long. */
+const WATCH_MS = 30_000;
+
+/** What a coordinator asks the listed nodes to confirm. */
+export interface LossClaim {
+  readonly clusterId: string;
+  readonly mapVersion: number;
+  /** The address of the coordinator's machine. */
+  readonly coordinator: Address;
+  /** All known addresses of the lost machines. */
+  readonly lost: readonly Address[];
+}
+
+/** The response to a {@link LossClaim}. */
+export interface LossVote {
+  /** null: no node responded. */
+  readonly voter: NodeId | null;
+  /** null: the voter agrees. */
+  readonly objection: string | null;
+  /** The voter's latest list. */
+  readonly listed: readonly Address[];
+}
+
+export interface LossWitnessDeps {
+  readonly self: NodeId;
+  readonly periodMs: number;
+  /** null: this node has no provider, or does not trust it. */
+  readonly poller: Pick<SeedPoller, "accelerate" | "addresses" | "listedWithin" | "problems"> | null;
+  readonly resolver: Resolver;
+  readonly calls: Pick<Rpc, "handle" | "callAddress">;
+  readonly map: () => ClusterMap | null;
+  /** Whether this node's provider is known to list `member` while it runs. */
+  readonly hasListed: (member: MapMember) => boolean;
+}
+
+/** Both ends of the call for a vote. */
+export class LossWitness {
+  readonly #deps: LossWitnessDeps;
+
+  constructor(deps: LossWitnessDeps) {
+    this.#deps = deps;
+    deps.calls.handle(METHOD_VOTE, async (params) => {
+      const { objection, listed } = await this.vote(decodeClaim(params));
+      return [objection, listed.map(formatAddress)];
+    });
+  }
+
+  /** The vote of this node. */
+  async vote(claim: LossClaim): Promise<LossVote> {
+    const { self, poller } = this.#deps;
+    poller?.accelerate(WATCH_MS);
+    return { voter: self, listed: poller?.addresses ?? [], objection: await this.#objectionTo(claim) };
+  }
+
+  /** The vote of the node at `address`. A failed call counts as an objection. */
+  async ask(address: Address, { clusterId, mapVersion, coordinator, lost }: LossClaim): Promise<LossVote> {
+    const params = [clusterId, mapVersion, formatAddress(coordinator), lost.map(formatAddress)];
+    try {
+      const { value, remote } = await this.#deps.calls.callAddress(
+        address,
+        METHOD_VOTE,
+        params,
+        CALL_OPTIONS,
+      );
+      const [objection, listed] = Array.isArray(value) ? value : [];
+      if ((objection !== null && typeof objection !== "string") || !Array.isArray(listed))
+        throw new WireError("malformed recovery vote", 0);
+      return { voter: remote.node, objection, listed: listed.map(decodeAddress) };
+    } catch (error) {
+      if (!(error instanceof CremaError || error instanceof WireError)) throw error;
+      return { voter: null, objection: error.message, listed: [] };
+    }
+  }
+
+  async #objectionTo({ clusterId, mapVersion, coordinator, lost }: LossClaim): Promise<string | null> {
+    const { poller, periodMs } = this.#deps;
+    const map = this.#deps.map();
+    if (poller === null) return "the node runs without --trust-seed-provider or without a seed provider";
+    if (map !== null && (map.clusterId !== clusterId || map.version > mapVersion))
+      return "the node has a newer cluster map, or belongs to another cluster";
+    const unknownTo = map && this.#neverListed(map, coordinator, lost);
+    if (unknownTo != null)
+      return `the seed provider was not seen to list ${formatAddress(unknownTo)} while it ran, so its absence is no evidence: see 'crema recover'`;
+    const period = `the last ${periodMs / 1_000} s`;
+    const current = poller.addresses;
+    const recent = poller.listedWithin(periodMs);
+    if (recent === null)
+      return poller.problems[0] ?? `the seed provider's answers do not cover ${period} yet`;
+
+    const resolved = await this.#resolve([...recent, ...lost, coordinator]);
+    const formsOf = (address: Address): readonly string[] =>
+      [address, ...(resolved.get(formatAddress(address)) ?? [])].map(formatAddress);
+    const firstIn = (list: readonly Address[], sought: readonly Address[]): Address | undefined => {
+      const forms = new Set(list.flatMap(formsOf));
+      return sought.find((address) => formsOf(address).some((form) => forms.has(form)));
+    };
+    const stillListed = firstIn(recent, lost);
+    if (stillListed !== undefined)
+      return `the seed provider has listed ${formatAddress(stillListed)} within ${period}`;
+    // Rules out an empty list, and a list of other addresses than those that members advertise.
+    if (firstIn(current, [coordinator]) === undefined)
+      return `the seed provider does not list the surviving machine ${formatAddress(coordinator)}`;
+    // The name of a lost machine may have gone with it. That is harmless only if the provider lists advertised names.
+    const listsNames =
+      !isIpAddress(coordinator.host) && current.map(formatAddress).includes(formatAddress(coordinator));
+    const unknown = [...recent, ...(listsNames ? [] : lost)]
+      .map(formatAddress)
+      .find((text) => resolved.get(text)?.length === 0);
+    return unknown === undefined
+      ? null
+      : `${unknown} does not resolve, so a lost machine may still be listed`;
+  }
+
+  /** Only the coordinator's machine judges this: other voters may have started after the loss. */
+  #neverListed(map: ClusterMap, coordinator: Address, lost: readonly Address[]): Address | undefined {
+    const own = findMember(map, this.#deps.self);
+    if (own === null || !sameAddress(machineAddress(map, own), coordinator)) return undefined;
+    const isLost = ({ address }: MapMember): boolean => lost.some((each) => sameAddress(each, address));
+    return map.members.find((member) => isLost(member) && !this.#deps.hasListed(member))?.address;
+  }
+
+  /** The addresses behind the names among `addresses`; none for a failed lookup. */
+  async #resolve(addresses: readonly Address[]): Promise<ReadonlyMap<string, readonly Address[]>> {
+    const lookups = addresses
+      .filter(({ host }) => !isIpAddress(host))
+      .map(
+        async (name) =>
+          [formatAddress(name), await this.#deps.resolver.resolve(name).catch(() => [])] as const,
+      );
+    return new Map(await Promise.all(lookups));
+  }
+}
+
+function decodeClaim(params: unknown): LossClaim {
+  const [clusterId, mapVersion, coordinator, lost] = Array.isArray(params) ? params : [];
+  if (typeof clusterId !== "string" || !Number.isSafeInteger(mapVersion) || !Array.isArray(lost))
+    throw new WireError("malformed request for a recovery vote", 0);
+  return { clusterId, mapVersion, coordinator: decodeAddress(coordinator), lost: lost.map(decodeAddress) };
+}
+
+function decodeAddress(text: unknown): Address {
+  const address = typeof text === "string" ? parseAddress(text) : null;
+  if (address === null) throw new WireError("malformed address in a recovery vote", 0);
+  return address;
+}

@@ -1,0 +1,133 @@
+/**
+ * Finds out whether this node is slower than its co-replicas. The result becomes part of its identity in the cluster map, where
+ * `leaderOrder` reads it. Peers are asked for their delays only after a period in which this node had a noticeable one.
+ * @see docs/decisions/0072-slow-members.md
+ */
+
+import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
+import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { PeerLinks } from "../../../network/transport/peer-links.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { SLOW_CAUSES, type Slowness } from "../cluster-map.ts";
+import { HORIZONS, type Horizon } from "./delay-history.ts";
+import { DelayMeter } from "./delay-meter.ts";
+import { HoldBack } from "./hold-back.ts";
+import { causeName } from "./slow-text.ts";
+import { type Delays, slowVerdict } from "./slow-verdict.ts";
+
+const METHOD = "node.delays";
+const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
+const PERIOD_MS = 1_000;
+/** Peers that share only sleeping groups are pinged once per period. */
+const BUSY_PING_INTERVAL_MS = 400;
+/** A process that has just started is slow because its code is not compiled yet. */
+const WARM_UP_MS = 5_000;
+const PEERS_ASKED_MAX = 8;
+
+export interface ResponsivenessDeps {
+  readonly clock: Clock;
+  readonly groups: Pick<MultiRaft, "coReplicas">;
+  readonly links: Pick<PeerLinks, "ask" | "isUp">;
+  readonly calls: Rpc;
+  readonly version: VersionGate;
+  /** `reason` is for people. */
+  readonly onChange: (slowness: Slowness | undefined, reason: string) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+export class Responsiveness {
+  readonly meter = new DelayMeter();
+  readonly #deps: ResponsivenessDeps;
+  readonly #holdBack = new HoldBack();
+  readonly #warmAtMs: number;
+  readonly #comparing = new Set<Horizon>();
+  #slowness: Slowness | undefined;
+  #reason = "";
+  #tickedAtMs: number | null = null;
+  #pingedAtMs = 0;
+  #periodBeganMs: number;
+
+  constructor(deps: ResponsivenessDeps) {
+    this.#deps = deps;
+    this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
+    this.#periodBeganMs = this.#warmAtMs;
+    deps.calls.handle(METHOD, (params) =>
+      this.meter.compared(HORIZONS[params === "long" ? "long" : "short"]),
+    );
+  }
+
+  /** For metrics. */
+  get delays(): Delays {
+    return this.meter.recurring(HORIZONS.short);
+  }
+
+  /** To be called by a timer of `intervalMs`. */
+  tick(intervalMs: number): void {
+    const { clock, groups, links, version } = this.#deps;
+    const nowMs = clock.nowMs();
+    const previousMs = this.#tickedAtMs;
+    this.#tickedAtMs = nowMs;
+    if (previousMs === null || nowMs < this.#warmAtMs || !version.allows(SINCE.slowMembers)) return;
+    this.meter.timerFired(Math.max(0, nowMs - previousMs - intervalMs));
+    const periodMs = nowMs - this.#periodBeganMs;
+    const endsPeriod = periodMs >= PERIOD_MS;
+    if (endsPeriod || nowMs - this.#pingedAtMs >= BUSY_PING_INTERVAL_MS) {
+      this.#pingedAtMs = nowMs;
+      for (const peer of groups.coReplicas(endsPeriod ? "all" : "awake"))
+        if (links.isUp(peer)) links.ask(peer);
+    }
+    if (!endsPeriod) return;
+    this.#periodBeganMs = nowMs;
+    const peers = groups.coReplicas();
+    this.meter.endPeriod(periodMs, peers);
+    // Only members with the same shards can take over their leaderships. An idle voter of the system group is faster than all of them.
+    const sharing = groups.coReplicas("shards");
+    const compared = sharing.length > 0 ? sharing : peers;
+    for (const name of ["short", "long"] as const) this.#compare(name, compared).catch(this.#deps.onError);
+    this.#publish();
+  }
+
+  async #compare(name: keyof typeof HORIZONS, peers: readonly NodeId[]): Promise<void> {
+    const horizon = HORIZONS[name];
+    if (this.#comparing.has(horizon)) return;
+    const own = this.meter.present(horizon);
+    if (SLOW_CAUSES.every((cause) => (own[cause] ?? 0) < horizon.floorMs)) return;
+    this.#comparing.add(horizon);
+    const asked = peers.filter((peer) => this.#deps.links.isUp(peer)).slice(0, PEERS_ASKED_MAX);
+    const responses = await Promise.all(asked.map((peer) => this.#delaysOf(peer, name))).finally(() =>
+      this.#comparing.delete(horizon),
+    );
+    const verdict = slowVerdict(own, responses.flat(), horizon.floorMs);
+    if (verdict === null) return;
+    const { cause, ownMs, peersMs } = verdict;
+    const finding = name === "short" ? "delays requests by" : "has stalled repeatedly for";
+    this.#reason = `the ${causeName(cause)} ${finding} ${Math.round(ownMs)} ms (other members: ${Math.round(peersMs)} ms)`;
+    this.#holdBack.foundSlow(cause, name === "short", this.#deps.clock.nowMs());
+    this.#publish();
+  }
+
+  /** Empty if `peer` does not respond. */
+  async #delaysOf(peer: NodeId, horizon: string): Promise<readonly Delays[]> {
+    try {
+      const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ?? {}) as Partial<Delays>;
+      const read = (value: unknown): number | null => (typeof value === "number" ? value : null);
+      return [
+        { "event-loop": read(response["event-loop"]), disk: read(response.disk), link: read(response.link) },
+      ];
+    } catch (error) {
+      if (error instanceof CremaError) return [];
+      throw error;
+    }
+  }
+
+  #publish(): void {
+    const before = this.#slowness;
+    const slowness = this.#holdBack.stateAt(this.#deps.clock.nowMs());
+    if (slowness?.cause === before?.cause && slowness?.isRecovering === before?.isRecovering) return;
+    this.#slowness = slowness;
+    this.#deps.onChange(slowness, this.#reason);
+  }
+}

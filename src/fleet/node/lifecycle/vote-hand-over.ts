@@ -1,0 +1,166 @@
+/**
+ * A node with a disk keeps its votes when it stops, because it is expected back. If other voters are down or stop too, that would take
+ * a majority away. The node then drains until the members that stay hold every majority.
+ *
+ * The exception is a fleet without machines to spare in which a member is down already. That is how a fleet looks that is being stopped
+ * one machine at a time, and a hand-over would leave its data on a single disk.
+ *
+ * Every node enters `stopping` before it asks the others, so of two that stop together at least one sees the other.
+ */
+
+import type { Configuration } from "../../../consensus/raft/configuration.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { askMembers } from "../../../requests/contracts/ask-members.ts";
+import type { Member } from "../../../requests/contracts/member.ts";
+import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
+import { holdersIn } from "../../cluster/holders.ts";
+import { machineCount } from "../../cluster/machine-members.ts";
+import { EXIT_NOTICE_MS } from "./drain.ts";
+import { goingWith } from "./going-together.ts";
+import { STOP_STEP_CALL } from "./last-writes.ts";
+import type { NodeStanding } from "./standing.ts";
+
+const POLL_MS = 200;
+/** The signals of a fleet that is stopped as a whole arrive within this, and then nothing needs to move. */
+const WHOLE_STOP_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 2_000;
+/** More machines than this can keep a majority among fewer voters. */
+const VOTERS_NEEDED_MAX = 3;
+
+interface StoppingMember extends Member {
+  readonly calls: Rpc;
+  readonly standing: NodeStanding;
+  /** Receives the members that respond that they are ending. Gossip reports that later, or never. */
+  readonly ending: Set<NodeId>;
+}
+
+/** Other members, by what they have just responded. */
+interface Presence {
+  /** Those that run, whether or not they are ending. */
+  readonly running: ReadonlySet<NodeId>;
+  readonly staying: ReadonlySet<NodeId>;
+}
+
+/** Resolves when the stop of `node` takes no majority that could be saved, or at `untilMs`. */
+export async function handOverVotes(node: StoppingMember, untilMs: number): Promise<void> {
+  if (groupsAtRisk(node, await presenceOf(node, node.groups.coReplicas())).length === 0) return;
+  await drainVotes(node, untilMs);
+  if (!node.lifecycle.isClosed) node.standing.movingVotes(false);
+}
+
+async function drainVotes(node: StoppingMember, untilMs: number): Promise<void> {
+  const { clock, control, lifecycle, log, standing } = node;
+  const beganMs = clock.nowMs();
+  let isDraining = false;
+  while (!lifecycle.isClosed && control.isListed) {
+    const presence = await presenceOf(node);
+    const atRisk = groupsAtRisk(node, presence, isDraining);
+    if (atRisk.length === 0 || !canMove(node, presence, isDraining ? null : atRisk)) return;
+    if (clock.nowMs() >= untilMs) {
+      log(
+        "warn",
+        `stopping with votes that the majorities of ${atRisk.length} groups need: no other node took them over in time`,
+      );
+      return;
+    }
+    standing.movingVotes(true);
+    if (clock.nowMs() - beganMs >= WHOLE_STOP_MS) {
+      if (!isDraining)
+        log(
+          "info",
+          `handing over replicas before the stop, because ${atRisk.length} groups would lose their majority`,
+        );
+      isDraining = true;
+      await markUnavailable(node, presence);
+      if (untilMs - clock.nowMs() <= EXIT_NOTICE_MS) control.driver.exits.send();
+      control.askForMap();
+    }
+    await node.waitFor(() => lifecycle.isClosed, POLL_MS);
+  }
+}
+
+async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promise<Presence> {
+  const steps = new Map(await askMembers(node, node.calls, STOP_STEP_CALL, null, only));
+  const going = goingWith(node);
+  const running = new Set(steps.keys());
+  const staying = new Set<NodeId>();
+  for (const { nodeId, state } of holdersIn(node.control.map)) {
+    const heard = node.gossip.member(nodeId);
+    if (typeof steps.get(nodeId) === "number") node.ending.add(nodeId);
+    // An earlier release cannot be asked, and declines leadership while it stops.
+    const isOlder = heard?.state === "alive" && heard.meta.protocolMax < STOP_STEP_CALL.needs;
+    if (isOlder) running.add(nodeId);
+    const stays = isOlder ? !heard.meta.reluctant : steps.get(nodeId) === null;
+    if (stays && state === "alive" && !going.includes(nodeId)) staying.add(nodeId);
+  }
+  return { running, staying };
+}
+
+/** The number of replicas of each group that works now, and would not without this node and the others that stop. */
+function groupsAtRisk(
+  { groups, nodeId: self }: Member,
+  { running, staying }: Presence,
+  isDraining = false,
+): readonly number[] {
+  const isMajority = (voters: readonly NodeId[], counts: (node: NodeId) => boolean): boolean =>
+    voters.length === 0 || voters.filter(counts).length * 2 > voters.length;
+  const isAtRisk = ({ voters, votersOutgoing, learners }: Configuration): boolean => {
+    const sets = [voters, votersOutgoing];
+    const isPair = voters.length === 1 && votersOutgoing.length === 0;
+    const replicas = [...voters, ...votersOutgoing, ...(isPair ? learners : [])];
+    // A plain restart stays quick, also of a sole replica. A standby that stays takes over with the leaderships.
+    if (
+      !replicas.includes(self) ||
+      (!isDraining && replicas.every((node) => node === self || staying.has(node)))
+    )
+      return false;
+    const works = sets.every((set) => isMajority(set, (node) => node === self || running.has(node)));
+    return works && !sets.every((set) => isMajority(set, (node) => staying.has(node)));
+  };
+  return [...groups.groups()].flatMap(({ raft }) => {
+    // A change counts once it is committed.
+    const both = [raft.configuration, raft.snapshotMetadata(raft.applied).configuration];
+    const { voters } = raft.configuration;
+    return both.some(isAtRisk) ? voters.length + Number(voters.length === 1) : [];
+  });
+}
+
+/**
+ * Whether a healthy member stays, and the cluster map can change. To begin, all members must run, or the fleet must have more machines
+ * than a group of `sizes` needs.
+ */
+function canMove(
+  { control, gossip, nodeId: self }: Member,
+  { running, staying }: Presence,
+  sizes: readonly number[] | null,
+): boolean {
+  const members = holdersIn(control.map).filter(({ state }) => state !== "dead");
+  const voters = control.map?.systemVoters ?? [];
+  const present = voters.filter((node) => node === self || running.has(node)).length;
+  if (present * 2 < voters.length) return false;
+  if (![...staying].some((node) => gossip.member(node)?.meta.reluctant === false)) return false;
+  if (sizes === null || members.every(({ nodeId }) => nodeId === self || running.has(nodeId))) return true;
+  return sizes.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX));
+}
+
+/** Has the cluster map say that this node drains, and that absent members are dead, so that no replica is planned for them. */
+async function markUnavailable(node: Member, { running }: Presence): Promise<void> {
+  const { control, gossip, nodeId: self } = node;
+  const { map } = control;
+  if (map === null) return;
+  const isAbsent = ({ nodeId, state }: MapMember): boolean =>
+    state === "alive" && nodeId !== self && !running.has(nodeId) && gossip.member(nodeId)?.state !== "alive";
+  try {
+    if (findMember(map, self)?.state === "alive") await control.drain(self, REQUEST_TIMEOUT_MS);
+    await Promise.all(
+      holdersIn(map)
+        .filter(isAbsent)
+        .map((member) => control.declareDead(member, REQUEST_TIMEOUT_MS)),
+    );
+  } catch (error) {
+    if (!(error instanceof CremaError)) throw error;
+    node.log("debug", `the request to hand over will be repeated: ${error.message}`);
+  }
+}

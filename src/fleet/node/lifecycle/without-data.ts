@@ -1,0 +1,10 @@
+/** Whether a node can go at any moment, because the cluster has nothing on it. */
+
+import type { Member } from "../../../requests/contracts/member.ts";
+import { isWantedAnywhere } from "../../cluster/cluster-map.ts";
+
+/** True for a node of weight 0, unless it still has replicas from a time when it had a weight. */
+export function holdsNothing({ control, groups, nodeId, options }: Member): boolean {
+  if (options.weight > 0 || [...groups.groups()].length > 0) return false;
+  return control.map === null || !isWantedAnywhere(control.map, nodeId);
+}

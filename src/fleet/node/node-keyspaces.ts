@@ -1,0 +1,50 @@
+/** The eventual keyspaces of a node. A member without data uses them as a client does, so a write is on another member once it is acknowledged. */
+import type { NodeId } from "../../foundation/base/ids.ts";
+import type { KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
+import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
+import { remoteKeyspaces } from "../../keyspaces/eventual-api/remote-keyspaces.ts";
+import { holdersIn } from "../cluster/holders.ts";
+import type { ClusterNode } from "./cluster-node.ts";
+
+/** `current` returns the present instance of the node. */
+export function keyspacesOf(current: () => ClusterNode): KeyspaceApi {
+  const local = new LocalKeyspaces(current);
+  if (current().options.weight > 0) return local;
+  const remotes = new WeakMap<ClusterNode, KeyspaceApi>();
+  const choose = (): KeyspaceApi => {
+    const node = current();
+    // The local keyspaces report why a node serves nothing.
+    if (
+      node.holdsKeyspaces() ||
+      node.control.map === null ||
+      node.lifecycle.isClosed ||
+      node.router.refusal !== null
+    )
+      return local;
+    const remote =
+      remotes.get(node) ??
+      remoteKeyspaces({
+        calls: node.calls,
+        members: () => holdersToAsk(node),
+        requestTimeoutMs: node.options.requestTimeoutMs,
+      });
+    remotes.set(node, remote);
+    return remote;
+  };
+  return new Proxy({} as KeyspaceApi, {
+    get: (_target, method) => {
+      const api = choose();
+      return Reflect.get(api, method)?.bind(api);
+    },
+  });
+}
+
+/** Those that gossip hears come first, and among them those in the zone of the node. */
+function holdersToAsk({ control, gossip, options }: ClusterNode): readonly NodeId[] {
+  const distance = ({ nodeId, zone }: { nodeId: NodeId; zone: string }): number =>
+    (gossip.member(nodeId)?.state === "alive" ? 0 : 2) + (zone === options.zone ? 0 : 1);
+  return holdersIn(control.map)
+    .filter(({ state }) => state !== "dead")
+    .sort((left, right) => distance(left) - distance(right))
+    .map(({ nodeId }) => nodeId);
+}

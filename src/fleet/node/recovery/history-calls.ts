@@ -1,0 +1,117 @@
+/**
+ * How nodes of one cluster compare their histories outside the cluster map. A majority of an old map is self-sufficient, so it must ask
+ * at addresses that the map does not list, and members must answer nodes that they have removed.
+ */
+
+import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
+import { isBytes } from "../../../foundation/base/arguments.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { Identity } from "../../../network/wire/handshake-codec.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import { decodeMap, encodeMap } from "../../cluster/cluster-codec.ts";
+import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
+import { METHOD_FETCH } from "../../cluster/map-spread.ts";
+import { compareTimelines, timelineOf } from "../../cluster/recovery/timeline.ts";
+
+const METHOD_HISTORY = "cluster.history";
+const CALL_TIMEOUT_MS = 2_000;
+const REFERRALS_MAX = 8;
+
+/** `starting`: the node has not opened its state, or has none. `led`: it runs, and knows a leader of the system group. */
+const STATES = ["starting", "running", "led"] as const;
+export type HistoryState = (typeof STATES)[number];
+
+/** The response of one node. */
+export interface HistoryAnswer {
+  readonly remote: Identity;
+  readonly state: HistoryState;
+  /** Its map, if that is a later one of the caller's cluster. */
+  readonly map: ClusterMap | null;
+}
+
+export interface HistoryServer {
+  /** The node's map, or the stored one while it starts. */
+  map(): ClusterMap | null;
+  state(): HistoryState;
+  /** The caller knows of a later timeline at `address`. */
+  referred(address: Address): void;
+}
+
+export function serveHistory(calls: Rpc, server: HistoryServer): void {
+  calls.handle(METHOD_HISTORY, (params, from) => {
+    const [clusterId, version, beganAtMs, id, referrals] = Array.isArray(params) ? params : [];
+    if (typeof version !== "number" || typeof beganAtMs !== "number" || !Array.isArray(referrals))
+      throw new WireError("malformed request for a node's history", 0);
+    const map = server.map();
+    if (map === null || map.clusterId !== clusterId) return [map === null ? "starting" : "running", null];
+    const order = compareTimelines(timelineOf(map), typeof id === "string" ? { beganAtMs, id } : undefined);
+    for (const text of order < 0 ? referrals.slice(0, REFERRALS_MAX) : []) {
+      const address = parseAddress(String(text));
+      if (address !== null) server.referred(address);
+    }
+    return [server.state(), (order || map.version - version) > 0 ? encodeMap(mapFor(from.node, map)) : null];
+  });
+}
+
+/** What a caller knows of its cluster. */
+export interface KnownHistory extends Pick<Identity, "timeline"> {
+  readonly clusterId: string;
+  readonly version: number;
+}
+
+/** Asks the node at `address`. null if none responds. `referrals`: where members of the caller's timeline are. */
+export async function askHistory(
+  calls: Rpc,
+  address: Address,
+  { clusterId, version, timeline }: KnownHistory,
+  referrals: readonly Address[] = [],
+): Promise<HistoryAnswer | null> {
+  const params = [
+    clusterId,
+    version,
+    timeline?.beganAtMs ?? 0,
+    timeline?.id ?? null,
+    referrals.map(formatAddress),
+  ];
+  // A seed may lead to another cluster, and this question must not count as a meeting of the two.
+  const options = { timeoutMs: CALL_TIMEOUT_MS, isAnonymous: true };
+  const call = async (): Promise<readonly [Identity, unknown]> => {
+    try {
+      const needs = SINCE.timelines;
+      const { remote, value } = await calls.callAddress(address, METHOD_HISTORY, params, {
+        ...options,
+        needs,
+      });
+      return [remote, value];
+    } catch (error) {
+      if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
+      // An earlier release has no timelines, and returns its map if that has a higher version.
+      const { remote, value } = await calls.callAddress(address, METHOD_FETCH, version, options);
+      return [remote, ["running", value]];
+    }
+  };
+  try {
+    const [remote, value] = await call();
+    const [word, bytes] = Array.isArray(value) ? value : [];
+    const map = isBytes(bytes) ? decodeMap(bytes) : null;
+    const state = STATES.find((known) => known === word) ?? "running";
+    return { remote, state, map: map?.clusterId === clusterId ? map : null };
+  } catch (error) {
+    if (error instanceof CremaError || error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+export function knownHistory(map: ClusterMap): KnownHistory {
+  const timeline = timelineOf(map);
+  return { clusterId: map.clusterId, version: map.version, ...(timeline === undefined ? {} : { timeline }) };
+}
+
+/** Only members get the users and settings. */
+function mapFor(caller: NodeId, map: ClusterMap): ClusterMap {
+  const { shared: _, ...withoutSettings } = map;
+  return findMember(map, caller) === null ? withoutSettings : map;
+}

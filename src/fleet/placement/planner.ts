@@ -1,0 +1,349 @@
+/**
+ * The planner: one pure function from a snapshot of the fleet to what the cluster does next. It places the replicas, predicts what the
+ * loss of machines would cost, and proposes splits and merges. Each proposal is judged by planning the placement that it would lead to.
+ *
+ * The leader of the system group executes the plan. The status, `/safe-to-stop` and dry runs read the same plan, so they cannot disagree.
+ * @see docs/decisions/0064-planner.md
+ */
+import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
+import type { Fit } from "./limited-replicas.ts";
+import { evenQuotas, fitsAfter, type PlanInput, planWithinLimits, type SizedPlan } from "./plan.ts";
+import { largestGroup, medianShard, sizesAt } from "./shard-sizes.ts";
+import {
+  addUsage,
+  FILL_MAX,
+  type FleetSizes,
+  FULL,
+  fillOf,
+  NO_USAGE,
+  scaleUsage,
+  type Usage,
+} from "./usage.ts";
+
+/** The fill at which growing data splits its shards. The rest takes the writes that arrive while replicas move. */
+export const SPLIT_FILL = 0.5;
+/** More shards must lower the fill by this factor, because each of them costs throughput. */
+export const GAIN_MIN = 1.15;
+/** The share of its time from which an event loop counts as saturated. */
+export const SATURATED = 0.85;
+/** A placement in which some copy finds no machine is rated like one with this fill. */
+const LACKING_FILL = 1.2;
+/** A split aims at this share of the fill that has caused it. */
+const AIMED_SHARE = 0.8;
+/** More shards than this for each machine spread the data no better. */
+const SHARDS_PER_MACHINE_MAX = 8;
+/** A quarter of the keys that a shard can hold. */
+const SPLIT_KEYS = 2_000_000;
+/** A shard with this many times its size or keys splits without waiting. */
+const URGENT_FACTOR = 2;
+/** Each doubling of the shards costs up to this factor of throughput, by `npm run bench:horizontal`. */
+const DOUBLING_COST = 1.3;
+/** During a merge, the machines hold this multiple of the data, because half of it is copied. */
+const MERGE_MEMORY = 1.5;
+/** The data may grow by this factor after a merge before the shards split again. */
+const GROWTH_MARGIN = 2;
+/** The share of its time that the busiest member may be expected to work after a merge. */
+const BUSY_MAX = 0.7 * SATURATED;
+
+/** The options of `--shards auto`. */
+export interface ShardLimits {
+  readonly shardsMin: number;
+  readonly shardsMax: number;
+  readonly splitSizeBytes: number;
+  readonly splitAfterMs: number;
+  readonly mergeAfterMs: number;
+}
+
+/** A snapshot of the fleet. `members` and `current` name machines. */
+export interface Fleet extends PlanInput {
+  readonly sizes: FleetSizes;
+  /** The data has grown since the members last changed. */
+  readonly isGrowing?: boolean;
+}
+
+/** What decides about splits and merges, beside the fleet. */
+export interface ReshardPolicy extends ShardLimits {
+  /** The fewest shards that merges can reach. */
+  readonly fewestShards: number;
+  /** Some shard was split off after a merge. */
+  readonly hasRelapsed?: boolean;
+  /** A leader is saturated with requests that a split would divide, and other members have time. */
+  readonly isSaturated?: boolean;
+  /** The share of its time that the busiest member has recently worked. */
+  readonly busy?: number;
+}
+
+/** A number of shards that the cluster should have. */
+export interface Resharding {
+  /** It may exceed `shardsMax`, so that the caller can report that limit. */
+  readonly shards: number;
+  readonly cause: "minimum" | "memory" | "loss" | "size" | "load" | "surplus";
+  /** The cause as a sentence for people. */
+  readonly reason: string;
+  /** The planner must have proposed it for this long before it begins. */
+  readonly waitMs: number;
+}
+
+/** The result of {@link planFleet}. Everything but the placement is computed when it is asked for. */
+export interface FleetPlan extends SizedPlan {
+  /** How the data would fit if the machines of one of the `losses` went now, before any planned move. */
+  fitsAfter(losses: readonly (readonly NodeId[])[]): readonly Fit[];
+  /** The splits that the fleet needs; if it needs none, the merges that it allows. */
+  reshardings(policy: ReshardPolicy): readonly Resharding[];
+  /** Whether `count` shards would hold the present data without a reason to split. */
+  suffices(count: number, limits: ShardLimits): boolean;
+}
+
+/** Plans the next steps of `fleet`: repairs and moves as `rows`, and splits and merges as `reshardings`. */
+export function planFleet(fleet: Fleet): FleetPlan {
+  const layouts = new Layouts(fleet);
+  return {
+    ...layouts.placement(fleet.shards),
+    fitsAfter: (losses) => fitsAfter(fleet, losses),
+    reshardings(policy) {
+      const splits = splitsOf(fleet, layouts, policy);
+      return splits.length > 0 ? splits : mergesOf(fleet, layouts, policy);
+    },
+    suffices: (count, limits) => layouts.suffice(count, limits),
+  };
+}
+
+function splitsOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readonly Resharding[] {
+  const { shards: count, sizes } = fleet;
+  const { shardsMin, splitAfterMs } = policy;
+  const splits: Resharding[] = [];
+  let least = count;
+  while (least < shardsMin) least *= 2;
+  if (least > count)
+    splits.push({ shards: least, cause: "minimum", reason: `--shards-min is ${shardsMin}`, waitMs: 0 });
+  const present = count === 1 ? "one shard" : `${count} shards`;
+  const percent = (fill: number): string => `${Math.round(100 * fill)} %`;
+
+  const forMemory = layouts.countForMemory(count);
+  if (forMemory !== null) {
+    const { peak } = layouts.placement(count).fit;
+    // A machine that has been added may be about to replace another. A split that pays only while both run therefore waits, unless
+    // the data is about to exceed the limits.
+    const isUrgent =
+      fleet.isGrowing === true ||
+      layouts.placement(count).overfilling.size > 0 ||
+      (peak >= FULL && sizes.isCache !== true) ||
+      layouts.lowestPeak("after-loss") * GAIN_MIN <= peak;
+    const reason = `the data takes ${percent(peak)} of the memory that ${present} can use, and the fleet has more`;
+    splits.push({ shards: forMemory, cause: "memory", reason, waitMs: isUrgent ? 0 : splitAfterMs });
+  }
+  const forLoss = layouts.countForLoss(count);
+  if (forLoss !== null) {
+    const reason = `with ${present}, the loss of one machine would fill another to ${percent(layouts.peakAfterLoss(count))}`;
+    splits.push({ shards: forLoss, cause: "loss", reason, waitMs: 0 });
+  }
+  for (const factor of [URGENT_FACTOR, 1]) {
+    const excess = sizeExcess(sizes, count, policy) / factor;
+    if (excess <= 1) continue;
+    const hasManyKeys = medianShard(sizes.shards).entries > factor * SPLIT_KEYS;
+    const limit = hasManyKeys
+      ? `${factor * SPLIT_KEYS} keys`
+      : `${((factor * policy.splitSizeBytes) / 2 ** 20).toFixed(1)} MiB`;
+    splits.push({
+      shards: count * 2 ** Math.ceil(Math.log2(excess)),
+      cause: "size",
+      reason: `${count === 1 ? "the shard holds" : "most shards hold"} more than ${limit}`,
+      waitMs: factor === 1 ? splitAfterMs : 0,
+    });
+  }
+  if (policy.isSaturated === true && layouts.doublingRelievesLoad(count)) {
+    const reason = "a leader is saturated while other members have time";
+    splits.push({ shards: 2 * count, cause: "load", reason, waitMs: splitAfterMs });
+  }
+  return splits;
+}
+
+/**
+ * Merged shards must stay clear of every reason for a split even if their data doubles. Shards that add no processors merge soon. Shards
+ * that do, and all shards of a cluster that has had to split again after a merge, wait for a whole daily cycle of low load.
+ */
+function mergesOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readonly Resharding[] {
+  const { shardsMin, fewestShards, splitAfterMs, mergeAfterMs, busy = 0 } = policy;
+  if (
+    fleet.shards < 2 * Math.max(fewestShards, shardsMin) ||
+    layouts.lowestPeak("now") * MERGE_MEMORY > FILL_MAX
+  )
+    return [];
+  const shards = fleet.sizes.shards.map((size) => scaleUsage(size, GROWTH_MARGIN));
+  const grown = new Layouts({ ...fleet, sizes: { ...fleet.sizes, shards } });
+  const merges: Resharding[] = [];
+  /** The factor by which the load of the busiest member may rise. */
+  let concentration = 1;
+  for (let count = fleet.shards / 2; count >= Math.max(fewestShards, shardsMin); count /= 2) {
+    if (layouts.doublingRelievesLoad(count)) concentration *= 2;
+    if (concentration > 1 && concentration * busy > BUSY_MAX) break;
+    if (!grown.suffice(count, policy) || !layouts.suffice(count, policy)) break;
+    const mayRecur = concentration > 1 || policy.hasRelapsed === true;
+    merges.push({
+      shards: count,
+      cause: "surplus",
+      reason: mayRecur
+        ? "size and load have stayed low"
+        : "more shards give this fleet neither memory nor processors that it needs",
+      waitMs: mayRecur ? mergeAfterMs : Math.min(splitAfterMs, mergeAfterMs),
+    });
+  }
+  return merges;
+}
+
+/** The factor by which most of `count` shards exceed `--split-size` or their number of keys. */
+function sizeExcess(sizes: FleetSizes, count: number, { splitSizeBytes }: ShardLimits): number {
+  const { bytes, entries } = medianShard(sizesAt(sizes, count));
+  return Math.max(bytes / splitSizeBytes, entries / SPLIT_KEYS);
+}
+
+/** Whether a placement is judged as it is, or after the worst loss of one machine. */
+type When = "now" | "after-loss";
+
+/** The placements that the fleet would reach with other numbers of shards. Each is planned at most once. */
+class Layouts {
+  readonly #fleet: Fleet;
+  readonly #alive: Fleet["members"];
+  readonly #total: Usage;
+  readonly #placements = new Map<number, SizedPlan>();
+  readonly #peaksAfterLoss = new Map<number, number>();
+
+  constructor(fleet: Fleet) {
+    this.#fleet = fleet;
+    this.#total = fleet.sizes.shards.reduce(addUsage, NO_USAGE);
+    this.#alive = fleet.members.filter(({ state, weight }) => state === "alive" && weight > 0);
+  }
+
+  placement(count: number): SizedPlan {
+    const placement = this.#placements.get(count) ?? planWithinLimits(this.#inputAt(count));
+    this.#placements.set(count, placement);
+    return placement;
+  }
+
+  /** The highest fill that the loss of any one machine would cause, once `count` shards are placed. */
+  peakAfterLoss(count: number): number {
+    let peak = this.#peaksAfterLoss.get(count);
+    if (peak === undefined) {
+      const placed = { ...this.#inputAt(count), current: this.placement(count).rows };
+      peak = Math.max(
+        0,
+        ...fitsAfter(
+          placed,
+          this.#alive.map(({ id }) => [id]),
+        ).map(severity),
+      );
+      this.#peaksAfterLoss.set(count, peak);
+    }
+    return peak;
+  }
+
+  suffice(count: number, limits: ShardLimits): boolean {
+    if (sizeExcess(this.#fleet.sizes, count, limits) > 1) return false;
+    return this.countForMemory(count) === null && this.countForLoss(count) === null;
+  }
+
+  /** The number of shards that would give the data more memory than `count` shards; null if those are under half full. */
+  countForMemory(count: number): number | null {
+    return this.#betterCount(count, "now");
+  }
+
+  /** The number of shards with which the data would fit better after the loss of any one machine; null if it fits with `count`. */
+  countForLoss(count: number): number | null {
+    return this.#alive.length > this.#fleet.replicationFactor ? this.#betterCount(count, "after-loss") : null;
+  }
+
+  /** Whether twice as many shards would take enough of the requests from the busiest worker to pay for their smaller log entries. */
+  doublingRelievesLoad(count: number): boolean {
+    const { machines } = this.#fleet.sizes;
+    const busiestShare = (shards: number): number => {
+      const quotas = evenQuotas({ ...this.#fleet, shards });
+      const perWorker = [...quotas].map(([id, { high }]) => high / (machines.get(id)?.workers ?? 1));
+      return Math.ceil(Math.max(...perWorker)) / shards;
+    };
+    return 2 * count <= SHARDS_MAX && busiestShare(count) >= DOUBLING_COST * busiestShare(2 * count);
+  }
+
+  /** A lower bound for the peak of any number of shards: the data is divided ideally, but its largest group of keys stays together. */
+  lowestPeak(when: When): number {
+    const { sizes, replicationFactor } = this.#fleet;
+    const members = this.#largestFirst(when).map((member) => ({ ...member, weight: 1 }));
+    const quotas = evenQuotas({ ...this.#fleet, members, shards: SHARDS_MAX });
+    const fills = [...quotas].map(([id, { low }]) =>
+      this.#fillOf(id, scaleUsage(this.#total, low / SHARDS_MAX)),
+    );
+    const last = members[Math.min(replicationFactor, members.length) - 1];
+    return Math.max(0, ...fills, last === undefined ? 0 : this.#fillOf(last.id, largestGroup(sizes)));
+  }
+
+  /** An upper bound for the peak of `count` shards: each machine has its full quota, and every shard is as large as the largest. */
+  #highestPeak(count: number, when: When): number {
+    const { sizes } = this.#fleet;
+    const largest = sizesAt(sizes, count).reduce((most, size) => ({
+      bytes: Math.max(most.bytes, size.bytes),
+      entries: Math.max(most.entries, size.entries),
+      heapBytes: Math.max(most.heapBytes, size.heapBytes),
+    }));
+    const quotas = evenQuotas({ ...this.#fleet, members: this.#largestFirst(when), shards: count });
+    const fills = [...quotas].map(([id, { high }]) =>
+      this.#fillOf(id, scaleUsage(largest, Math.max(high, sizes.machines.get(id)?.workers ?? 1))),
+    );
+    return Math.max(0, ...fills);
+  }
+
+  /**
+   * The fewest shards, by doubling `count`, whose peak is well below the threshold for a split or nearly as low as that of any number.
+   * null unless they are clearly better than `count`, or make data fit that does not fit now.
+   */
+  #betterCount(count: number, when: When): number | null {
+    const { machines } = this.#fleet.sizes;
+    if (this.#alive.length === 0 || !this.#alive.every(({ id }) => machines.has(id))) return null;
+    const threshold = when === "now" ? SPLIT_FILL : FILL_MAX;
+    const peakOf = (shards: number): number =>
+      when === "now" ? severity(this.placement(shards).fit) : this.peakAfterLoss(shards);
+    const improves = (from: number, to: number): boolean =>
+      from > threshold && (to * GAIN_MIN <= from || (from > 1 && to <= FULL));
+    // The bounds save most plans, which take long in a large fleet.
+    const lowest = this.lowestPeak(when);
+    if (!improves(this.#highestPeak(count, when), lowest) || !improves(peakOf(count), lowest)) return null;
+    const workers = this.#alive.reduce((sum, { id }) => sum + (machines.get(id)?.workers ?? 1), 0);
+    const most = Math.min(SHARDS_MAX, Math.max(SHARDS_PER_MACHINE_MAX * workers, 4 * count));
+    const suits = (shards: number, best: number): boolean => {
+      const aim = Math.min(best * GAIN_MIN, best <= FULL ? FULL : Number.POSITIVE_INFINITY);
+      return (
+        improves(peakOf(count), peakOf(shards)) && peakOf(shards) <= Math.max(threshold * AIMED_SHARE, aim)
+      );
+    };
+    const tried: number[] = [];
+    for (let shards = 2 * count; shards <= most; shards *= 2) {
+      if (suits(shards, lowest)) return shards;
+      tried.push(shards);
+    }
+    const best = Math.min(...tried.map(peakOf));
+    return tried.find((shards) => suits(shards, best)) ?? null;
+  }
+
+  /** The living machines; after a loss, all but the largest. */
+  #largestFirst(when: When): Fleet["members"] {
+    return this.#alive
+      .toSorted((left, right) => this.#fillOf(left.id, this.#total) - this.#fillOf(right.id, this.#total))
+      .slice(when === "now" ? 0 : 1);
+  }
+
+  #fillOf(machine: NodeId, size: Usage): number {
+    const { limit, reserved } = this.#fleet.sizes.machines.get(machine) ?? {};
+    return fillOf(size, limit, reserved);
+  }
+
+  /** A child begins on the machines of its parent, and a merged shard stays on those of its parent. */
+  #inputAt(count: number): PlanInput {
+    const fleet = this.#fleet;
+    if (count === fleet.shards) return fleet;
+    const current = Array.from({ length: count }, (_, shard) => fleet.current[shard % fleet.shards] ?? []);
+    const sizes = { machines: fleet.sizes.machines, shards: sizesAt(fleet.sizes, count) };
+    return { ...fleet, shards: count, current, sizes };
+  }
+}
+
+function severity({ peak, lacking }: Fit): number {
+  return lacking > 0 ? Math.max(peak, LACKING_FILL) : peak;
+}

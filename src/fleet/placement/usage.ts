@@ -1,0 +1,104 @@
+/** The sizes of shards and the limits of machines, as placement needs them. */
+import type { NodeId } from "../../foundation/base/ids.ts";
+import type { PlacementMember } from "./placement-member.ts";
+
+/** Moves fill a machine to this share of its limit. The rest is for the writes that arrive meanwhile. */
+export const FILL_MAX = 0.9;
+/** A fuller machine evicts keys or refuses writes, or is about to. */
+export const FULL = 0.95;
+
+export const USAGE_UNITS = ["bytes", "entries", "heapBytes"] as const;
+
+/** Accounted bytes, keys, and the bytes that are on V8's heap. */
+export type Usage = Readonly<Record<(typeof USAGE_UNITS)[number], number>>;
+
+export const NO_USAGE: Usage = Object.freeze({ bytes: 0, entries: 0, heapBytes: 0 });
+
+/** What a machine can hold. Infinity: no limit. */
+export interface MachineCapacity {
+  /** Beyond it, the machine evicts keys or refuses writes. */
+  readonly limit: Usage;
+  /** The part of the limit that data outside the shards takes. */
+  readonly reserved: Usage;
+  /** Beyond it, the machine would run out of memory. */
+  readonly fatalBytes: number;
+  /** The number of processes that share the limit of the heap. Default 1. */
+  readonly workers?: number;
+}
+
+/** Keys that no split divides. */
+export interface KeyGroup {
+  /** Their shard in the layout with the most shards that doubling can reach. Among `count` shards they are in `position % count`. */
+  readonly position: number;
+  /** Their share of the shard's bytes. */
+  readonly share: number;
+}
+
+/** What a sample of keys says about one shard. */
+export interface ShardSample {
+  readonly groups: readonly KeyGroup[];
+  /** The size of the shard as extrapolated from the sample, in relation to its real size; at most 1. */
+  readonly explained: number;
+}
+
+/** The input of a plan that respects memory. */
+export interface FleetSizes {
+  /** By shard. A missing one is empty. */
+  readonly shards: readonly Usage[];
+  /** By machine. A missing one has not reported, and has room for no data. */
+  readonly machines: ReadonlyMap<NodeId, MachineCapacity>;
+  /** By shard, how a split would divide it. */
+  readonly samples?: ReadonlyMap<number, ShardSample>;
+  /** The cluster has evicted keys, so it is a cache and being full is its normal state. */
+  readonly isCache?: boolean;
+}
+
+/** Limits within this ratio count as equal: machines of one type differ a little in their memory. */
+export const SIMILAR_RATIO = 0.9;
+
+/** The sum in each unit. */
+export function addUsage(left: Usage, right: Usage = NO_USAGE): Usage {
+  return {
+    bytes: left.bytes + right.bytes,
+    entries: left.entries + right.entries,
+    heapBytes: left.heapBytes + right.heapBytes,
+  };
+}
+
+/** The product in each unit. */
+export function scaleUsage({ bytes, entries, heapBytes }: Usage, factor: number): Usage {
+  return { bytes: bytes * factor, entries: entries * factor, heapBytes: heapBytes * factor };
+}
+
+/** The share of the nearest limit that `used` takes, together with `more`. */
+export function fillOf(used: Usage, limit: Usage = NO_USAGE, more: Usage = NO_USAGE): number {
+  return Math.max(
+    shareOf(used.bytes + more.bytes, limit.bytes),
+    shareOf(used.entries + more.entries, limit.entries),
+    shareOf(used.heapBytes + more.heapBytes, limit.heapBytes),
+  );
+}
+
+function shareOf(amount: number, limit: number): number {
+  return amount > 0 ? amount / limit : 0;
+}
+
+/**
+ * `members` with weights in proportion to their limits. One without a known limit counts like the largest. Weights that differ
+ * already are an operator's choice, and stay.
+ */
+export function weightedByLimit(
+  members: readonly PlacementMember[],
+  { machines }: FleetSizes,
+): readonly PlacementMember[] {
+  if (members.some(({ weight }) => weight !== members[0]?.weight)) return members;
+  const ratios = (["bytes", "entries"] as const).map((unit) => {
+    const limits = members.map(({ id }) => machines.get(id)?.limit[unit] ?? Number.POSITIVE_INFINITY);
+    const largest = Math.max(1, ...limits.filter(Number.isFinite));
+    return limits.map((limit) => (limit >= largest * SIMILAR_RATIO ? 1 : Math.max(1, limit) / largest));
+  });
+  return members.map((member, at) => ({
+    ...member,
+    weight: member.weight * Math.min(...ratios.map((ofUnit) => ofUnit[at] ?? 1)),
+  }));
+}

@@ -1,0 +1,33 @@
+/** What a node of weight 0 reports about the members that hold the data. */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import type { Member } from "../../../requests/contracts/member.ts";
+import { WEIGHT_NEEDS_UPGRADE } from "../../cluster/admission.ts";
+import { isWantedAnywhere } from "../../cluster/cluster-map.ts";
+import { holdersIn, isWithoutData } from "../../cluster/holders.ts";
+
+/** The error of a request to a node of weight 0 that has no cluster. */
+export const NOT_JOINED_WITHOUT_DATA =
+  "this node has not joined a cluster yet: it has weight 0, and needs a member that holds data";
+
+/** Why a member without data cannot serve, if no member with data runs as far as it knows; else null. */
+export function missingDataMembers(node: Member): string | null {
+  const { map } = node.control;
+  if (node.options.weight > 0 || !isWithoutData(map, node.nodeId)) return null;
+  const mayRun = holdersIn(map).some(({ nodeId }) => {
+    const state = node.gossip.member(nodeId)?.state ?? node.presumedState(nodeId);
+    return state === "alive" || state === "suspect";
+  });
+  return mayRun
+    ? null
+    : "no member that holds data is reachable, and this node has weight 0: start or reconnect a node with a weight above 0";
+}
+
+/** Why a node that was restarted with weight 0 cannot hand over its replicas; null if it can, or has none. */
+export function weightProblem({ control: { map }, nodeId, options }: Member): string | null {
+  if (options.weight > 0 || map === null || !isWantedAnywhere(map, nodeId)) return null;
+  if (map.clusterVersion < SINCE.membersWithoutData)
+    return `this node keeps its replicas: ${WEIGHT_NEEDS_UPGRADE}`;
+  return holdersIn(map).some(({ state }) => state === "alive")
+    ? null
+    : "this node has weight 0, but keeps its replicas until a member with a weight above 0 can take them";
+}

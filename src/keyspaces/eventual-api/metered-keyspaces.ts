@@ -1,0 +1,68 @@
+/** The entrance of the typed API for eventual keyspaces: records each call on data. A key counts as `keyspace/key`, as in ACL rules. */
+import { rethrowForCaller } from "../../foundation/base/caller-stack.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { SUMMARY_KEYS_MAX } from "../../requests/traffic/metered-requests.ts";
+import {
+  type RequestRecorder,
+  type RequestSummary,
+  recordOutcome,
+} from "../../requests/traffic/request-meter.ts";
+import type { KeyspaceApi } from "./keyspace-api.ts";
+
+/** null: administration and watches, which are not counted. */
+const KINDS: Readonly<Record<keyof KeyspaceApi, "read" | "write" | null>> = Object.freeze({
+  get: "read",
+  entries: "read",
+  count: "read",
+  members: "read",
+  put: "write",
+  putMany: "write",
+  delete: "write",
+  add: "write",
+  forgetCounter: "write",
+  include: "write",
+  exclude: "write",
+  watch: null,
+  create: null,
+  drop: null,
+  list: null,
+  repair: null,
+});
+
+export function meteredKeyspaces(
+  api: KeyspaceApi,
+  recorder: RequestRecorder,
+  clock: Pick<Clock, "nowMs">,
+): KeyspaceApi {
+  const methods = Object.entries(KINDS).map(([name, kind]) => {
+    const call = (...args: readonly unknown[]): unknown =>
+      Reflect.apply(api[name as keyof KeyspaceApi], api, args);
+    const metered = (...args: readonly unknown[]): unknown => {
+      const startedMs = clock.nowMs();
+      const request = { isWrite: kind === "write", summary: () => summaryOf(name, args) };
+      const record = (error: CremaError | null): void =>
+        recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
+      const result = call(...args) as Promise<unknown>;
+      // The caller gets the rejection. Any other error than a CremaError is an invalid argument, and no request was made.
+      return result.then(
+        (value) => {
+          record(null);
+          return value;
+        },
+        (error: unknown) => {
+          if (error instanceof CremaError) record(error);
+          return rethrowForCaller(error);
+        },
+      );
+    };
+    return [name, kind === null ? call : metered];
+  });
+  return Object.fromEntries(methods) as KeyspaceApi;
+}
+
+function summaryOf(method: string, [keyspace, subject]: readonly unknown[]): RequestSummary {
+  const entries = Array.isArray(subject) ? subject.slice(0, SUMMARY_KEYS_MAX) : [[subject]];
+  const keys = entries.flatMap(([key]) => (typeof key === "string" ? [`${String(keyspace)}/${key}`] : []));
+  return { name: `eventual-${method.toLowerCase()}`, keys, shard: null };
+}

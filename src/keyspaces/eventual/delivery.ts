@@ -1,0 +1,153 @@
+/** Sends the records of one branch to one peer, and reports what the peer has confirmed. Nothing is removed here. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { recordDigest } from "../crdt/range-digests.ts";
+import type { Collection } from "./collection.ts";
+import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
+import { offerWithoutReceipt } from "./legacy/unconfirmed-offers.ts";
+import { type Offer, type OfferOutcome, readReceipt, SILENCE, writeOffer } from "./offers.ts";
+import { ASK_BRANCHES, type BranchesAnswer, readBranches } from "./questions.ts";
+import type { RepairParts } from "./repair-parts.ts";
+import type { KeyedRecord } from "./replica.ts";
+
+/** Records named in one question. */
+const NAMED_MAX = 8_192;
+/** Bytes of records in one message, unless it is a single larger record. */
+const MESSAGE_BYTES_AIM = 256 * 1024;
+/** How long a receipt may wait for the peer's disk. */
+const DISK_TIMEOUT_MS = 30_000;
+/** Branches in transit at a time. They share the writes of a slow disk, and together fit a link's buffer. */
+const BRANCHES_AT_ONCE = 8;
+
+export interface Delivered {
+  readonly custody: OfferOutcome["custody"];
+  /** Records that the peer did not take. */
+  readonly declined: readonly KeyedRecord[];
+  /** Records that have been replaced or deleted since. */
+  readonly obsolete: readonly KeyedRecord[];
+}
+
+type Payload = Pick<Offer, "digests" | "records">;
+
+export class Delivery {
+  readonly #parts: RepairParts;
+  readonly #isFarewell: boolean;
+
+  /** `isFarewell`: this node is ending, and any peer may take its records. Otherwise only their owners do. */
+  constructor(parts: RepairParts, isFarewell: boolean) {
+    this.#parts = parts;
+    this.#isFarewell = isFarewell;
+  }
+
+  /** Makes sure that `peer` holds `held`, which are records of `branch`. */
+  async send(
+    peer: NodeId,
+    collection: Collection,
+    branch: number,
+    held: readonly KeyedRecord[],
+  ): Promise<Delivered> {
+    const declined: KeyedRecord[] = [];
+    const obsolete: KeyedRecord[] = [];
+    let custody: Delivered["custody"] = "disk";
+    const offer = async (payload: Payload): Promise<OfferOutcome> => {
+      const reply = await this.#offer(peer, collection, branch, payload);
+      if (custody === "disk" || !isConfirmed(reply)) custody = reply.custody;
+      return reply;
+    };
+    for (let from = 0; from < held.length; from += NAMED_MAX) {
+      const part = held.slice(from, from + NAMED_MAX);
+      const named = await offer({
+        digests: part.map(({ key, record }) => recordDigest(key, record)),
+        records: [],
+      });
+      if (!isConfirmed(named)) return { custody, declined, obsolete };
+      for (const records of messagesOf(pick(part, named.lacking))) {
+        const sent = await offer({ digests: [], records });
+        if (!isConfirmed(sent)) return { custody, declined, obsolete };
+        declined.push(...pick(records, sent.lacking));
+        obsolete.push(...pick(records, sent.obsolete));
+      }
+    }
+    return { custody, declined, obsolete };
+  }
+
+  /** Has `peer` confirm all that it holds of `collection` now. */
+  confirmAll(peer: NodeId, collection: Collection): Promise<Pick<Delivered, "custody">> {
+    return this.#offer(peer, collection, null, { digests: [], records: [] });
+  }
+
+  /** The branch digests of `peer`; null without an answer. */
+  branchesOf(peer: NodeId, { id }: Collection): Promise<BranchesAnswer | null> {
+    const ask = (question: ByteWriter): void => {
+      question.u8(ASK_BRANCHES);
+      question.latin1(id);
+    };
+    return this.#parts.exchanges.ask(peer, ask, readBranches);
+  }
+
+  async #offer(
+    peer: NodeId,
+    collection: Collection,
+    branch: number | null,
+    payload: Payload,
+  ): Promise<OfferOutcome> {
+    const { exchanges, replica } = this.#parts;
+    const speaks = await exchanges.versionOf(peer);
+    if (speaks === null) return SILENCE;
+    if (speaks < SINCE.eventualConfirmations) {
+      const offer = { ...payload, id: collection.id, branch, isFarewell: this.#isFarewell };
+      return offerWithoutReceipt(exchanges, peer, offer, () => this.branchesOf(peer, collection));
+    }
+    const { id, settings } = collection;
+    const terms = { id, branch, isFarewell: this.#isFarewell, syncedMs: replica.syncedMs };
+    const write = (question: ByteWriter): void =>
+      writeOffer(question, { ...terms, ...payload, settings: replica.settingsOf(id) });
+    const timeoutMs = settings.storage === "disk" ? DISK_TIMEOUT_MS : ANSWER_TIMEOUT_MS;
+    const options = { timeoutMs, needs: SINCE.eventualConfirmations };
+    return (await exchanges.ask(peer, write, readReceipt, options)) ?? SILENCE;
+  }
+}
+
+/** Whether the peer has accepted the records. */
+export function isConfirmed({ custody }: Pick<Delivered, "custody">): boolean {
+  return custody === "memory" || custody === "disk" || custody === "unknown";
+}
+
+/** The records of `branch`, tombstones included. */
+export function recordsOfBranch({ id, map, digests }: Collection, branch: number): readonly KeyedRecord[] {
+  return [...digests.keysOfBranch(branch)].flatMap((key) => {
+    const record = map.get(key);
+    return record === undefined ? [] : [{ id, key, record }];
+  });
+}
+
+/** Runs `work` for each of `branches`, a few at a time. */
+export async function eachBranch(
+  branches: readonly number[],
+  work: (branch: number) => Promise<void>,
+): Promise<void> {
+  const left = branches.values();
+  const worker = async (): Promise<void> => {
+    for (const branch of left) await work(branch);
+  };
+  await Promise.all(Array.from({ length: Math.min(BRANCHES_AT_ONCE, branches.length) }, worker));
+}
+
+function pick(records: readonly KeyedRecord[], indexes: readonly number[]): KeyedRecord[] {
+  return indexes.flatMap((index) => records[index] ?? []);
+}
+
+function* messagesOf(records: readonly KeyedRecord[]): Generator<readonly KeyedRecord[], void, undefined> {
+  let message: KeyedRecord[] = [];
+  let bytes = 0;
+  for (const keyed of records) {
+    message.push(keyed);
+    bytes += keyed.key.length + (keyed.record.value?.length ?? 0);
+    if (bytes < MESSAGE_BYTES_AIM) continue;
+    yield message;
+    message = [];
+    bytes = 0;
+  }
+  if (message.length > 0) yield message;
+}

@@ -1,0 +1,22 @@
+/** Hand-off from a peer of release 0.2.0. */
+
+import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import type { Digest } from "../../crdt/range-digests.ts";
+import type { Collection } from "../collection.ts";
+import type { DeferredAnswer } from "../exchanges.ts";
+import { lackingOf, type Receiving } from "../receiving.ts";
+
+/** Answers `ASK_LACKING`. That request has no refusal, so it stays unanswered instead. */
+export async function answerLacking(
+  receiving: Receiving,
+  collection: Collection,
+  branch: number,
+  digests: readonly Digest[],
+): DeferredAnswer {
+  collection.pledge(branch);
+  const lacking = lackingOf(collection, branch, digests);
+  if (receiving.isSealed || !(await receiving.whenStored(collection.id))) return null;
+  return (answer: ByteWriter): void => {
+    for (const index of lacking) answer.varint(index);
+  };
+}

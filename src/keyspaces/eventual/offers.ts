@@ -1,0 +1,87 @@
+/** The messages of a hand-off. The sender first offers digests, then the records that the receiver lacks; each offer gets a receipt. */
+
+import type { ByteReader } from "../../network/wire/byte-reader.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { Digest } from "../crdt/range-digests.ts";
+import { ASK_TAKE, readBranch, readDigestList, writeDigestList } from "./questions.ts";
+import { ID_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";
+import type { KeyedRecord } from "./replica.ts";
+
+export interface Offer {
+  /** The collection. */
+  readonly id: string;
+  /** null: the offer is empty, and asks for a confirmation of the whole collection. */
+  readonly branch: number | null;
+  /** The sender is ending, so the receiver takes the records whether or not it owns them. */
+  readonly isFarewell: boolean;
+  /** `Replica.syncedMs` of the sender. */
+  readonly syncedMs: number;
+  /** The keyspace's settings, so that the receiver's view of ownership and durability is at least as new as the sender's. */
+  readonly settings: KeyedRecord | null;
+  readonly digests: readonly Digest[];
+  readonly records: readonly KeyedRecord[];
+}
+
+/** `refused`: not an owner, or ending. `failing`: its disk has failed. Otherwise where the receiver holds the records. */
+export type Custody = "refused" | "failing" | "memory" | "disk";
+const CUSTODIES: readonly Custody[] = ["refused", "failing", "memory", "disk"];
+
+export interface Receipt {
+  readonly custody: Custody;
+  /** Indexes of the offered digests, or records, that the receiver does not hold. */
+  readonly lacking: readonly number[];
+  /** Indexes of the offered records that have been replaced or deleted since. */
+  readonly obsolete: readonly number[];
+}
+
+/** What the sender knows after an offer. */
+export interface OfferOutcome extends Omit<Receipt, "custody"> {
+  /** `unknown`: the peer has the records, but perhaps not on disk yet. `silent`: no answer. */
+  readonly custody: Custody | "unknown" | "silent";
+}
+
+export const SILENCE: OfferOutcome = Object.freeze({ custody: "silent", lacking: [], obsolete: [] });
+
+export function writeOffer(writer: ByteWriter, offer: Offer): void {
+  const { id, branch, settings } = offer;
+  writer.u8(ASK_TAKE);
+  writer.latin1(id);
+  writer.bool(branch !== null);
+  if (branch !== null) writer.varint(branch);
+  writer.bool(offer.isFarewell);
+  writer.varint(offer.syncedMs);
+  const records = new RecordWriter(writer);
+  writer.bool(settings !== null);
+  if (settings !== null) records.write(settings.id, settings.key, settings.record);
+  writeDigestList(writer, offer.digests);
+  for (const { key, record } of offer.records) records.write(id, key, record);
+}
+
+/** Reads what follows the kind of the question. Throws `WireError`. */
+export function readOffer(reader: ByteReader): Offer {
+  const id = reader.latin1(ID_BYTES_MAX);
+  const branch = reader.bool() ? readBranch(reader) : null;
+  const isFarewell = reader.bool();
+  const syncedMs = reader.varint();
+  const all = new RecordReader(reader);
+  const settings = reader.bool() ? all.read() : null;
+  const digests = readDigestList(reader);
+  const records: KeyedRecord[] = [];
+  while (reader.remaining > 0) records.push(all.read());
+  return { id, branch, isFarewell, syncedMs, settings, digests, records };
+}
+
+export function writeReceipt(writer: ByteWriter, { custody, lacking, obsolete }: Receipt): void {
+  writer.u8(CUSTODIES.indexOf(custody));
+  for (const indexes of [lacking, obsolete]) {
+    writer.varint(indexes.length);
+    for (const index of indexes) writer.varint(index);
+  }
+}
+
+/** Throws `WireError`. */
+export function readReceipt(reader: ByteReader): Receipt {
+  const custody = CUSTODIES[reader.u8()] ?? reader.fail("unknown custody");
+  const readIndexes = (): number[] => Array.from({ length: reader.count(1) }, () => reader.varint());
+  return { custody, lacking: readIndexes(), obsolete: readIndexes() };
+}

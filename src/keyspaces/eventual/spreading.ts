@@ -1,0 +1,175 @@
+/**
+ * Tells the others of what was written here. All writes of a turn of the event loop travel together, and are confirmed together where somebody waits for
+ * that. Who misses them fetches them later.
+ */
+import type { NodeId } from "../../foundation/base/ids.ts";
+import { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { type Demand, TooFewAnswersError } from "./consistency.ts";
+import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
+import { needsOf } from "./needs.ts";
+import type { Place } from "./owners.ts";
+import { ASK_KEEP } from "./questions.ts";
+import { Quota } from "./quota.ts";
+import { RecordWriter } from "./record-codec.ts";
+import type { KeyedRecord } from "./replica.ts";
+
+/** A message of more is not added to. */
+const MESSAGE_BYTES_AIM = 128 * 1024;
+/** Who did not confirm is told again after this. */
+const RETRY_MS = 200;
+
+/** The writes of a message that wait for the same. */
+interface Waiters extends Demand {
+  readonly quota: Quota;
+  /** Rejects with {@link TooFewAnswersError}. */
+  readonly confirmed: Promise<void>;
+}
+
+/** What is told to the same members, as one message. */
+class Parcel {
+  readonly place: Place;
+  readonly bytes = new ByteWriter();
+  readonly records = new RecordWriter(this.bytes);
+  readonly waiters: Waiters[] = [];
+  /** Keyspaces whose settings are in the message. */
+  readonly introduced = new Set<string>();
+
+  constructor(place: Place) {
+    this.place = place;
+  }
+}
+
+export class Spreading {
+  readonly #node: EventualPeers;
+  readonly #exchanges: Exchanges;
+  /** Of this turn. */
+  #parcels: Parcel[] = [];
+  readonly #open = new Set<Quota>();
+  #closed = false;
+  readonly #send = (): void => {
+    const parcels = this.#parcels;
+    this.#parcels = [];
+    for (const parcel of parcels) this.#spread(parcel);
+    this.#node.flush();
+  };
+
+  constructor(node: EventualPeers, exchanges: Exchanges) {
+    this.#node = node;
+    this.#exchanges = exchanges;
+  }
+
+  /**
+   * Tells the others at `place`. Resolves when as many as demanded have it, for all writes of this turn that wait for the same; null: nobody is waited for.
+   * Rejects with {@link TooFewAnswersError}. `settings` travel along, for peers that must know them before they confirm.
+   */
+  tell(
+    place: Place,
+    { id, key, record }: KeyedRecord,
+    demand: Demand,
+    settings: KeyedRecord | null = null,
+  ): Promise<void> | null {
+    if (this.#closed || place.others.length === 0) {
+      const waiters = waitersOf(place, demand);
+      waiters?.quota.end();
+      return waiters?.confirmed ?? null;
+    }
+    const parcel = this.#parcelTo(place);
+    if (settings !== null && !parcel.introduced.has(settings.key)) {
+      parcel.introduced.add(settings.key);
+      parcel.records.write(settings.id, settings.key, settings.record);
+    }
+    parcel.records.write(id, key, record);
+    if (demand.consistency === "none") return null;
+    for (const { consistency, timeoutMs, confirmed } of parcel.waiters)
+      if (consistency === demand.consistency && timeoutMs === demand.timeoutMs) return confirmed;
+    const waiters = waitersOf(place, demand);
+    if (waiters === null) return null;
+    parcel.waiters.push(waiters);
+    this.#open.add(waiters.quota);
+    return waiters.confirmed;
+  }
+
+  /** Whoever waits has waited in vain. Idempotent. */
+  close(): void {
+    this.#closed = true;
+    for (const quota of this.#open) quota.end();
+    this.#open.clear();
+  }
+
+  #parcelTo(place: Place): Parcel {
+    if (this.#parcels.length === 0) this.#node.clock.defer(this.#send);
+    for (let at = this.#parcels.length - 1; at >= 0; at--) {
+      const parcel = this.#parcels[at];
+      if (parcel?.place === place && parcel.bytes.length < MESSAGE_BYTES_AIM) return parcel;
+    }
+    const parcel = new Parcel(place);
+    this.#parcels.push(parcel);
+    return parcel;
+  }
+
+  #spread({ place, bytes, waiters }: Parcel): void {
+    const message = bytes.take();
+    if (waiters.length === 0) {
+      for (const peer of place.others) this.#exchanges.tell(peer, message);
+      return;
+    }
+    const timers = waiters.map(({ quota, timeoutMs }) =>
+      this.#node.clock.setTimer(timeoutMs, () => {
+        quota.end();
+        this.#open.delete(quota);
+      }),
+    );
+    const isOver = (): boolean => waiters.every(({ quota }) => quota.isOver);
+    const confirmed = (peer: NodeId): void => {
+      for (const { quota } of waiters) {
+        quota.answer(peer);
+        if (quota.isOver) this.#open.delete(quota);
+      }
+      if (isOver()) for (const timer of timers) timer.cancel();
+    };
+    // A confirmation waits for the peer's disk, so it gets as long as the caller allows.
+    const timeoutMs = Math.max(ANSWER_TIMEOUT_MS, ...waiters.map((each) => each.timeoutMs));
+    for (const peer of place.others) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
+  }
+
+  async #insist(
+    peer: NodeId,
+    message: Uint8Array,
+    timeoutMs: number,
+    confirmed: (peer: NodeId) => void,
+    isOver: () => boolean,
+  ): Promise<void> {
+    const answer = await this.#exchanges.ask(
+      peer,
+      (question) => {
+        question.u8(ASK_KEEP);
+        question.raw(message);
+      },
+      () => true,
+      { timeoutMs },
+    );
+    if (answer !== null) confirmed(peer);
+    else if (!isOver() && !this.#closed)
+      this.#node.clock.setTimer(RETRY_MS, () => {
+        if (!isOver() && !this.#closed) void this.#insist(peer, message, timeoutMs, confirmed, isOver);
+      });
+  }
+}
+
+/** null: for what lies at `place` nobody has to answer. */
+function waitersOf(place: Place, demand: Demand): Waiters | null {
+  const needs = needsOf(demand.consistency, place);
+  if (needs.length === 0) return null;
+  const quota = new Quota(place, needs);
+  return { ...demand, quota, confirmed: confirmedBy(quota) };
+}
+
+async function confirmedBy(quota: Quota): Promise<void> {
+  if (await quota.over) return;
+  throw new TooFewAnswersError(
+    "this node has applied the write and will replicate it",
+    quota.answered,
+    quota.needed,
+    false,
+  );
+}

@@ -1,0 +1,354 @@
+/**
+ * Finds out which timestamps a write must exceed. The later stamp wins, so a write would be lost if a replica already held a value from
+ * a clock that is ahead. Unless this node is sure to know that value, it asks the holders of the key before it stamps the write.
+ *
+ * A holder that does not respond must not block writes. The write is then stamped above everything that the holder can have, as far as
+ * this node knows the other clocks. This is the exception, because such stamps also extend the keyspace's TTL.
+ * @see docs/decisions/0037-tombstones-of-eventual-keyspaces.md
+ */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
+import { type HybridTime, laterTime, TIME_ZERO } from "../crdt/hybrid-clock.ts";
+import { branchOf } from "../crdt/range-digests.ts";
+import type { Stamp } from "../crdt/stamp.ts";
+import type { Collection } from "./collection.ts";
+import type { Consistency, Demand } from "./consistency.ts";
+import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";
+import { needsOf } from "./needs.ts";
+import type { Place } from "./owners.ts";
+import { type HeldStamps, readHeldStamps, type Survey, writeStampsQuestion } from "./questions.ts";
+import { Quota } from "./quota.ts";
+import type { RepairParts } from "./repair-parts.ts";
+
+/** Clocks that differ by less count as equal. Synchronised clocks stay far below this. */
+const TOLERANCE_MS = 100;
+/** How long a write waits for the holders. It also leaves two thirds of its timeout for the confirmations. */
+const WAIT_MS_MAX = 500;
+/** After this time, repair has brought a value to all reachable holders. */
+const SPREAD_MS = 10_000;
+/** Limits of one question. */
+const GROUPS_MAX = 2_048;
+const GROUP_BYTES_MAX = 128 * 1024;
+
+/** What the holders of some groups have reported. */
+export interface Findings {
+  /** The time that a write of `group` must exceed; null if this node's own knowledge is enough. */
+  above(group: string): HybridTime | null;
+  /** Whether the members that the consistency level requires have responded. */
+  readonly isComplete: boolean;
+  readonly waitedMs: number;
+}
+
+/** The findings for a write that needs no inquiry. */
+export const NO_FINDINGS: Findings = Object.freeze({ above: () => null, isComplete: true, waitedMs: 0 });
+
+/** One question to the holders at `place`, for all writes of a turn that wait for the same members. */
+class Inquiry {
+  readonly collection: Collection;
+  readonly place: Place;
+  readonly consistency: Consistency;
+  readonly waitMs: number;
+  /** A recheck also waits for members that were silent before. */
+  readonly isRecheck: boolean;
+  readonly groups: string[] = [];
+  groupBytes = 0;
+  /** The latest reported stamp of each group. */
+  readonly stamps = new Map<string, Stamp>();
+  /** Groups for which a member that has finished its first repair has responded. */
+  readonly settled = new Set<string>();
+  /** Members that have responded, and those of them whose release can report stamps. */
+  readonly responded: NodeId[] = [];
+  reports = 0;
+  /** The holders accept no older record. */
+  horizon: HybridTime = TIME_ZERO;
+  readonly findings: Promise<Findings>;
+  resolve: (findings: Findings) => void = () => {};
+
+  constructor(collection: Collection, place: Place, level: Consistency, waitMs: number, isRecheck: boolean) {
+    this.collection = collection;
+    this.place = place;
+    this.consistency = level;
+    this.waitMs = waitMs;
+    this.isRecheck = isRecheck;
+    this.findings = new Promise((resolve) => {
+      this.resolve = resolve;
+    });
+  }
+
+  add(group: string): void {
+    this.groups.push(group);
+    this.groupBytes += group.length;
+  }
+
+  get isFull(): boolean {
+    return this.groups.length >= GROUPS_MAX || this.groupBytes >= GROUP_BYTES_MAX;
+  }
+
+  take({ horizonMs, groups }: HeldStamps): void {
+    this.reports++;
+    this.horizon = laterTime(this.horizon, { ms: horizonMs, count: 0 });
+    for (const [at, group] of this.groups.entries()) {
+      const { stamp = null, isWhole = false } = groups[at] ?? {};
+      if (isWhole) this.settled.add(group);
+      const known = this.stamps.get(group);
+      if (stamp !== null && (known === undefined || laterTime(known, stamp) === stamp))
+        this.stamps.set(group, stamp);
+    }
+  }
+
+  /** Whether the responses of `peers` satisfy the consistency level. */
+  isMetBy(peers: readonly NodeId[]): boolean {
+    return new Quota(this.place, needsOf(this.consistency, this.place)).isMetBy(peers);
+  }
+}
+
+export class StampInquiries {
+  readonly #parts: RepairParts;
+  /** Per member, its hybrid clock minus this node's monotonic clock. Delays only lower the value, so they never suggest a fast clock. */
+  readonly #offsetsMs = new Map<NodeId, number>();
+  #offsetMsMax = Number.NEGATIVE_INFINITY;
+  /** Members that have missed an inquiry. No write waits for them until they respond again. */
+  readonly #silent = new Set<NodeId>();
+  /** Places whose living holders have all been heard or have timed out. */
+  readonly #introduced = new WeakSet<Place>();
+  /** When this node first noticed the latest stamp of a collection, if that was ahead of its clock. */
+  readonly #noticed = new WeakMap<Collection, { readonly ms: number; readonly atMs: number }>();
+  /** Until then all stamps exceed the ceiling, so that a client's reservations for one key keep rising when a holder returns. */
+  #usesCeilingUntilMs = Number.NEGATIVE_INFINITY;
+  #unsent: Inquiry[] = [];
+  /** Ends each inquiry that has been sent and is not over. */
+  readonly #open = new Set<() => void>();
+  #isClosed = false;
+
+  constructor(parts: RepairParts) {
+    this.#parts = parts;
+  }
+
+  /** Learns the clock and the latest stamps of `peer` from a repair. */
+  surveyed(peer: NodeId, { clockMs, latest }: Survey): void {
+    this.#heard(peer, clockMs);
+    for (const [id, time] of latest) this.#parts.replica.collection(id).noteStamp(time);
+  }
+
+  /** Asks about `groups` where that is necessary. Returns null if a write can be stamped at once. Never rejects. */
+  begin(collection: Collection, groups: readonly string[], demand: Demand): Promise<Findings> | null {
+    const owners = this.#parts.neighbourhood.refresh(collection);
+    let inquiries: Map<string, Inquiry> | null = null;
+    for (const group of groups) {
+      const place = owners.at(owners.isUniform ? 0 : branchOf(group));
+      if (!this.#needsInquiry(collection, group, place, demand.consistency)) continue;
+      inquiries ??= new Map();
+      inquiries.set(group, this.#add(collection, place, group, demand.consistency, waitOf(demand), false));
+    }
+    return inquiries === null ? null : combined(inquiries);
+  }
+
+  /** Asks all members at `place`, and resolves with a time that no record of `collection` exceeds. */
+  async latestOf(collection: Collection, place: Place, demand: Demand): Promise<HybridTime> {
+    const { above } = await this.#add(collection, place, "", "all", waitOf(demand), false).findings;
+    return laterTime(collection.latest, above("") ?? TIME_ZERO);
+  }
+
+  /** Whether the members that `demand` requires confirm that they hold no later value of `key` from another writer. */
+  async isUnbeaten(
+    collection: Collection,
+    place: Place,
+    key: string,
+    stamp: Stamp,
+    { consistency, timeoutMs }: Demand,
+  ): Promise<boolean> {
+    const inquiry = this.#add(collection, place, key, consistency, timeoutMs, true);
+    if (!(await inquiry.findings).isComplete) return false;
+    const held = inquiry.stamps.get(key);
+    return held === undefined || held.writer === stamp.writer || laterTime(held, stamp) === stamp;
+  }
+
+  /** Ends all inquiries with what they have found. Idempotent. */
+  close(): void {
+    this.#isClosed = true;
+    for (const end of [...this.#open]) end();
+  }
+
+  #needsInquiry(collection: Collection, group: string, place: Place, consistency: Consistency): boolean {
+    if (place.others.length === 0) return false;
+    // Each process writes its own records of a counter or set. Only a drop or a purge can beat those.
+    if (!collection.isGrouped && (!place.isOwn || consistency !== "none")) return true;
+    if (!this.#isIntroduced(place)) return true;
+    const { replica, node } = this.#parts;
+    const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;
+    if (collection.latest.ms <= limitMs) return this.#fastestClockMs() > limitMs;
+    if ((collection.map.get(group)?.stamp.ms ?? 0) > limitMs) return true;
+    return this.#ceiling(collection, collection.isWhole(branchOf(group))) !== null;
+  }
+
+  #isIntroduced(place: Place): boolean {
+    if (this.#introduced.has(place)) return true;
+    if (!place.living.every(({ id }) => this.#offsetsMs.has(id) || this.#silent.has(id))) return false;
+    this.#introduced.add(place);
+    return true;
+  }
+
+  /**
+   * The latest stamp that a value can have which this node has not seen; null if that is not ahead of its own clock. `isSettled`: the
+   * values that have finished spreading are known.
+   */
+  #ceiling(collection: Collection, isSettled: boolean): HybridTime | null {
+    const { replica, node } = this.#parts;
+    const limitMs = replica.clock.read(node.clock.wallMs()) + TOLERANCE_MS;
+    const { latest } = collection;
+    const countsLatest = latest.ms > limitMs && (this.#isSpreading(collection) || !isSettled);
+    const fastest = { ms: Math.max(0, Math.floor(this.#fastestClockMs())), count: 0 };
+    const ceiling = countsLatest ? laterTime(fastest, latest) : fastest;
+    return ceiling.ms > limitMs ? ceiling : null;
+  }
+
+  #isSpreading(collection: Collection): boolean {
+    const nowMs = this.#parts.node.clock.nowMs();
+    const noticed = this.#noticed.get(collection);
+    if (noticed?.ms === collection.latest.ms) return nowMs - noticed.atMs < SPREAD_MS;
+    this.#noticed.set(collection, { ms: collection.latest.ms, atMs: nowMs });
+    return true;
+  }
+
+  #fastestClockMs(): number {
+    return this.#offsetMsMax + this.#parts.node.clock.nowMs();
+  }
+
+  /** `clockMs` null: the peer is reachable, but has not told its clock. */
+  #heard(peer: NodeId, clockMs: number | null): void {
+    const { node, neighbourhood } = this.#parts;
+    this.#silent.delete(peer);
+    const previousMs = this.#offsetsMs.get(peer) ?? Number.NEGATIVE_INFINITY;
+    this.#offsetsMs.set(peer, clockMs === null ? previousMs : clockMs - node.clock.nowMs());
+    const { others } = neighbourhood;
+    if (this.#offsetsMs.size + this.#silent.size > others.length)
+      for (const known of [this.#offsetsMs, this.#silent])
+        for (const member of known.keys()) if (!others.includes(member)) known.delete(member);
+    this.#offsetMsMax = Math.max(...this.#offsetsMs.values());
+  }
+
+  #add(
+    collection: Collection,
+    place: Place,
+    group: string,
+    consistency: Consistency,
+    waitMs: number,
+    isRecheck: boolean,
+  ): Inquiry {
+    if (this.#unsent.length === 0) this.#parts.node.clock.defer(() => this.#sendAll());
+    let inquiry = this.#unsent.findLast(
+      (each) =>
+        each.place === place &&
+        each.collection === collection &&
+        each.consistency === consistency &&
+        each.waitMs === waitMs &&
+        each.isRecheck === isRecheck,
+    );
+    if (inquiry === undefined || inquiry.isFull) {
+      inquiry = new Inquiry(collection, place, consistency, waitMs, isRecheck);
+      this.#unsent.push(inquiry);
+    }
+    inquiry.add(group);
+    return inquiry;
+  }
+
+  #sendAll(): void {
+    for (const inquiry of this.#unsent.splice(0)) this.#send(inquiry);
+    if (!this.#isClosed) this.#parts.node.flush();
+  }
+
+  #send(inquiry: Inquiry): void {
+    const { clock } = this.#parts.node;
+    const beganMs = clock.nowMs();
+    const peers = this.#isClosed ? [] : inquiry.place.living.map(({ id }) => id);
+    const awaited = new Set(peers.filter((peer) => inquiry.isRecheck || !this.#silent.has(peer)));
+    const end = (): void => {
+      if (!this.#open.delete(end)) return;
+      timer.cancel();
+      inquiry.resolve(this.#findingsOf(inquiry, clock.nowMs() - beganMs));
+    };
+    const timer = clock.setTimer(inquiry.waitMs, () => {
+      for (const peer of awaited) this.#silent.add(peer);
+      end();
+    });
+    this.#open.add(end);
+    for (const peer of peers)
+      void this.#ask(peer, inquiry).then(() => {
+        awaited.delete(peer);
+        if (this.#open.has(end) && (awaited.size === 0 || this.#hasEnough(inquiry))) end();
+      });
+    if (awaited.size === 0) end();
+  }
+
+  async #ask(peer: NodeId, inquiry: Inquiry): Promise<void> {
+    const { exchanges } = this.#parts;
+    const { collection, groups, waitMs } = inquiry;
+    const speaks = await exchanges.versionOf(peer);
+    if (speaks !== null && speaks < SINCE.stampInquiries) {
+      // An older release cannot be asked. Its clock is known from repairs, and the ceiling covers its values.
+      this.#heard(peer, null);
+      inquiry.responded.push(peer);
+      return;
+    }
+    const options = { timeoutMs: Math.max(ANSWER_TIMEOUT_MS, waitMs), needs: SINCE.stampInquiries };
+    const held =
+      speaks === null
+        ? null
+        : await exchanges.ask(
+            peer,
+            (question) => writeStampsQuestion(question, collection.id, groups),
+            (answer) => readHeldStamps(answer, groups.length),
+            options,
+          );
+    if (held === null) {
+      this.#silent.add(peer);
+      return;
+    }
+    this.#heard(peer, held.clockMs);
+    collection.noteStamp(held.latest);
+    inquiry.responded.push(peer);
+    inquiry.take(held);
+  }
+
+  /** With equal clocks a write waits only for its consistency level, so that `local-quorum` stays within its zone. */
+  #hasEnough(inquiry: Inquiry): boolean {
+    if (inquiry.reports === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
+    if (inquiry.isRecheck) return true;
+    return this.#isIntroduced(inquiry.place) && this.#ceiling(inquiry.collection, false) === null;
+  }
+
+  #findingsOf(inquiry: Inquiry, waitedMs: number): Findings {
+    const { collection, place, stamps, settled, horizon, reports, responded } = inquiry;
+    const { clock } = this.#parts.node;
+    const lacksReports = reports < place.others.length;
+    const above = (group: string): HybridTime => {
+      const held = laterTime(horizon, stamps.get(group) ?? TIME_ZERO);
+      // New holders may not have received the value yet, although all of them have responded.
+      const isSettled = settled.has(group) || collection.isWhole(branchOf(group));
+      const isUncertain = lacksReports || !isSettled;
+      if (!isUncertain && clock.nowMs() >= this.#usesCeilingUntilMs) return held;
+      const ceiling = this.#ceiling(collection, isSettled);
+      if (ceiling !== null && isUncertain) this.#usesCeilingUntilMs = clock.nowMs() + 2 * WAIT_MS_MAX;
+      return laterTime(held, ceiling ?? TIME_ZERO);
+    };
+    return { above, isComplete: inquiry.isMetBy(responded), waitedMs };
+  }
+}
+
+function waitOf({ timeoutMs }: Demand): number {
+  return Math.min(WAIT_MS_MAX, timeoutMs / 3);
+}
+
+/** The findings of several inquiries, each for its own groups. */
+async function combined(inquiries: ReadonlyMap<string, Inquiry>): Promise<Findings> {
+  const distinct = [...new Set(inquiries.values())];
+  const all = await Promise.all(distinct.map(({ findings }) => findings));
+  const byInquiry = new Map<Inquiry | undefined, Findings | undefined>(
+    distinct.map((each, at) => [each, all[at]]),
+  );
+  return {
+    above: (group) => byInquiry.get(inquiries.get(group))?.above(group) ?? null,
+    isComplete: all.every(({ isComplete }) => isComplete),
+    waitedMs: Math.max(...all.map(({ waitedMs }) => waitedMs)),
+  };
+}

@@ -1,0 +1,469 @@
+/**
+ * The cache as a program uses it: text or bytes in, promises out. Everything goes through the same router as the
+ * Redis door; nothing here knows where a key lives.
+ */
+
+import type { ShardId } from "../../foundation/base/ids.ts";
+import { allWrites, mayHaveChanged } from "../../foundation/base/partial-writes.ts";
+import { binaryFromText } from "../../network/wire/binary-text.ts";
+import { packValue, unpackValue } from "../../network/wire/packed-values.ts";
+import {
+  CALL_OPTIONS,
+  CAS_OPTIONS,
+  type CallOptions,
+  type CasOptions,
+  checkOptions,
+  NO_OPTIONS,
+  PUT_OPTIONS,
+  type PutOptions,
+  readOptions,
+  SHARED_OPTIONS,
+  TRANSACTION_OPTIONS,
+  type TransactionOptions,
+} from "../../requests/contracts/call-options.ts";
+import type { Connecting } from "../../requests/contracts/connecting.ts";
+import { askEveryShard } from "../../requests/contracts/every-shard.ts";
+import { faultError, promisedReply, promisedResult } from "../../requests/contracts/promised-reply.ts";
+import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
+import { keyError } from "../../storage/replica/request-limits.ts";
+import { clearing, KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
+import type { Consistency, TransactionStep } from "../../storage/shard/shard-api.ts";
+import { readUnordered } from "../../storage/shard/shard-api.ts";
+import {
+  asSum,
+  bytesOrNull,
+  type CacheValue,
+  checkedStep,
+  checkedTtl,
+  isOne,
+  putCommand,
+  type StoredValue,
+  storedOrNull,
+  stringValueOf,
+  textOrNull,
+  type Versioned,
+  versionedOrNull,
+  versionOrNull,
+} from "./cache-values.ts";
+import { CollectionCommands } from "./collections/collection-commands.ts";
+import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
+import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
+
+/** Converts between a program's values and stored bytes. */
+export interface Codec<Value> {
+  /** Encodes a value. Throws `TypeError` if the value cannot be stored. */
+  encode(value: Value): CacheValue;
+  /** Decodes a value. Throws if `encode` did not produce the bytes. */
+  decode(bytes: Uint8Array): Value;
+}
+
+const PACKED: Codec<unknown> = Object.freeze({ encode: packValue, decode: unpackValue });
+
+/** The size of the cluster's data, over all Redis databases. */
+export interface CacheStats {
+  readonly keys: number;
+  /** Bytes of keys and values. */
+  readonly bytes: number;
+  /** Bytes including overhead. Memory limits count this once for each replica. */
+  readonly accountedBytes: number;
+  readonly shards: readonly {
+    readonly shard: number;
+    readonly keys: number;
+    readonly bytes: number;
+    readonly accountedBytes: number;
+    readonly revision: number;
+  }[];
+}
+
+export class CacheApi {
+  /** How values are stored that are neither text nor bytes. */
+  readonly packed: Codec<unknown> = PACKED;
+  /** Are told which key a caller is about to hear of that it was written; null: all of them. Keys are binary. */
+  readonly writeListeners = new Set<(key: string | null) => void>();
+  readonly collections: CollectionCommands;
+  readonly #shardApi: EmbeddedApi;
+  /** Of a call that names none. */
+  readonly requestTimeoutMs: number;
+  readonly defaultTtlMs: number;
+  /** Set while a client has never reached its cluster. Calls wait through it. */
+  connecting: Connecting | null = null;
+
+  constructor(
+    shardApi: EmbeddedApi,
+    defaults: { readonly requestTimeoutMs: number; readonly defaultTtlMs: number },
+  ) {
+    this.#shardApi = shardApi;
+    this.collections = new CollectionCommands(shardApi, defaults.requestTimeoutMs, () => this.connecting);
+    this.requestTimeoutMs = defaults.requestTimeoutMs;
+    this.defaultTtlMs = defaults.defaultTtlMs;
+  }
+
+  /** The entrance that counts requests. Everything that is built on the cache sends the program's requests through it. */
+  get requests(): EmbeddedApi {
+    return this.#shardApi;
+  }
+
+  /** The shard of a binary key. Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
+  shardOf(key: string): ShardId {
+    return this.#shardOf(key);
+  }
+
+  /** Stores `value`. Linearizable, exactly once. Answers the new version, or null when a condition failed. */
+  put(key: string, value: CacheValue, options: PutOptions = NO_OPTIONS): Promise<{ version: number } | null> {
+    try {
+      return this.#put(key, value, options);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  #put(key: string, value: CacheValue, options: PutOptions): Promise<{ version: number } | null> {
+    const binaryKey = binaryFromText(key);
+    const command = putCommand(binaryKey, value, options, this.defaultTtlMs);
+    return this.#write(binaryKey, command, options, versionOrNull, PUT_OPTIONS);
+  }
+
+  putWithTtl(
+    key: string,
+    value: CacheValue,
+    ttlMs: number,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<{ version: number } | null> {
+    if (!(ttlMs > 0)) return Promise.reject(new RangeError(`ttlMs must be > 0, got ${ttlMs}`));
+    return this.put(key, value, { ...options, ttlMs });
+  }
+
+  /**
+   * Local: this node's replica, else the nearest one. May be stale, never uncommitted, and never older than what this node has acknowledged:
+   * who writes through it reads there what was written, or something newer.
+   */
+  async get(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
+    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
+    const here = options.signal?.aborted ? undefined : this.#peek(key);
+    return textOrNull(here === undefined ? await this.#readLocal(key, options) : here);
+  }
+
+  async getBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
+    checkOptions(options, CALL_OPTIONS, SHARED_OPTIONS);
+    const here = options.signal?.aborted ? undefined : this.#peek(key);
+    return bytesOrNull(here === undefined ? await this.#readLocal(key, options) : here);
+  }
+
+  /**
+   * What {@link get} would find on this node, at once: null when there is no such key. undefined when this node holds no replica of the key's
+   * shard, or one that lacks what this node has acknowledged, so that only `get` can tell, which waits or asks another node.
+   * Throws what `get` rejects with before it waits: CREMA_KEY_INVALID, CREMA_NOT_READY, CREMA_BUSY, CREMA_CLOSED.
+   */
+  peek(key: string): string | null | undefined {
+    const reply = this.#peek(key);
+    return reply === undefined ? undefined : textOrNull(reply);
+  }
+
+  peekBytes(key: string): Uint8Array | null | undefined {
+    const reply = this.#peek(key);
+    return reply === undefined ? undefined : bytesOrNull(reply);
+  }
+
+  /** Linearizable: never older than anything acknowledged before the call. */
+  async consistentGet(key: string, options: CallOptions = NO_OPTIONS): Promise<string | null> {
+    const binaryKey = binaryFromText(key);
+    const here = this.#getLeased(binaryKey, options);
+    if (here !== undefined) return textOrNull(here);
+    return textOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
+  }
+
+  async consistentGetBytes(key: string, options: CallOptions = NO_OPTIONS): Promise<Uint8Array | null> {
+    const binaryKey = binaryFromText(key);
+    const here = this.#getLeased(binaryKey, options);
+    if (here !== undefined) return bytesOrNull(here);
+    return bytesOrNull(await this.#read(binaryKey, { type: "get", key: binaryKey }, "linearizable", options));
+  }
+
+  /** Linearizable read of value, version and remaining time-to-live. */
+  async getVersioned(key: string, options: CallOptions = NO_OPTIONS): Promise<Versioned | null> {
+    const binaryKey = binaryFromText(key);
+    const query: Query = { type: "get-versioned", key: binaryKey };
+    const reply = await this.#read(binaryKey, query, "linearizable", options);
+    return versionedOrNull(reply);
+  }
+
+  /** What is stored at `key`, as bytes, and how long it stays. */
+  async lookUp(
+    key: string,
+    consistency: Consistency,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<StoredValue | null> {
+    const binaryKey = binaryFromText(key);
+    return storedOrNull(
+      await this.#read(binaryKey, { type: "get-versioned", key: binaryKey }, consistency, options),
+    );
+  }
+
+  /** Likewise on this node's replica, at once; undefined where {@link peek} is. */
+  lookUpHere(key: string): StoredValue | null | undefined {
+    const binaryKey = binaryFromText(key);
+    const query: Query = { type: "get-versioned", key: binaryKey };
+    const reply = this.#shardApi.readHere(this.#shardOf(binaryKey), query);
+    return reply === undefined ? undefined : storedOrNull(reply);
+  }
+
+  /** Removes `key` if its version is `expectedVersion`; whether it was. */
+  async deleteIfVersion(
+    key: string,
+    expectedVersion: number,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<boolean> {
+    const binaryKey = binaryFromText(key);
+    const command: LogOp = { type: "delete-if-version", key: binaryKey, expectedVersion };
+    return this.#write(binaryKey, command, options, isOne);
+  }
+
+  /** Removes `key`; whether it existed. */
+  async delete(key: string, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+    const binaryKey = binaryFromText(key);
+    return this.#write(binaryKey, { type: "delete", keys: [binaryKey] }, options, isOne);
+  }
+
+  /**
+   * Stores `value` if the key's version is `expectedVersion` (0: absent). Answers the new version, or null when
+   * another version was found. The expiry stays unless `ttlMs` is given.
+   */
+  async cas(
+    key: string,
+    expectedVersion: number,
+    value: CacheValue,
+    options: CasOptions = NO_OPTIONS,
+  ): Promise<{ version: number } | null> {
+    if (!Number.isSafeInteger(expectedVersion) || expectedVersion < 0) {
+      throw new RangeError(`expectedVersion must be an integer >= 0, got ${expectedVersion}`);
+    }
+    const { ttlMs: givenTtlMs } = readOptions(options, CAS_OPTIONS);
+    const ttlMs = givenTtlMs === undefined ? KEEP_TTL : checkedTtl(givenTtlMs);
+    const binaryKey = binaryFromText(key);
+    const command: LogOp = {
+      type: "set",
+      key: binaryKey,
+      value: stringValueOf(value),
+      ttlMs,
+      condition: "if-version",
+      expectedVersion,
+      returnOld: false,
+    };
+    return this.#write(binaryKey, command, options, versionOrNull, CAS_OPTIONS);
+  }
+
+  /** Adds to an integer, absent = 0. Answers the sum; a bigint beyond 2^53. */
+  async increment(
+    key: string,
+    by: number | bigint = 1,
+    options: CallOptions = NO_OPTIONS,
+  ): Promise<number | bigint> {
+    const binaryKey = binaryFromText(key);
+    return this.#write(binaryKey, { type: "increment", key: binaryKey, by: checkedStep(by) }, options, asSum);
+  }
+
+  /**
+   * Does all `operations` at one moment, in their order and wherever their keys are, or none of them. Answers what each would have answered by
+   * itself; or null when a version that `ifVersions` names is not the present one.
+   */
+  transaction<const Operations extends readonly Operation[]>(
+    operations: Operations,
+    options: TransactionOptions = NO_OPTIONS,
+  ): Promise<ResultsOf<Operations> | null> {
+    return this.transactionWith(operations, [], options);
+  }
+
+  /** Likewise, and `further` steps behind them, whose replies are not told unless one is refused. */
+  async transactionWith<const Operations extends readonly Operation[]>(
+    operations: Operations,
+    further: readonly TransactionStep[],
+    options: TransactionOptions,
+  ): Promise<ResultsOf<Operations> | null> {
+    const timeoutMs = this.#timeoutMs(options, TRANSACTION_OPTIONS);
+    if (this.connecting !== null)
+      return this.connecting.run(options, (leftMs) =>
+        this.transactionWith(operations, further, { ...options, timeoutMs: leftMs }),
+      );
+    const steps = operations.map((operation) =>
+      stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
+    );
+    const guards = removesGuards(this.#shardApi) ? guardRemovals(steps) : [];
+    const conditions = conditionsOf(options.ifVersions ?? {}, (key) => this.#shardOf(key));
+    const reply = await promisedReply(
+      (sink) => this.#shardApi.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
+      options.signal,
+    );
+    if (reply === null) return null;
+    const replies = reply as readonly Reply[];
+    for (const { key } of operations) this.#tellWritten(binaryFromText(key));
+    for (const each of replies.slice(operations.length))
+      if (each instanceof ErrorReply)
+        throw mayHaveChanged(faultError(each), "the rest of the transaction was applied");
+    return resultsOf(operations, replies);
+  }
+
+  /** Sets the time-to-live; whether the key exists. */
+  async expire(key: string, ttlMs: number, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+    const binaryKey = binaryFromText(key);
+    const command: LogOp = {
+      type: "expire",
+      key: binaryKey,
+      ttlMs: checkedTtl(ttlMs),
+      condition: "always",
+    };
+    return this.#write(binaryKey, command, options, isOne);
+  }
+
+  /** Linearizable. */
+  async contains(key: string, options: CallOptions = NO_OPTIONS): Promise<boolean> {
+    const binaryKey = binaryFromText(key);
+    const query: Query = { type: "exists", keys: [binaryKey] };
+    return isOne(await this.#read(binaryKey, query, "linearizable", options));
+  }
+
+  /** Removes every key of the cluster but those in other databases of Redis clients than 0, shard by shard (not atomic over shards). Answers how many there were. */
+  async clear(options: CallOptions = NO_OPTIONS): Promise<number> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.clear({ ...options, timeoutMs }));
+    const command = clearing(this.#shardApi, 0);
+    const removed = await allWrites(
+      this.#shardApi.shardMap.ids.map((shard) =>
+        promisedReply(
+          (sink) => this.#shardApi.write(shard, command, this.#timeoutMs(options), sink),
+          options.signal,
+        ),
+      ),
+    ).finally(() => this.#tellWritten(null));
+    return removed.reduce<number>((sum, count) => sum + (count as number), 0);
+  }
+
+  /** Keys of the whole cluster, in database 0. */
+  async entryCount(options: CallOptions = NO_OPTIONS): Promise<number> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.entryCount({ ...options, timeoutMs }));
+    const counts = await this.#everyShard(
+      (shard, sink) =>
+        this.#shardApi.read(shard, { type: "count" }, "linearizable", this.#timeoutMs(options), sink),
+      options,
+    );
+    return counts.reduce<number>((sum, count) => sum + (count as number), 0);
+  }
+
+  async stats(options: CallOptions = NO_OPTIONS): Promise<CacheStats> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) => this.stats({ ...options, timeoutMs }));
+    const replies = await this.#everyShard(
+      (shard, sink) =>
+        this.#shardApi.read(shard, { type: "stats" }, "linearizable", this.#timeoutMs(options), sink),
+      options,
+    );
+    const shards = replies.map((reply, shard) => {
+      const [keys, bytes, revision, , accounted] = reply as readonly number[];
+      const accountedBytes = accounted ?? 0;
+      return { shard, keys: keys ?? 0, bytes: bytes ?? 0, accountedBytes, revision: revision ?? 0 };
+    });
+    return {
+      keys: shards.reduce((sum, each) => sum + each.keys, 0),
+      bytes: shards.reduce((sum, each) => sum + each.bytes, 0),
+      accountedBytes: shards.reduce((sum, each) => sum + each.accountedBytes, 0),
+      shards,
+    };
+  }
+
+  #everyShard(
+    ask: (shard: ShardId, sink: Parameters<RequestApi["write"]>[3]) => void,
+    options: CallOptions,
+  ): Promise<Reply[]> {
+    return askEveryShard(this.#shardApi, (shard) =>
+      promisedReply((sink) => ask(shard, sink), options.signal),
+    );
+  }
+
+  /** `key`, here and below, is binary. What is wrong with it is thrown. */
+  #write<Result>(
+    key: string,
+    command: LogOp,
+    options: CallOptions,
+    resultOf: (reply: Reply) => Result,
+    known: object = CALL_OPTIONS,
+  ): Promise<Result> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) =>
+        this.#write(key, command, { ...options, timeoutMs }, resultOf, known),
+      );
+    const shard = this.#shardOf(key);
+    const timeoutMs = this.#timeoutMs(options, known);
+    return promisedResult(
+      (sink) =>
+        removesGuards(this.#shardApi)
+          ? writeWithGuard(this.#shardApi, shard, command, timeoutMs, sink)
+          : this.#shardApi.write(shard, command, timeoutMs, sink),
+      (reply) => this.#written(key, reply, resultOf),
+      options.signal,
+    );
+  }
+
+  #written<Result>(key: string, reply: Reply, resultOf: (reply: Reply) => Result): Result {
+    this.#tellWritten(key);
+    return resultOf(reply);
+  }
+
+  #tellWritten(key: string | null): void {
+    for (const listener of this.writeListeners) listener(key);
+  }
+
+  #read(key: string, query: Query, consistency: Consistency, options: CallOptions): Promise<Reply> {
+    if (this.connecting !== null)
+      return this.connecting.run(options, (timeoutMs) =>
+        this.#read(key, query, consistency, { ...options, timeoutMs }),
+      );
+    const shard = this.#shardOf(key);
+    const timeoutMs = this.#timeoutMs(options);
+    return promisedReply(
+      (sink) => readUnordered(this.#shardApi, shard, query, consistency, timeoutMs, sink),
+      options.signal,
+    );
+  }
+
+  /** A GET under a read lease, which needs no promise. Returns undefined if the read has to wait. */
+  #getLeased(key: string, options: CallOptions): Reply | undefined {
+    if (this.connecting !== null || options !== NO_OPTIONS || !this.#shardApi.usesLeases) return undefined;
+    const reply = this.#shardApi.readLeased?.(this.#shardOf(key), { type: "get", key }, true);
+    if (reply instanceof ErrorReply) throw faultError(reply);
+    return reply;
+  }
+
+  #readLocal(key: string, options: CallOptions): Promise<Reply> {
+    const binaryKey = binaryFromText(key);
+    return this.#read(binaryKey, { type: "get", key: binaryKey }, "local", options);
+  }
+
+  /** What this node's replica answers, if it has one: there is nothing to wait for, and nothing that a signal could abort. */
+  #peek(key: string): Reply | undefined {
+    if (this.connecting !== null) return undefined;
+    const binaryKey = binaryFromText(key);
+    const shard = this.#shardOf(binaryKey);
+    const reply = this.#shardApi.readHere(shard, { type: "get", key: binaryKey });
+    if (reply instanceof ErrorReply) throw faultError(reply);
+    return reply;
+  }
+
+  /** Throws CREMA_KEY_INVALID for what can be no key, CREMA_NOT_READY before there is a map. */
+  #shardOf(key: string): ShardId {
+    const error = keyError(key);
+    if (error !== null) throw error;
+    return this.#shardApi.shardOf(key);
+  }
+
+  #timeoutMs(options: CallOptions, known: object = CALL_OPTIONS): number {
+    // A transaction must not ignore a condition or a time to live: both belong in its steps.
+    const { timeoutMs } = checkOptions(
+      options,
+      known,
+      known === TRANSACTION_OPTIONS ? known : SHARED_OPTIONS,
+    );
+    return timeoutMs ?? this.requestTimeoutMs;
+  }
+}

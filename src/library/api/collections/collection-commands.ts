@@ -1,0 +1,141 @@
+/**
+ * Redis' commands on hashes, lists, sets, sorted sets and streams, for programs: arguments in, a promise of the shard's reply out. What they mean
+ * stands in `src/execution/commands`.
+ */
+
+import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
+import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
+import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkOptions,
+  NO_OPTIONS,
+} from "../../../requests/contracts/call-options.ts";
+import type { Connecting } from "../../../requests/contracts/connecting.ts";
+import { faultError, promisedReply } from "../../../requests/contracts/promised-reply.ts";
+import type { RequestApi } from "../../../requests/contracts/request-api.ts";
+import { keyError } from "../../../storage/replica/request-limits.ts";
+import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
+import { checkedCommand } from "../../../storage/shard/execution/command-table.ts";
+import type { ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
+import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
+import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { NO_WAIT, readUnordered } from "../../../storage/shard/shard-api.ts";
+import { binaryOf, type CacheValue } from "../cache-values.ts";
+
+export type { Reply };
+
+export class CollectionCommands {
+  readonly #shardApi: RequestApi;
+  readonly #defaultTimeoutMs: number;
+  readonly #connecting: () => Connecting | null;
+
+  constructor(shardApi: RequestApi, defaultTimeoutMs: number, connecting: () => Connecting | null) {
+    this.#connecting = connecting;
+    this.#shardApi = shardApi;
+    this.#defaultTimeoutMs = defaultTimeoutMs;
+  }
+
+  /**
+   * Does the command that `words` tell, name first, on the shard of its key. Texts in the reply are binary. Linearizable; what it writes is applied exactly
+   * once. When `signal` aborts one that waits, such as BLPOP, what it took is put back. With `mayWait` false such a command answers null at once if it finds nothing.
+   */
+  async ask(words: readonly CacheValue[], given: CallOptions = NO_OPTIONS, mayWait = true): Promise<Reply> {
+    const options = checkOptions(given, CALL_OPTIONS);
+    const connecting = this.#connecting();
+    if (connecting !== null)
+      return connecting.run(options, (timeoutMs) => this.ask(words, { ...options, timeoutMs }, mayWait));
+    const { spec, shard, call } = this.#prepare(words);
+    const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
+    const waitsMs = spec.waits?.forMs(call.args) ?? null;
+    if (waitsMs !== null) return this.#wait(shard, call, mayWait ? waitsMs : NO_WAIT, { timeoutMs, signal });
+    return promisedReply((sink) => {
+      if (spec.flags.includes("write"))
+        this.#shardApi.write(shard, { type: "call", ...call }, timeoutMs, sink);
+      else readUnordered(this.#shardApi, shard, { type: "call", ...call }, "linearizable", timeoutMs, sink);
+    }, signal);
+  }
+
+  /** Applies write commands as one transaction. Rejects with the first error reply. */
+  async writeAll(
+    commands: readonly (readonly CacheValue[])[],
+    options: CallOptions,
+  ): Promise<readonly Reply[]> {
+    const connecting = this.#connecting();
+    if (connecting !== null)
+      return connecting.run(options, (timeoutMs) => this.writeAll(commands, { ...options, timeoutMs }));
+    const { timeoutMs = this.#defaultTimeoutMs, signal } = options;
+    const steps = commands.map((words) => {
+      const { shard, call } = this.#prepare(words);
+      return { shard, command: { type: "call", ...call }, query: null } as const;
+    });
+    const replies = (await promisedReply(
+      (sink) => this.#shardApi.transact(steps, [], timeoutMs, sink),
+      signal,
+    )) as readonly Reply[];
+    for (const reply of replies) if (reply instanceof ErrorReply) throw faultError(reply);
+    return replies;
+  }
+
+  #prepare(words: readonly CacheValue[]) {
+    const args = words.map(binaryOf);
+    const spec = checkedCommand(SHARD_COMMANDS, args);
+    if (spec instanceof ErrorReply) throw faultError(spec);
+    const shard = this.#shardOf(args[keyPositions(spec, args)[0] ?? 0] ?? "", spec);
+    const call = spec.isTimed ? { args, atMs: Math.floor(this.#shardApi.wallMs()) } : { args };
+    return { spec, shard, call };
+  }
+
+  #wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: CallOptions["signal"] },
+  ): Promise<Reply> {
+    const start = (sink: ReplySink): unknown => this.#shardApi.wait(shard, call, forMs, timeoutMs, sink);
+    if (signal === undefined) return promisedReply(start);
+    if (signal.aborted) return promisedReply(start, signal);
+    return promisedReply((sink) => {
+      const onAbort = (): void => {
+        const ambiguous = !waiting.leave();
+        const outcome = ambiguous ? "is put back if this process keeps running" : "is put back";
+        sink.fail(
+          new CremaError("CREMA_ABORTED", `aborted while waiting: any element that was taken ${outcome}`, {
+            ambiguous,
+            cause: signal.reason,
+          }),
+        );
+      };
+      // Before anybody else can abort: an answer that was given is not put back any more.
+      const settled = (): void => removeAbortListener(signal, onAbort);
+      addAbortListener(signal, onAbort);
+      const waiting = this.#shardApi.wait(shard, call, forMs, timeoutMs, {
+        reply(value) {
+          settled();
+          sink.reply(value);
+        },
+        fail(error) {
+          settled();
+          sink.fail(error);
+        },
+      });
+    });
+  }
+
+  /** Throws what the key is refused with, CREMA_NOT_READY before there is a map, and where members know no collections. */
+  #shardOf(key: string, { name, since = SINCE.collections }: ShardCommand): ShardId {
+    const error = keyError(key);
+    if (error !== null) throw error;
+    const shard = this.#shardApi.shardOf(key);
+    if (this.#shardApi.allows(since)) return shard;
+    const subject = since === SINCE.collections ? "hashes, lists, sets and streams need" : `${name} needs`;
+    throw new CremaError(
+      "CREMA_NOT_READY",
+      `${subject} a cluster whose members all run ${firstRelease(since)}, see crema upgrade or node.upgrade()`,
+    );
+  }
+}

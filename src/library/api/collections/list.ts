@@ -1,0 +1,66 @@
+/** Values in an order at one key. The names of its calls are those of arrays. */
+import { numberArgument } from "../../../foundation/base/arguments.ts";
+import type { CallOptions } from "../../../requests/contracts/call-options.ts";
+import type { DataSource } from "../data-source.ts";
+import { Collection, type CollectionOptions, listOf, type TakeOptions } from "./collection.ts";
+
+/** A list of typed values, returned by {@link CremaCache.list}. */
+export class List<Value> {
+  readonly #at: Collection<Value>;
+
+  constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
+    this.#at = new Collection(source, key, options);
+  }
+
+  /** The key of the list. */
+  get key(): string {
+    return this.#at.key;
+  }
+
+  /** Appends values. Returns the new length. */
+  push(...values: readonly Value[]): Promise<number> {
+    return values.length === 0 ? this.length() : this.#at.askNumber("rpush", this.#encoded(values));
+  }
+
+  /** Prepends values, keeping their order. Returns the new length. */
+  unshift(...values: readonly Value[]): Promise<number> {
+    return values.length === 0 ? this.length() : this.#at.askNumber("lpush", this.#encoded(values).reverse());
+  }
+
+  /** Removes and returns the last value, or null if the list is empty. */
+  async pop(options?: TakeOptions): Promise<Value | null> {
+    return this.#at.decodeOrNull((await this.#at.take("brpop", options))?.[0]);
+  }
+
+  /** Removes and returns the first value, or null if the list is empty. */
+  async shift(options?: TakeOptions): Promise<Value | null> {
+    return this.#at.decodeOrNull((await this.#at.take("blpop", options))?.[0]);
+  }
+
+  /** Returns the value at an index, or null. Negative indexes count from the end. */
+  async at(place: number, options?: CallOptions): Promise<Value | null> {
+    return this.#at.decodeOrNull(await this.#at.ask("lindex", [String(place)], options));
+  }
+
+  /** Returns the values from `start` up to but not including `end`, like `Array.slice`. */
+  async slice(start = 0, end = Number.POSITIVE_INFINITY, options?: CallOptions): Promise<Value[]> {
+    if (numberArgument("end", end) === 0) return [];
+    const last = end === Number.POSITIVE_INFINITY ? -1 : end - 1;
+    const found = await this.#at.ask("lrange", [String(start), String(last)], options);
+    return listOf(found).map((each) => this.#at.decode(each));
+  }
+
+  /** Removes all elements with the same encoding as `value`. Returns how many were removed. */
+  remove(value: Value, options?: CallOptions): Promise<number> {
+    return this.#at.askNumber("lrem", ["0", this.#at.encode(value)], options);
+  }
+
+  /** Returns the number of elements. */
+  length(options?: CallOptions): Promise<number> {
+    return this.#at.askNumber("llen", [], options);
+  }
+
+  #encoded(values: readonly Value[]): ReturnType<Collection<Value>["encode"]>[] {
+    return values.map((value) => this.#at.encode(value));
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * Entries in the order in which they came, at one key. They stay until they are trimmed: every reader sees all of them, and the members of a
+ * consumer group share them.
+ */
+
+import type { AbortSignalLike } from "../../../foundation/base/abort-signal.ts";
+import { objectArgument } from "../../../foundation/base/arguments.ts";
+import { type CallOptions, readOptions } from "../../../requests/contracts/call-options.ts";
+import type { DataSource } from "../data-source.ts";
+import { Collection, type CollectionOptions, listOf, textOf } from "./collection.ts";
+import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
+import { type GroupOptions, StreamGroup } from "./stream-group.ts";
+
+/** Options of {@link Stream.add}. */
+export interface AddOptions extends CallOptions {
+  /** Trims the oldest entries so that this many remain, or slightly more. */
+  readonly maxLength?: number;
+}
+
+/** Options of {@link Stream.read}. */
+export interface ReadOptions {
+  /** The id after which to start, or `0` for the first entry. Default: the next entry added. */
+  readonly after?: string;
+  /** Ends the iteration without an error. */
+  readonly signal?: AbortSignalLike;
+}
+
+/** Entries for one answer. */
+const READ_AT_ONCE = "100";
+/** Without an end. */
+const WAIT = ["BLOCK", "0"];
+
+/** An append-only log of objects, returned by {@link CremaCache.stream}. */
+export class Stream<Fields extends object> {
+  readonly #at: Collection<unknown>;
+
+  constructor(source: () => DataSource, key: string, options?: CollectionOptions<unknown>) {
+    this.#at = new Collection(source, key, options);
+  }
+
+  /** The key of the stream. */
+  get key(): string {
+    return this.#at.key;
+  }
+
+  /** Appends an entry and returns its id. */
+  async add(fields: Fields, options: AddOptions = {}): Promise<string> {
+    const { maxLength, ...rest } = readOptions(options, { maxLength: true });
+    const trimming = maxLength === undefined ? [] : ["MAXLEN", "~", String(maxLength)];
+    const args = Object.entries(objectArgument("fields", fields)).flatMap(([field, value]) => [
+      field,
+      this.#at.encode(value),
+    ]);
+    return textOf(await this.#at.ask("xadd", [...trimming, "*", ...args], rest));
+  }
+
+  /** Returns up to `count` entries after the id `after`. */
+  async slice(after = "0", count = 100, options?: CallOptions): Promise<StreamEntry<Fields>[]> {
+    const args = [after === "0" ? "-" : `(${after}`, "+", "COUNT", String(count)];
+    return listOf(await this.#at.ask("xrange", args, options)).map((each) => entryOf<Fields>(this.#at, each));
+  }
+
+  /** Returns the number of entries. */
+  length(options?: CallOptions): Promise<number> {
+    return this.#at.askNumber("xlen", [], options);
+  }
+
+  /** Yields entries and waits for new ones, until `signal` aborts. */
+  async *read(options: ReadOptions = {}): AsyncGenerator<StreamEntry<Fields>, void> {
+    const { after, signal } = readOptions(options, { after: true, signal: true });
+    let last = after ?? (await this.#lastId());
+    while (signal?.aborted !== true) {
+      const words = ["xread", "COUNT", READ_AT_ONCE, ...WAIT, "STREAMS", this.key, last];
+      for (const reply of await entriesFrom(this.#at, words, signal)) {
+        const entry = entryOf<Fields>(this.#at, reply);
+        last = entry.id;
+        yield entry;
+      }
+    }
+  }
+
+  /** Reads as `consumer` of the group `name`, which is created if necessary. Each entry goes to one consumer of the group. */
+  group(name: string, consumer: string, options?: GroupOptions): StreamGroup<Fields> {
+    return new StreamGroup(this.#at, name, consumer, options);
+  }
+
+  /** What is added from now on comes behind it. */
+  async #lastId(): Promise<string> {
+    const [last] = listOf(await this.#at.ask("xrevrange", ["+", "-", "COUNT", "1"]));
+    return last === undefined ? "0" : textOf(listOf(last)[0]);
+  }
+}

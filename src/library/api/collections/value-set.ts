@@ -1,0 +1,61 @@
+/** Values without an order at one key, each of them once. Two are the same if they are stored as the same bytes. */
+import type { CallOptions } from "../../../requests/contracts/call-options.ts";
+import type { DataSource } from "../data-source.ts";
+import { Collection, type CollectionOptions, listOf } from "./collection.ts";
+
+/** A set of typed values, returned by {@link CremaCache.set}. */
+export class ValueSet<Value> {
+  readonly #at: Collection<Value>;
+
+  constructor(source: () => DataSource, key: string, options?: CollectionOptions<Value>) {
+    this.#at = new Collection(source, key, options);
+  }
+
+  /** The key of the set. */
+  get key(): string {
+    return this.#at.key;
+  }
+
+  /** Adds values. Returns how many are new. */
+  async add(...values: readonly Value[]): Promise<number> {
+    if (values.length === 0) return 0;
+    return this.#at.askNumber(
+      "sadd",
+      values.map((value) => this.#at.encode(value)),
+    );
+  }
+
+  /** Removes values. Returns how many were members. */
+  async delete(...values: readonly Value[]): Promise<number> {
+    if (values.length === 0) return 0;
+    return this.#at.askNumber(
+      "srem",
+      values.map((value) => this.#at.encode(value)),
+    );
+  }
+
+  /** Returns whether the value is a member. */
+  has(value: Value, options?: CallOptions): Promise<boolean> {
+    return this.#at.askWhether("sismember", [this.#at.encode(value)], options);
+  }
+
+  /** Removes and returns a random member, or null if the set is empty. */
+  async pop(options?: CallOptions): Promise<Value | null> {
+    return this.#at.decodeOrNull(await this.#at.ask("spop", [], options));
+  }
+
+  /** Reads all members atomically. */
+  async values(options?: CallOptions): Promise<Set<Value>> {
+    return new Set(listOf(await this.#at.ask("smembers", [], options)).map((each) => this.#at.decode(each)));
+  }
+
+  /** Returns the number of members. */
+  size(options?: CallOptions): Promise<number> {
+    return this.#at.askNumber("scard", [], options);
+  }
+
+  /** Iterates in batches, so the set can have any size. */
+  async *[Symbol.asyncIterator](): AsyncGenerator<Value, void> {
+    for await (const each of this.#at.scan("sscan")) yield this.#at.decode(each);
+  }
+}

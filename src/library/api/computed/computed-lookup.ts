@@ -1,0 +1,106 @@
+/** Reads what the cluster holds for a computed value: the value, a remembered miss, or the guard of a load. */
+import { MISSING } from "../../../foundation/base/computed-keys.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
+import type { Consistency } from "../../../storage/shard/shard-api.ts";
+import { freezeDeeply } from "../near/frozen-values.ts";
+import type { NearCache } from "../near/near-cache.ts";
+import type { ComputedCall } from "./computed-call.ts";
+import type { Terms } from "./computed-options.ts";
+import { ValueKeys } from "./load-guard.ts";
+
+/** Where a value is and what it is made of. */
+export interface Place<Value> {
+  /** The key as the caller names it. */
+  readonly name: string;
+  /** The key in the cluster. */
+  readonly key: string;
+  readonly decode: (key: string, bytes: Uint8Array) => Value;
+  readonly encode: (value: Value) => string | Uint8Array;
+  /** Where it is kept in this program, by its name. */
+  readonly near?: NearCache<Value> | null;
+}
+
+/** An encoded value, from which each caller decodes its own copy, or one that needs no copy, such as null or a frozen object. */
+export type Content<Value> = { readonly bytes: Uint8Array } | { readonly value: Value };
+
+/** The value for one caller. Hits and loaded values both pass through here, so they have the same form. */
+export function valueFor<Value>(place: Place<Value>, content: Content<Value>): Value {
+  if ("value" in content) return content.value;
+  // A custom codec may return a view of its argument.
+  const value = place.decode(place.key, new Uint8Array(content.bytes));
+  if (place.near) freezeDeeply(value);
+  return value;
+}
+
+export interface Look<Value> {
+  /** null: neither a value nor a miss that the caller accepts. A stale value should be loaded again. */
+  readonly found: (Content<Value> & { readonly isStale: boolean }) | null;
+  /** Versions are 0 where the key is absent or was not read. */
+  readonly valueVersion: number;
+  readonly guardVersion: number;
+  /** Some program holds the guard. */
+  readonly isLoading: boolean;
+}
+
+const NO_GUARD = { guardVersion: 0, isLoading: false } as const;
+
+/** Reads the value and, unless that is fresh, the guard if `readsGuard` or if the caller accepts remembered misses. */
+export async function look<Value>(
+  { requests, terms }: ComputedCall<Value>,
+  place: Place<Value>,
+  consistency: Consistency,
+  readsGuard: boolean,
+): Promise<Look<Value>> {
+  const keys = new ValueKeys(requests, place.key);
+  const stored = await requests.lookUp(keys.value, consistency);
+  const valueVersion = stored?.version ?? 0;
+  const found = stored && {
+    bytes: stored.bytes,
+    isStale: isStale(stored.ttlMs, terms),
+  };
+  const acceptsMiss = found === null && terms.nullTtlMs > 0;
+  if (found?.isStale === false || !(readsGuard || acceptsMiss)) return { found, valueVersion, ...NO_GUARD };
+  const guard = await requests.inspect(keys.guard, consistency);
+  if (guard === null) return { found, valueVersion, ...NO_GUARD };
+  const isMiss = binaryFromBytes(guard.bytes) === MISSING;
+  return {
+    found: isMiss && acceptsMiss ? { value: null as Value, isStale: false } : found,
+    valueVersion,
+    guardVersion: guard.version,
+    isLoading: !isMiss,
+  };
+}
+
+/** The value in the near cache of `place`; null if there is none. */
+export async function lookNear<Value>(
+  { requests, terms }: ComputedCall<Value>,
+  near: NearCache<Value>,
+  name: string,
+): Promise<Look<Value> | null> {
+  const { clock } = requests.source;
+  const { value, encoded, expiresMs } =
+    near.look(name) ?? (await within(clock, terms.unreachableAfterMs, near.read(name)));
+  if (value === null) return null;
+  const found = {
+    ...(encoded === null ? { value } : { bytes: encoded }),
+    isStale: isStale(expiresMs - clock.nowMs(), terms),
+  };
+  return { found, valueVersion: 0, ...NO_GUARD };
+}
+
+function isStale(leftMs: number | null, { staleMs, earlyMs }: Terms): boolean {
+  return staleMs + earlyMs > 0 && leftMs !== null && leftMs <= staleMs + earlyMs;
+}
+
+/** Limits the wait for a read that other callers share. */
+function within<Result>(clock: Clock, timeoutMs: number | undefined, read: Promise<Result>): Promise<Result> {
+  if (timeoutMs === undefined) return read;
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(timeoutMs, () =>
+      reject(new CremaError("CREMA_TIMEOUT", `no reply within ${timeoutMs} ms`, { retryable: true })),
+    );
+    read.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}

@@ -1,0 +1,155 @@
+/**
+ * Gathers the keys of one call that have to be loaded, and calls the loader once for all of them: as soon as every key is either queued here or
+ * known to need no load for now. A key that needs one later, because another program's load failed, goes into a further batch.
+ */
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import { checkTags, type LoadMany, type LoadManyContext } from "./computed-options.ts";
+import { LoadScope } from "./load-scope.ts";
+import { checkChosenTtl } from "./load-wait.ts";
+
+/** How long a further batch waits for more keys. */
+const GATHER_MS = 20;
+
+/** What the loader returned and chose for one key. */
+export interface Loaded<Value> {
+  value: Value;
+  ttlMs: number | undefined;
+  readonly tags: string[];
+  /** When the loader was called, on the monotonic clock. */
+  readonly begunMs: number;
+}
+
+/** One key to load. */
+export interface LoadOrder {
+  /** The key as the loader knows it. */
+  readonly name: string;
+  /** The key in the cluster. */
+  readonly key: string;
+  readonly signal: AbortSignal;
+  /** No caller waits for the result. */
+  readonly isRefresh: boolean;
+  /** Decodes the value that the load refreshes, or returns undefined. */
+  readonly stale: () => unknown;
+}
+
+interface Queued<Value> extends LoadOrder {
+  readonly resolve: (loaded: Loaded<Value>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class LoadBatch<Value> {
+  readonly #cache: object;
+  readonly #clock: Clock;
+  readonly #load: LoadMany<Value>;
+  readonly #parent: LoadScope | undefined;
+  readonly #size: number;
+  /** Names that are neither queued nor skipped yet. */
+  readonly #undecided: Set<string>;
+  #queued: Queued<Value>[] = [];
+
+  constructor(
+    cache: object,
+    clock: Clock,
+    names: Iterable<string>,
+    load: LoadMany<Value>,
+    parent: LoadScope | undefined,
+  ) {
+    this.#cache = cache;
+    this.#clock = clock;
+    this.#load = load;
+    this.#parent = parent;
+    this.#undecided = new Set(names);
+    this.#size = this.#undecided.size;
+  }
+
+  /** The batch need not wait for `name`. Idempotent. */
+  skip(name: string): void {
+    if (this.#undecided.delete(name) && this.#undecided.size === 0) this.#flush();
+  }
+
+  /** Rejects with the loader's error, or with the reason of the order's signal. */
+  load(order: LoadOrder): Promise<Loaded<Value>> {
+    return new Promise((resolve, reject) => {
+      order.signal.throwIfAborted();
+      order.signal.addEventListener("abort", () => reject(order.signal.reason), { once: true });
+      this.#queued.push({ ...order, resolve, reject });
+      if (this.#undecided.size > 0) this.skip(order.name);
+      else if (this.#size === 1) this.#flush();
+      else if (this.#queued.length === 1) this.#clock.setTimer(GATHER_MS, () => this.#flush());
+    });
+  }
+
+  #flush(): void {
+    if (this.#queued.length === 0) return;
+    const orders = this.#queued.filter(({ signal }) => !signal.aborted);
+    this.#queued = [];
+    if (orders.length > 0) void this.#run(orders);
+  }
+
+  async #run(orders: readonly Queued<Value>[]): Promise<void> {
+    const parent = orders.every(({ isRefresh }) => isRefresh) ? undefined : this.#parent;
+    const keys = orders.map(({ key }) => key);
+    const scope = new LoadScope(this.#cache, keys, parent);
+    const signal = allAborted(orders.map((order) => order.signal));
+    signal.addEventListener("abort", () => scope.close(), { once: true });
+    const begunMs = this.#clock.nowMs();
+    const results = new Map<string, Loaded<Value>>(
+      orders.map(({ name }) => [name, { value: null as Value, ttlMs: undefined, tags: [], begunMs }]),
+    );
+    try {
+      const names = [...results.keys()];
+      const values = await scope.run(() => this.#load([...names], contextOf(orders, results, signal)));
+      for (const [at, value] of inOrder<Value>(names, values).entries()) {
+        const order = orders[at] as Queued<Value>;
+        order.resolve({ ...(results.get(order.name) as Loaded<Value>), value });
+      }
+    } catch (error) {
+      for (const { reject } of orders) reject(error);
+    } finally {
+      scope.close();
+    }
+  }
+}
+
+function contextOf<Value>(
+  orders: readonly LoadOrder[],
+  results: ReadonlyMap<string, Loaded<Value>>,
+  signal: AbortSignal,
+): LoadManyContext {
+  const resultOf = (name: string): Loaded<Value> => {
+    const result = results.get(name);
+    if (result === undefined) throw new RangeError(`'${name}' is not among the keys of this load`);
+    return result;
+  };
+  const staleValues = new Map(orders.map(({ name, stale }) => [name, stale]));
+  return {
+    signal,
+    staleOf: (name) => staleValues.get(name)?.(),
+    setTtl(name, ttlMs) {
+      checkChosenTtl(ttlMs);
+      resultOf(name).ttlMs = ttlMs;
+    },
+    addTags(name, tags) {
+      checkTags(tags);
+      for (const tag of tags) resultOf(name).tags.push(tag);
+    },
+  };
+}
+
+/** The loader's values in the order of `names`. */
+function inOrder<Value>(names: readonly string[], values: unknown): readonly Value[] {
+  if (Array.isArray(values) && values.length === names.length) return values;
+  if (Object.prototype.toString.call(values) !== "[object Map]")
+    throw new TypeError(`the loader must return a Map by key, or an array of ${names.length} values`);
+  return names.map((name) => (values as Map<string, Value>).get(name) ?? (null as Value));
+}
+
+/** Aborts when the last of `signals` does. */
+function allAborted(signals: readonly AbortSignal[]): AbortSignal {
+  if (signals.length === 1) return signals[0] as AbortSignal;
+  const all = new AbortController();
+  let left = signals.length;
+  for (const signal of signals)
+    signal.addEventListener("abort", () => --left === 0 && all.abort(signal.reason), { once: true });
+  return all.signal;
+}

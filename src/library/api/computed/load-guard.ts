@@ -1,0 +1,150 @@
+/**
+ * The right to load one key and store the result. The guard is a key on the shard of the value. Whatever invalidates the value removes the
+ * guard, and the result is stored only if the guard is still there: a guard that is lost for any reason costs a value, never an invalidation.
+ * @see docs/decisions/0046-computed-values.md
+ */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { guardKeyOf, LOADING, MISSING } from "../../../foundation/base/computed-keys.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { Timer } from "../../../foundation/ports/clock.ts";
+import { binaryFromText } from "../../../network/wire/binary-text.ts";
+import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { type CacheValue, putCommand } from "../cache-values.ts";
+import { MarkComparingTags } from "../legacy/mark-comparing-tags.ts";
+import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
+import { LoadTags } from "./tags.ts";
+
+/** If the loading program dies, another one takes over after this long. */
+export const GUARD_MS = 4_000;
+const RENEW_EVERY_MS = GUARD_MS / 4;
+
+/** The keys that belong to one computed value. */
+export class ValueKeys {
+  readonly value: Located;
+  readonly #requests: LoadRequests;
+
+  constructor(requests: LoadRequests, key: string) {
+    this.#requests = requests;
+    this.value = requests.locate(binaryFromText(key));
+  }
+
+  get guard(): Located {
+    return this.#requests.locate(guardKeyOf(this.value.key), this.value.shard);
+  }
+}
+
+export class LoadGuard {
+  readonly version: number;
+  readonly tags: LoadTags;
+  readonly #requests: LoadRequests;
+  readonly #keys: ValueKeys;
+  /** What must hold when the result is stored. */
+  readonly #conditions: readonly TransactionCondition[];
+  /** The guard and the keys given to {@link hold}, while they are held. */
+  #held: TransactionCondition[];
+  #timer: Timer | null = null;
+
+  private constructor(
+    requests: LoadRequests,
+    keys: ValueKeys,
+    version: number,
+    more: TransactionCondition[],
+  ) {
+    this.#requests = requests;
+    this.#keys = keys;
+    this.version = version;
+    const Tags = requests.source.router.allows(SINCE.loadGuards) ? LoadTags : MarkComparingTags;
+    this.tags = new Tags(requests, keys.value.key);
+    this.#held = [{ ...keys.guard, version }];
+    this.#conditions = [...this.#held, ...more];
+    this.#renewLater();
+  }
+
+  /** Returns null unless the value and the guard still have these versions (0: absent). */
+  static async take(
+    requests: LoadRequests,
+    keys: ValueKeys,
+    valueVersion: number,
+    guardVersion: number,
+  ): Promise<LoadGuard | null> {
+    const { guard } = keys;
+    const unchanged = { ...keys.value, version: valueVersion };
+    // Unless the shard removes guards, a concurrent write may show only in the version of the value.
+    const more = requests.source.router.allows(SINCE.loadGuards) ? [] : [unchanged];
+    const put = putCommand(guard.key, LOADING, { ttlMs: GUARD_MS }, 0);
+    const step = stepAt(guard, { ...put, condition: "if-version", expectedVersion: guardVersion });
+    const version = (await requests.writeIf([step], [unchanged]))?.[0];
+    return typeof version === "number" ? new LoadGuard(requests, keys, version, more) : null;
+  }
+
+  /** Renews and releases another key together with the guard. */
+  hold(key: TransactionCondition): void {
+    this.#held.push(key);
+  }
+
+  /** Stores `value`; `ttlMs` undefined: with the default of the node or client. Like the next two, returns false if the guard was lost. */
+  storeValue(value: CacheValue, ttlMs: number | undefined): Promise<boolean> {
+    const { value: at } = this.#keys;
+    const put = putCommand(at.key, value, {}, ttlMs ?? this.#requests.source.cache.defaultTtlMs);
+    return this.#commit([stepAt(at, put), this.#deletion(this.#keys.guard), ...this.tags.stepsFor(false)]);
+  }
+
+  /** Removes a stale value, and turns the guard into a remembered miss. */
+  storeMiss(ttlMs: number): Promise<boolean> {
+    const { value, guard } = this.#keys;
+    const put = putCommand(guard.key, MISSING, { ttlMs }, 0);
+    return this.#commit([this.#deletion(value), stepAt(guard, put), ...this.tags.stepsFor(true)]);
+  }
+
+  /** Removes a stale value. */
+  storeNothing(): Promise<boolean> {
+    return this.#commit([this.#deletion(this.#keys.value), this.#deletion(this.#keys.guard)]);
+  }
+
+  /** Lets others load. What cannot be removed now expires. Idempotent. */
+  async release(): Promise<void> {
+    this.#timer?.cancel();
+    const removals = this.#held
+      .splice(0)
+      .map(({ shard, key, version }) =>
+        this.#requests.write(shard, { type: "delete-if-version", key, expectedVersion: version }),
+      );
+    await Promise.all(removals.map((removal) => removal.catch(ignoreOutage)));
+  }
+
+  #deletion(at: Located): TransactionStep {
+    return stepAt(at, { type: "delete", keys: [at.key] });
+  }
+
+  async #commit(steps: readonly TransactionStep[]): Promise<boolean> {
+    const conditions = [...this.#conditions, ...this.tags.conditions];
+    if ((await this.#requests.writeIf(steps, conditions)) === null) return false;
+    const { guard, value } = this.#keys;
+    this.#held = this.#held.filter(({ key }) => key !== guard.key);
+    for (const listener of this.#requests.source.cache.writeListeners) listener(value.key);
+    return true;
+  }
+
+  #renewLater(): void {
+    this.#timer = this.#requests.source.clock.setTimer(RENEW_EVERY_MS, () => {
+      this.#renewLater();
+      for (const held of this.#held) void this.#renew(held);
+    });
+  }
+
+  async #renew(held: TransactionCondition): Promise<void> {
+    const renewal = stepAt(held, { type: "expire", key: held.key, ttlMs: GUARD_MS, condition: "always" });
+    try {
+      if ((await this.#requests.writeIf([renewal], [held])) !== null) return;
+      this.#held = this.#held.filter((each) => each !== held);
+    } catch (error) {
+      ignoreOutage(error);
+      if ((error as CremaError).code === "CREMA_CLOSED") this.#timer?.cancel();
+    }
+  }
+}
+
+/** A guard needs no answer to be safe: it expires by itself, and storing checks it. */
+function ignoreOutage(error: unknown): void {
+  if (!(error instanceof CremaError)) throw error;
+}

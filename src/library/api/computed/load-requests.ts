@@ -1,0 +1,114 @@
+/** The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary, and each request names its shard. */
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import { promisedReply, throwFaults } from "../../../requests/contracts/promised-reply.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type {
+  Consistency,
+  ReplySink,
+  TransactionCondition,
+  TransactionStep,
+} from "../../../storage/shard/shard-api.ts";
+import { readUnordered } from "../../../storage/shard/shard-api.ts";
+import { uncounted } from "../../../storage/shard/without-counting.ts";
+import { type StoredValue, storedOrNull } from "../cache-values.ts";
+import type { DataSource } from "../data-source.ts";
+import { writeSequentially } from "../legacy/sequential-writes.ts";
+
+export type StepCommand = NonNullable<TransactionStep["command"]>;
+export type StepQuery = NonNullable<TransactionStep["query"]>;
+
+/** A key and the shard that holds it. */
+export interface Located {
+  readonly shard: ShardId;
+  readonly key: string;
+}
+
+/** Requests of one call that are outstanding at a time. */
+const AT_ONCE = 1_000;
+
+export class LoadRequests {
+  readonly source: DataSource;
+  readonly #timeoutMs: number;
+  readonly #queued: (() => void)[] = [];
+  #nextQueued = 0;
+  #outstanding = 0;
+
+  /** `timeoutMs` limits each request; undefined: the default of the node or client. */
+  constructor(source: DataSource, timeoutMs: number | undefined) {
+    this.source = source;
+    this.#timeoutMs = timeoutMs ?? source.cache.requestTimeoutMs;
+  }
+
+  /** Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
+  locate(key: string, shard?: ShardId): Located {
+    const own = this.source.cache.shardOf(key);
+    return { key, shard: shard ?? own };
+  }
+
+  read(shard: ShardId, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
+    return this.#send((sink) =>
+      readUnordered(this.source.cache.requests, shard, query, consistency, this.#timeoutMs, sink),
+    );
+  }
+
+  async lookUp({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
+    const reply = await this.read(shard, { type: "get-versioned", key }, consistency);
+    return storedOrNull(reply);
+  }
+
+  /** As {@link lookUp} for a key of Crema's own, which is no cache hit or miss. */
+  async inspect({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
+    const query = uncounted(this.source.router, { type: "get-versioned", key });
+    return storedOrNull(await this.read(shard, query, consistency));
+  }
+
+  write(shard: ShardId, command: StepCommand): Promise<Reply> {
+    return this.#send((sink) => this.source.cache.requests.write(shard, command, this.#timeoutMs, sink));
+  }
+
+  /** The replies to `steps`; null if a condition does not hold. Rejects if a step is refused. */
+  async transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[] = [],
+  ): Promise<readonly Reply[] | null> {
+    const { requests } = this.source.cache;
+    const reply = await this.#send((sink) => requests.transact(steps, conditions, this.#timeoutMs, sink));
+    return reply === null ? null : throwFaults(reply as readonly Reply[]);
+  }
+
+  /** As {@link transact}, but also in a cluster without transactions. */
+  async writeIf(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+  ): Promise<readonly Reply[] | null> {
+    if (this.source.router.allows(SINCE.transactions)) return this.transact(steps, conditions);
+    return writeSequentially(this, steps, conditions);
+  }
+
+  async #send(start: (sink: ReplySink) => void): Promise<Reply> {
+    if (this.#outstanding < AT_ONCE) this.#outstanding++;
+    else await new Promise<void>((resolve) => this.#queued.push(resolve));
+    try {
+      return await promisedReply(start);
+    } finally {
+      this.#sendNext();
+    }
+  }
+
+  #sendNext(): void {
+    const next = this.#queued[this.#nextQueued];
+    if (next === undefined) {
+      this.#outstanding--;
+      this.#queued.length = 0;
+      this.#nextQueued = 0;
+    } else {
+      this.#nextQueued++;
+      next();
+    }
+  }
+}
+
+export function stepAt({ shard }: Located, command: StepCommand): TransactionStep {
+  return { shard, command, query: null };
+}

@@ -1,0 +1,197 @@
+/**
+ * Tags, by which computed values are removed together. A load registers its key in the record of each tag before it reads its source, so an
+ * invalidation finds loads in flight as it finds values. A tag that the loader adds is registered afterwards; the tag's mark then shows
+ * whether it was invalidated meanwhile. @see docs/decisions/0046-computed-values.md
+ */
+
+import { tagIndexOf } from "../../../fleet/placement/tag-indexes.ts";
+import { nameArgument } from "../../../foundation/base/arguments.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import {
+  guardedKeyOf,
+  indexMemberOf,
+  TAG_MARK_MS,
+  TAG_MARK_PREFIX,
+  TAG_RECORD_PREFIX,
+  tagScoreOf,
+} from "../../../foundation/base/computed-keys.ts";
+import { CremaError, isOutOfSpace } from "../../../foundation/base/errors.ts";
+import { afterWrites } from "../../../foundation/base/partial-writes.ts";
+import { binaryFromText, textFromBinary } from "../../../network/wire/binary-text.ts";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  NO_OPTIONS,
+  readOptions,
+} from "../../../requests/contracts/call-options.ts";
+import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { type DataSource, sleep } from "../data-source.ts";
+import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
+
+/** Keys that are removed in one transaction. */
+const AT_ONCE = 100;
+const BUSY_RETRY_MS = 50;
+/** The clock of a shard may run faster than that of a program by this factor. */
+const CLOCK_RATE_MAX = 1.0025;
+
+/** The tags of one load. */
+export class LoadTags {
+  protected readonly requests: LoadRequests;
+  protected readonly key: string;
+  protected readonly tags = new Set<string>();
+  /** What must hold when the value is stored. */
+  readonly conditions: TransactionCondition[] = [];
+
+  /** `key` is binary. Its guard must exist from here on, or the registrations are swept away. */
+  constructor(requests: LoadRequests, key: string) {
+    this.requests = requests;
+    this.key = key;
+  }
+
+  /** Registers the tags that are known before the load. */
+  async register(tags: readonly string[]): Promise<void> {
+    const added = this.#added(tags);
+    await Promise.all([...added.map((tag) => this.registerEarly(tag)), this.#index(added)]);
+  }
+
+  /** Registers tags after a load that began at `begunMs`. Returns false if one of them may have been invalidated since. */
+  async registerLate(tags: readonly string[], begunMs: number): Promise<boolean> {
+    const { clock } = this.requests.source;
+    const areOlder = await Promise.all(
+      this.#added(tags).map(async (tag) => {
+        await Promise.all([this.requests.transact([this.registration(tag)]), this.#index([tag])]);
+        const ageMs = await this.ageOf(tag);
+        return ageMs > (clock.nowMs() - begunMs) * CLOCK_RATE_MAX;
+      }),
+    );
+    return areOlder.every(Boolean);
+  }
+
+  /** What has to be written together with a value, or with a remembered miss. */
+  stepsFor(_isMiss: boolean): TransactionStep[] {
+    return [];
+  }
+
+  /** Also lists the tags on the value's own shard, from where a lost tag record is rebuilt. */
+  async #index(tags: readonly string[]): Promise<void> {
+    const { router } = this.requests.source;
+    const members = tags.flatMap((tag) => [
+      tagScoreOf(router.randomU32(), router.randomU32()),
+      indexMemberOf(this.locate(TAG_RECORD_PREFIX, tag).key, this.key),
+    ]);
+    const steps = tags.length === 0 ? [] : indexSteps(router, "ZADD", this.key, members);
+    if (steps.length > 0) await this.requests.transact(steps);
+  }
+
+  #added(tags: readonly string[]): string[] {
+    return tags.filter((tag) => !this.tags.has(tag) && this.tags.add(tag));
+  }
+
+  protected async registerEarly(tag: string): Promise<void> {
+    await this.requests.transact([this.registration(tag)]);
+  }
+
+  protected registration(tag: string, keys = [this.key]): TransactionStep {
+    const { router } = this.requests.source;
+    const record = this.locate(TAG_RECORD_PREFIX, tag);
+    const members = keys.flatMap((key) => [tagScoreOf(router.randomU32(), router.randomU32()), key]);
+    return stepAt(record, { type: "call", args: ["ZADD", record.key, ...members] });
+  }
+
+  /** For how long `tag` has not been invalidated. */
+  protected async ageOf(tag: string): Promise<number> {
+    const mark = this.locate(TAG_MARK_PREFIX, tag);
+    return (await this.requests.read(mark.shard, { type: "tag-age", key: mark.key })) as number;
+  }
+
+  protected locate(prefix: string, tag: string): Located {
+    return this.requests.locate(binaryFromText(prefix + tag));
+  }
+}
+
+/** Removes every value and remembered miss with `tag`, and cancels the storing of loads in flight. Returns the number of values. */
+export async function invalidateTag(
+  source: DataSource,
+  givenTag: string,
+  given: CallOptions = NO_OPTIONS,
+): Promise<number> {
+  // The text of an array is no tag that any of its items names.
+  if (Array.isArray(givenTag) && givenTag.length > 1) throw new TypeError("invalidateTag takes one tag");
+  const tag = nameArgument("a tag", givenTag);
+  const options = readOptions(given, CALL_OPTIONS);
+  const { cache, router } = source;
+  await markInvalidation(source, tag, options);
+  const record = binaryFromText(TAG_RECORD_PREFIX + tag);
+  let removed = 0;
+  let cursor = "0";
+  try {
+    do {
+      const scan = ["ZSCAN", TAG_RECORD_PREFIX + tag, cursor, "COUNT", String(AT_ONCE)];
+      const [next, scored] = (await scanRecord(source, scan, options)) as [string, string[]];
+      const members = scored.filter((_, at) => at % 2 === 0);
+      cursor = next;
+      if (members.length === 0) continue;
+      const command = { type: "call", args: ["ZREM", record, ...members] } as const;
+      const unlisted = { shard: router.shardOf(record), command, query: null };
+      const deletes = members.map((key) => ({ type: "delete", key: textFromBinary(key) }) as const);
+      const unindexed = members.flatMap((key) =>
+        indexSteps(router, "ZREM", key, [indexMemberOf(record, key)]),
+      );
+      const existed = await cache.transactionWith(deletes, [unlisted, ...unindexed], options);
+      removed += members.filter((key, at) => existed?.[at] && guardedKeyOf(key) === null).length;
+    } while (cursor !== "0");
+  } catch (error) {
+    throw afterWrites(error);
+  }
+  return removed;
+}
+
+/** Records the time of an invalidation, for loads in flight that add `tag` later. */
+async function markInvalidation(
+  { cache, router }: DataSource,
+  tag: string,
+  options: CallOptions,
+): Promise<void> {
+  const key = TAG_MARK_PREFIX + tag;
+  try {
+    await cache.transaction([{ type: "put", key, value: "", ttlMs: TAG_MARK_MS }], options);
+  } catch (error) {
+    // A shard with all the keys that it can hold reports that it is busy.
+    const isFull = isOutOfSpace(error) || (error instanceof CremaError && error.code === "CREMA_BUSY");
+    if (!isFull || !router.allows(SINCE.removalsAtLimit)) throw error;
+    // A deletion always fits, and makes the shard report a new invalidation for every tag without a mark.
+    await cache.transaction([{ type: "delete", key }], options);
+  }
+}
+
+/** Changes the tag index on the shard of `key`. */
+function indexSteps(
+  router: DataSource["router"],
+  name: "ZADD" | "ZREM",
+  key: string,
+  args: readonly string[],
+): TransactionStep[] {
+  if (!router.allows(SINCE.recoveryRepair)) return [];
+  const index = tagIndexOf(router.shardMap, router.shardOf(key));
+  return [
+    stepAt({ shard: router.shardOf(index), key: index }, { type: "call", args: [name, index, ...args] }),
+  ];
+}
+
+/** A recovered shard is busy until its tag records are complete. */
+async function scanRecord(
+  { cache, clock }: DataSource,
+  scan: string[],
+  options: CallOptions,
+): Promise<unknown> {
+  const deadlineMs = clock.nowMs() + (options.timeoutMs ?? cache.requestTimeoutMs);
+  for (;;) {
+    try {
+      return await cache.collections.ask(scan, options);
+    } catch (error) {
+      if (!(error instanceof CremaError) || error.code !== "CREMA_BUSY" || clock.nowMs() >= deadlineMs)
+        throw error;
+      await sleep(clock, BUSY_RETRY_MS);
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/** What everything that is built on keys needs of a node or a client. */
+
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { RequestApi } from "../../requests/contracts/request-api.ts";
+import type { ProcessLocks } from "../../requests/routing/locks/process-locks.ts";
+import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
+import type { Watches } from "../../streams/changes/watches.ts";
+import type { CacheApi } from "./cache-api.ts";
+
+export interface DataSource {
+  readonly cache: CacheApi;
+  readonly clock: Clock;
+  readonly watches: Pick<Watches, "watch">;
+  /** Set for a client that has only the rights of a user. */
+  readonly hasLogin?: boolean;
+  /** Reads through it are not counted. @see CacheApi.requests */
+  readonly router: Pick<RequestApi, "allows" | "randomU32" | "read" | "shardMap" | "shardOf"> & {
+    readonly locks: ProcessLocks;
+  };
+}
+
+/** What keeping values near needs. */
+export interface WatchedSource {
+  readonly cache: Pick<CacheApi, "connecting" | "lookUp" | "lookUpHere" | "writeListeners">;
+  readonly clock: Pick<Clock, "nowMs" | "setTimer">;
+  readonly router: Pick<RequestApi, "read" | "shardMap" | "shardOf">;
+  readonly watches: Pick<Watches, "flowTo">;
+}
+
+/** Begins a watch. For a client that has not connected yet, it begins with the connection. */
+export function openWatch({ cache, watches }: DataSource, prefix: string, options?: WatchOptions): Watch {
+  const open = (): Watch => watches.watch(prefix, options);
+  return cache.connecting?.defer(options?.signal, open) ?? open();
+}
+
+/** Resolves after `delayMs`. */
+export function sleep(clock: Pick<Clock, "setTimer">, delayMs: number): Promise<void> {
+  return new Promise((resolve) => {
+    clock.setTimer(delayMs, resolve);
+  });
+}

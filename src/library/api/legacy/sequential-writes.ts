@@ -1,0 +1,21 @@
+/** Conditional writes at cluster version 1, which has no transactions. They are not atomic. */
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import type { StoredValue } from "../cache-values.ts";
+
+interface Requests {
+  lookUp(key: TransactionCondition): Promise<StoredValue | null>;
+  write(shard: ShardId, command: NonNullable<TransactionStep["command"]>): Promise<Reply>;
+}
+
+/** Reads the conditions, then sends each step. Returns null if a condition does not hold. */
+export async function writeSequentially(
+  requests: Requests,
+  steps: readonly TransactionStep[],
+  conditions: readonly TransactionCondition[],
+): Promise<readonly Reply[] | null> {
+  for (const condition of conditions)
+    if (((await requests.lookUp(condition))?.version ?? 0) !== condition.version) return null;
+  return Promise.all(steps.map(({ shard, command }) => command && requests.write(shard, command)));
+}

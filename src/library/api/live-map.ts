@@ -1,0 +1,300 @@
+/**
+ * A local copy of the values under a prefix, which follows their changes.
+ *
+ * The watch starts before the values are read, so no change falls between the two. A key's version is the revision of its last change,
+ * which identifies the changes that a read has already seen. If the watch fails, the map keeps its contents, starts again in the same way,
+ * and reports the differences as changes.
+ */
+
+import { type AbortSignalLike, addAbortListener } from "../../foundation/base/abort-signal.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { binaryFromBytes } from "../../network/wire/binary-text.ts";
+import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
+import type { WatchChange } from "../../streams/changes/watch-feed.ts";
+import type { Watch } from "../../streams/changes/watch-reader.ts";
+import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
+import { type DataSource, openWatch, sleep } from "./data-source.ts";
+import { keysUnder } from "./key-walk.ts";
+import { freezeDeeply } from "./near/frozen-values.ts";
+import type { Decode } from "./typed-watch.ts";
+
+const OPEN_TIMEOUT_MS = 30_000;
+const READS_AT_ONCE = 200;
+/** The pause before a new start doubles while starts keep failing. */
+const RESTART_MS_MIN = 50;
+const RESTART_MS_MAX = 2_000;
+
+/** Options of {@link Namespace.liveMap} and {@link CremaCache.liveMap}. */
+export interface LiveMapOptions {
+  /** Maximum wait for the first values, in milliseconds. Default 30,000. */
+  readonly timeoutMs?: number;
+  /** Closes the map. */
+  readonly signal?: AbortSignalLike;
+}
+
+/** The events of a {@link LiveMap}, by type. */
+export interface LiveMapEvents<Value> {
+  /** A key has got another value. `value` is undefined if the key was removed, and `previous` if it is new. */
+  readonly change: {
+    readonly key: string;
+    readonly value: Value | undefined;
+    readonly previous: Value | undefined;
+  };
+  /** The map has been interrupted and starts again, or it leaves out a key whose value cannot be read or decoded. */
+  readonly error: CremaError;
+}
+
+/** @internal */
+export interface LiveMapDeps<Value> {
+  readonly source: () => DataSource;
+  readonly prefix: string;
+  /** The number of characters at the start of each full key that the map leaves out. */
+  readonly hiddenLength: number;
+  readonly decode: Decode<Value>;
+}
+
+interface Stored {
+  readonly bytes: Uint8Array;
+  readonly version: number;
+}
+
+type Listeners<Value> = {
+  readonly [Type in keyof LiveMapEvents<Value>]: Set<(event: LiveMapEvents<Value>[Type]) => void>;
+};
+
+/**
+ * A read-only map of the current values under a prefix. Like a watch, it follows each write after a short delay. Readers share the values, so
+ * plain objects and arrays are frozen.
+ */
+export class LiveMap<Value> implements ReadonlyMap<string, Value> {
+  readonly #deps: LiveMapDeps<Value>;
+  readonly #values = new Map<string, Value>();
+  /** The encoded values, by full key. */
+  readonly #stored = new Map<string, Stored>();
+  readonly #listeners: Listeners<Value> = { change: new Set(), error: new Set() };
+  readonly #forgetSignal: () => void;
+  #watch: Watch | null = null;
+  #state: "loading" | "live" | "closed" = "loading";
+
+  private constructor(deps: LiveMapDeps<Value>, signal: AbortSignalLike | undefined) {
+    this.#deps = deps;
+    this.#forgetSignal = addAbortListener(signal, () => this.close());
+  }
+
+  /** @internal */
+  static async open<Value>(deps: LiveMapDeps<Value>, options: LiveMapOptions = {}): Promise<LiveMap<Value>> {
+    const terms = loadTermsOf({ timeoutMs: OPEN_TIMEOUT_MS, ...checkOptions(options, CALL_OPTIONS) });
+    const what = `the values under '${deps.prefix}'`;
+    if (terms.signal?.aborted === true) throw gaveUp(what, terms.signal);
+    const map = new LiveMap(deps, terms.signal);
+    try {
+      const { first } = await new LoadWait(terms, deps.source().clock).bounded(map.#start(false), what);
+      void map.#follow(first);
+      return map;
+    } catch (error) {
+      map.close();
+      throw error;
+    }
+  }
+
+  /** Whether the map follows its watch. It is false while the map starts again, and once the map, its node or its client has closed. */
+  get isLive(): boolean {
+    return this.#state === "live";
+  }
+
+  /** The number of keys. */
+  get size(): number {
+    return this.#values.size;
+  }
+
+  /** Returns the value of `key`, or undefined. */
+  get(key: string): Value | undefined {
+    return this.#values.get(key);
+  }
+
+  /** Returns whether `key` has a value. */
+  has(key: string): boolean {
+    return this.#values.has(key);
+  }
+
+  /** Returns the keys, in no particular order. */
+  keys(): ReturnType<ReadonlyMap<string, Value>["keys"]> {
+    return this.#values.keys();
+  }
+
+  /** Returns the values, in the order of the keys. */
+  values(): ReturnType<ReadonlyMap<string, Value>["values"]> {
+    return this.#values.values();
+  }
+
+  /** Returns the pairs of key and value. */
+  entries(): ReturnType<ReadonlyMap<string, Value>["entries"]> {
+    return this.#values.entries();
+  }
+
+  /** Calls `entries`. */
+  [Symbol.iterator](): ReturnType<ReadonlyMap<string, Value>["entries"]> {
+    return this.entries();
+  }
+
+  /** Calls `visit` for each key. */
+  forEach(
+    visit: (value: Value, key: string, map: ReadonlyMap<string, Value>) => void,
+    thisArg?: unknown,
+  ): void {
+    for (const [key, value] of this.#values) visit.call(thisArg, value, key, this);
+  }
+
+  /** Adds a listener, and returns a function that removes it. */
+  on<Type extends keyof LiveMapEvents<Value>>(
+    type: Type,
+    listener: (event: LiveMapEvents<Value>[Type]) => void,
+  ): () => void {
+    if (!Object.hasOwn(this.#listeners, type))
+      throw new TypeError(`unknown event '${type}': use change or error`);
+    if (typeof listener !== "function") throw new TypeError("a listener must be a function");
+    this.#listeners[type].add(listener);
+    return () => void this.#listeners[type].delete(listener);
+  }
+
+  /** Stops following the changes. The map keeps its last contents. Idempotent. */
+  close(): void {
+    this.#state = "closed";
+    this.#forgetSignal();
+    void this.#watch?.return?.();
+  }
+
+  /** Calls `close`. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  get #isClosed(): boolean {
+    return this.#state === "closed";
+  }
+
+  /** Opens a watch, and replaces the contents in one step. Returns the pending first read of the watch. */
+  async #start(notifies: boolean): Promise<{ readonly first: Promise<WatchChange | CremaError | null> }> {
+    this.#watch = openWatch(this.#deps.source(), this.#deps.prefix);
+    // Reading at once detects a closed node, for which the other reads would fail for ever.
+    const first = this.#nextChange();
+    await this.#watch.started;
+    const found = await this.#readAll();
+    for (const key of this.#stored.keys()) if (!found.has(key)) this.#set(key, null, notifies);
+    for (const [key, stored] of found) this.#set(key, stored, notifies);
+    if (!this.#isClosed) this.#state = "live";
+    return { first };
+  }
+
+  /** Returns the next change, the error of the watch, or null if it has ended. */
+  async #nextChange(): Promise<WatchChange | CremaError | null> {
+    const watch = this.#watch;
+    try {
+      const result = await watch?.next();
+      if (result?.done === false) return result.value;
+      if (watch === this.#watch) this.close();
+      return null;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      if (error.code === "CREMA_CLOSED") this.close();
+      return error;
+    }
+  }
+
+  async #follow(first: Promise<WatchChange | CremaError | null>): Promise<void> {
+    let pending: typeof first | null = first;
+    for (let pauseMs = RESTART_MS_MIN; !this.#isClosed; pauseMs = Math.min(RESTART_MS_MAX, 2 * pauseMs)) {
+      try {
+        let change = await (pending ?? (await this.#start(true)).first);
+        for (; change !== null; change = await this.#nextChange()) {
+          if (change instanceof CremaError) throw change;
+          pauseMs = RESTART_MS_MIN;
+          // A shard that is cleared does not name its keys, so the map reads them again.
+          if (change.type === "clear") break;
+          await this.#apply(change);
+        }
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+        if (!this.#isClosed) this.#emit("error", error);
+      }
+      if (this.#isClosed) return;
+      pending = null;
+      this.#state = "loading";
+      void this.#watch?.return?.();
+      this.#watch = null;
+      await sleep(this.#deps.source().clock, pauseMs);
+    }
+  }
+
+  async #apply({ type, key, revision, bytes }: WatchChange): Promise<void> {
+    if (revision <= (this.#stored.get(key)?.version ?? 0)) return;
+    if (type === "update") this.#set(key, await this.#read(key));
+    else this.#set(key, bytes ? { bytes, version: revision } : null);
+  }
+
+  async #readAll(): Promise<ReadonlyMap<string, Stored | null>> {
+    const found = new Map<string, Stored | null>();
+    const batch: string[] = [];
+    const readBatch = (): Promise<unknown> =>
+      Promise.all(batch.splice(0).map(async (key) => found.set(key, await this.#read(key))));
+    for await (const key of keysUnder(this.#deps.source(), this.#deps.prefix)) {
+      if (this.#isClosed) break;
+      if (batch.push(key) === READS_AT_ONCE) await readBatch();
+    }
+    await readBatch();
+    return found;
+  }
+
+  async #read(key: string): Promise<Stored | null> {
+    try {
+      return await this.#deps.source().cache.lookUp(key, "linearizable");
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      if (error.code !== "CREMA_WRONG_TYPE" && error.code !== "CREMA_VALUE_TOO_LARGE") throw error;
+      this.#emit(
+        "error",
+        new CremaError(error.code, `the value at '${key}' cannot be read: ${error.message}`),
+      );
+      return null;
+    }
+  }
+
+  #set(fullKey: string, stored: Stored | null, notifies = true): void {
+    if (this.#isClosed) return;
+    const before = this.#stored.get(fullKey);
+    if (stored === null) this.#stored.delete(fullKey);
+    else this.#stored.set(fullKey, stored);
+    if (
+      before !== undefined &&
+      stored !== null &&
+      binaryFromBytes(before.bytes) === binaryFromBytes(stored.bytes)
+    )
+      return;
+    const key = fullKey.slice(this.#deps.hiddenLength);
+    const previous = this.#values.get(key);
+    const value = stored === null ? undefined : this.#decode(fullKey, stored.bytes);
+    if (value !== undefined) this.#values.set(key, value);
+    else if (!this.#values.delete(key)) return;
+    if (notifies) this.#emit("change", { key, value, previous });
+  }
+
+  #decode(key: string, bytes: Uint8Array): Value | undefined {
+    try {
+      // A custom codec may return a view of its argument.
+      const value = this.#deps.decode(key, bytes.slice());
+      freezeDeeply(value);
+      return value;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      this.#emit("error", error);
+      return undefined;
+    }
+  }
+
+  /** Listeners run later in the turn. One that throws then cannot stop the map, and one that is added right after opening misses nothing. */
+  #emit<Type extends keyof LiveMapEvents<Value>>(type: Type, event: LiveMapEvents<Value>[Type]): void {
+    this.#deps.source().clock.defer(() => {
+      for (const listener of this.#listeners[type]) listener(event);
+    });
+  }
+}

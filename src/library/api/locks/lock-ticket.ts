@@ -1,0 +1,230 @@
+/**
+ * The client side of one ticket in a shard's lock table. Every command for a ticket can be repeated.
+ *
+ * A lease is counted from the local time at which a request was sent that precedes its start on the shard: the first request of the ticket,
+ * or a renewal. So it ends here first, without comparing clocks.
+ */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import { binaryFromText } from "../../../network/wire/binary-text.ts";
+import { faultError } from "../../../requests/contracts/promised-reply.ts";
+import type { LockNews, TicketListener } from "../../../requests/routing/locks/lock-news.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
+import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { DataSource } from "../data-source.ts";
+import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
+
+/** A grant with less than this share of its lease left is renewed before the caller gets it. */
+const USABLE_SHARE = 2 / 3;
+/** If round trips take most of the time to live, further renewals would only keep the lock from others. */
+const CLAIMS_MAX = 3;
+const RETRY_MS = 100;
+
+type Status = readonly [place: number, token: number, isOffer: number];
+
+/** Token 0: the ticket has to be sent again. */
+interface News {
+  readonly token: number;
+  readonly isOffer: boolean;
+}
+
+export class LockTicket implements Grant, TicketListener {
+  token = 0;
+  untilMs: number;
+  readonly #source: DataSource;
+  readonly #terms: LockTerms;
+  readonly #ttlMs: number;
+  readonly #name: string;
+  /** A split changes both. */
+  #shard: ShardId;
+  #channel: LockNews;
+  readonly #id: number;
+  #place = 0;
+  /** The latest `acquire-lock`. */
+  #requested: Promise<unknown> = Promise.resolve();
+  /** An `acquire-lock` has failed that the shard may still apply. */
+  #isUncertain = false;
+  #news: News | null = null;
+  #onNews: (() => void) | null = null;
+
+  constructor(source: DataSource, terms: LockTerms, ttlMs: number) {
+    const { router, clock } = source;
+    this.#source = source;
+    this.#terms = terms;
+    this.#ttlMs = ttlMs;
+    this.#name = binaryFromText(terms.tableName);
+    this.#shard = router.shardOf(this.#name);
+    this.#channel = router.locks.newsOf(this.#shard);
+    this.#id = router.locks.nextTicketId();
+    this.untilMs = clock.nowMs() + ttlMs * CERTAIN_SHARE;
+  }
+
+  /** Resolves with this ticket once it holds the lock; null if the lock is taken and `wait` only tries. */
+  async acquire(wait: LockWait): Promise<Grant | null> {
+    if (wait.reason !== null) throw wait.reason;
+    this.#channel.add(this.#id, this);
+    try {
+      if (await this.#acquire(wait)) return this;
+      this.#channel.delete(this.#id);
+      return null;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      throw (await this.#withdraw()) ? error : unconfirmed(error);
+    }
+  }
+
+  async renew(): Promise<boolean> {
+    const sentMs = this.#source.clock.nowMs();
+    const token = await this.#send({ type: "renew-lock", owner: this.#channel.owner, id: this.#id });
+    if (token === 0) return false;
+    this.token = token as number;
+    this.untilMs = sentMs + this.#ttlMs * CERTAIN_SHARE;
+    return true;
+  }
+
+  /** If this rejects, the release is repeated in the background. */
+  async release(): Promise<boolean> {
+    try {
+      return await this.#release();
+    } catch (error) {
+      void this.#releaseEventually();
+      throw error;
+    }
+  }
+
+  granted(token: number, isOffer: boolean): void {
+    this.#news = { token, isOffer };
+    this.#onNews?.();
+  }
+
+  dropped(): void {
+    this.granted(0, false);
+  }
+
+  /** Only a failure of the first request, or a denial, is the caller's. A ticket that is queued outlasts outages. */
+  async #acquire(wait: LockWait): Promise<boolean> {
+    for (;;) {
+      try {
+        const requested = this.#request(wait.waits);
+        this.#requested = requested;
+        const status = await wait.race(requested);
+        if (status === null) return false;
+        const [, token, isOffer] = status;
+        if (token === 0) wait.foundTaken();
+        const news = token === 0 ? await wait.race(this.#nextNews()) : { token, isOffer: isOffer === 1 };
+        if (news.token !== 0 && (await this.#claim(news, wait))) return true;
+      } catch (error) {
+        if (!(error instanceof CremaError) || wait.reason !== null || this.#place === 0 || !wait.waits)
+          throw error;
+        if (error.code === "CREMA_NOT_ALLOWED") throw error;
+        await wait.pause(RETRY_MS);
+      }
+    }
+  }
+
+  async #request(waits: boolean): Promise<Status | null> {
+    const { permits } = this.#terms;
+    const ticket = { owner: this.#channel.owner, id: this.#id, name: this.#name, place: this.#place };
+    this.#news = null;
+    try {
+      const command = { type: "acquire-lock", ...ticket, permits, ttlMs: this.#ttlMs, waits } as const;
+      const status = (await this.#send(command)) as Status | null;
+      if (status !== null) this.#place = status[0];
+      return status;
+    } catch (error) {
+      if (error instanceof CremaError && error.ambiguous) this.#isUncertain = true;
+      throw error;
+    }
+  }
+
+  /** Resolves with whether the shard certainly has no trace of the ticket. */
+  async #withdraw(): Promise<boolean> {
+    this.#channel.delete(this.#id);
+    // During a change of leaders, a release could overtake a request that is still in flight.
+    await Promise.allSettled([this.#requested]);
+    if (this.#isUncertain) {
+      void this.#releaseEventually();
+      return false;
+    }
+    if (this.#place === 0) return true;
+    const [released] = await Promise.allSettled([this.release()]);
+    return released.status === "fulfilled";
+  }
+
+  #nextNews(): Promise<News> {
+    return new Promise((resolve) => {
+      this.#onNews = () => {
+        if (this.#news !== null) resolve(this.#news);
+      };
+      // A grant on the new shard may have come before this ticket listened there.
+      if (this.#followSplit()) this.#news ??= { token: 0, isOffer: false };
+      if (this.#news === null) this.#channel.expect(this.#id);
+      else resolve(this.#news);
+    });
+  }
+
+  /** Resolves false if the grant has expired meanwhile. */
+  async #claim({ token, isOffer }: News, wait: LockWait): Promise<boolean> {
+    this.token = token;
+    if (!isOffer && this.#lasts(USABLE_SHARE)) return true;
+    for (let left = CLAIMS_MAX; left > 0; left--) {
+      if (!(await wait.race(this.renew()))) return false;
+      if (this.#lasts(1 - USABLE_SHARE)) break;
+    }
+    return true;
+  }
+
+  #lasts(share: number): boolean {
+    return this.untilMs - this.#source.clock.nowMs() >= this.#ttlMs * share;
+  }
+
+  async #release(): Promise<boolean> {
+    this.#channel.delete(this.#id);
+    return (await this.#send({ type: "release-lock", owner: this.#channel.owner, id: this.#id })) === 1;
+  }
+
+  /** Tries for one time to live. By then a lease has expired, and the shard drops or grants a waiter by itself. */
+  async #releaseEventually(): Promise<void> {
+    const { clock, router } = this.#source;
+    this.#channel.delete(this.#id);
+    for (const untilMs = clock.nowMs() + this.#ttlMs; clock.nowMs() < untilMs; ) {
+      await router.locks.pause(RETRY_MS);
+      if (router.locks.isClosed) return;
+      try {
+        await this.#release();
+        return;
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+      }
+    }
+  }
+
+  /** Returns whether a split has moved the lock since the last call. */
+  #followSplit(): boolean {
+    const { router } = this.#source;
+    const shard = router.shardOf(this.#name);
+    if (shard === this.#shard) return false;
+    const wasListening = this.#channel.delete(this.#id);
+    this.#shard = shard;
+    this.#channel = router.locks.newsOf(shard);
+    if (wasListening) this.#channel.add(this.#id, this);
+    return true;
+  }
+
+  #send(command: LogOp): Promise<Reply> {
+    const { cache } = this.#source;
+    this.#followSplit();
+    return new Promise((resolve, reject) =>
+      cache.requests.write(this.#shard, command, cache.requestTimeoutMs, {
+        reply: (reply) => (reply instanceof ErrorReply ? reject(this.#errorOf(reply)) : resolve(reply)),
+        fail: reject,
+      }),
+    );
+  }
+
+  #errorOf(fault: ErrorReply): CremaError {
+    if (fault.code !== "shard-full") return faultError(fault);
+    const message = `shard ${this.#shard} has reached its limit of locks and waiters`;
+    return new CremaError("CREMA_CAPACITY", message, { retryable: true, retryAfterMs: 1_000 });
+  }
+}

@@ -1,0 +1,83 @@
+/** Renews a lease until its holder ends it, and reports its loss by a local timer: before anybody else can hold it, whatever the network does. */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+
+/** Renewals within one time to live. */
+const RENEWALS = 3;
+/** After a renewal has failed. */
+const RETRY_MS = 100;
+/** The loss is reported this much before the lease ends, because timers are late on a busy machine. */
+const NOTICE_SHARE = 0.1;
+const NOTICE_MS_MAX = 500;
+
+export interface Renewable {
+  /** Until when nobody else can hold it, on the monotonic clock. */
+  readonly untilMs: number;
+  /** Resolves false if it is lost. */
+  renew(): Promise<boolean>;
+}
+
+export class Renewal {
+  readonly #clock: Clock;
+  readonly #lease: Renewable;
+  readonly #ttlMs: number;
+  readonly #onLost: () => void;
+  #next: Timer | null = null;
+  #deadline: Timer | null = null;
+  #ended = false;
+
+  /** `onLost` is called at most once, and never synchronously. */
+  constructor(clock: Clock, lease: Renewable, ttlMs: number, onLost: () => void) {
+    this.#clock = clock;
+    this.#lease = lease;
+    this.#ttlMs = ttlMs;
+    this.#onLost = onLost;
+    this.#schedule();
+  }
+
+  /** Stops renewing, without calling `onLost`. Idempotent. */
+  end(): void {
+    this.#ended = true;
+    this.#next?.cancel();
+    this.#deadline?.cancel();
+  }
+
+  /** Renews at once, to learn whether the lease still exists. */
+  verify(): void {
+    if (!this.#ended) this.#renewIn(0);
+  }
+
+  #schedule(): void {
+    const leftMs = this.#lease.untilMs - this.#clock.nowMs();
+    const noticeMs = Math.min(NOTICE_MS_MAX, this.#ttlMs * NOTICE_SHARE);
+    this.#deadline?.cancel();
+    this.#deadline = this.#clock.setTimer(leftMs - noticeMs, () => this.#lose());
+    this.#renewIn(leftMs - this.#ttlMs * (1 - 1 / RENEWALS));
+  }
+
+  #renewIn(delayMs: number): void {
+    this.#next?.cancel();
+    this.#next = this.#clock.setTimer(delayMs, () => void this.#renew());
+  }
+
+  async #renew(): Promise<void> {
+    let isHeld: boolean;
+    try {
+      isHeld = await this.#lease.renew();
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      if (this.#ended) return;
+      if (error.code === "CREMA_CLOSED") this.#lose();
+      else this.#renewIn(Math.min(RETRY_MS, this.#ttlMs * NOTICE_SHARE));
+      return;
+    }
+    if (this.#ended) return;
+    if (isHeld) this.#schedule();
+    else this.#lose();
+  }
+
+  #lose(): void {
+    this.end();
+    this.#onLost();
+  }
+}

@@ -1,0 +1,301 @@
+/**
+ * Keys with a common beginning whose values are of one type. `namespace<User>("users")` keeps the user 17 at the key `users:17`.
+ */
+
+import { nameArgument, objectArgument } from "../../foundation/base/arguments.ts";
+import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
+import { bytesFromBinary } from "../../network/wire/binary-text.ts";
+import {
+  type CallOptions,
+  checkOptions,
+  PUT_OPTIONS,
+  type PutOptions,
+  readOptions,
+} from "../../requests/contracts/call-options.ts";
+import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
+import { binaryOf, type StoredValue } from "./cache-values.ts";
+import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
+import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
+import { type DataSource, openWatch } from "./data-source.ts";
+import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
+import { LiveMap, type LiveMapOptions } from "./live-map.ts";
+import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
+import type { NearCaches } from "./near/near-caches.ts";
+import type { Operation, TypedRead } from "./transaction-operations.ts";
+import { type Decode, type TypedChange, typedWatch } from "./typed-watch.ts";
+import { type CodecChoice, ValueCodec } from "./value-codec.ts";
+
+/** Options of {@link CremaCache.namespace}. */
+export interface NamespaceOptions<Value> {
+  /** Default time to live, in milliseconds. Default: that of the node or client. */
+  readonly ttlMs?: number;
+  /** How values are encoded. Default `packed`. */
+  readonly codec?: CodecChoice<Value>;
+  /**
+   * Caches values in this process until they change. All readers of a key then share one value, so plain objects and
+   * arrays are frozen. Default: no near cache.
+   */
+  readonly near?: NearOptions;
+}
+
+/** A value of a namespace, with its version. */
+export interface TypedValue<Value> {
+  readonly value: Value;
+  /** The version that {@link Namespace.cas} compares. */
+  readonly version: number;
+  /** Remaining time to live in milliseconds, or null if the key does not expire. */
+  readonly ttlMs: number | null;
+}
+
+/** The operations of a transaction on the keys of a namespace. Each has the result of the method of the same name. */
+export interface NamespaceOperations<Value> {
+  get(key: string): TypedRead<"get", Value>;
+  getVersioned(key: string): TypedRead<"getVersioned", Value>;
+  put(
+    key: string,
+    value: Value,
+    options?: Omit<PutOptions, "timeoutMs" | "signal">,
+  ): Extract<Operation, { readonly type: "put" }>;
+  delete(key: string): { readonly type: "delete"; readonly key: string };
+}
+
+const PUT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
+const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
+  ttlMs: true,
+  codec: true,
+  near: true,
+});
+/** Keys that `getMany` and `setMany` have on their way at a time. */
+const AT_ONCE = 1_000;
+
+/** Keys with a common prefix and values of one type, returned by {@link CremaCache.namespace}. */
+export class Namespace<Value> {
+  /** The key prefix, without the colon. */
+  readonly name: string;
+  readonly #source: () => DataSource;
+  readonly #computed: ComputedValues;
+  readonly #ttl: { readonly ttlMs?: number };
+  readonly #codec: ValueCodec<Value>;
+  readonly #decode: Decode<Value> = (key, bytes) => this.#codec.decode(key, bytes);
+  readonly #near: NearCache<Value> | null;
+
+  constructor(
+    name: string,
+    source: () => DataSource,
+    computed: ComputedValues,
+    nearCaches: NearCaches,
+    options: NamespaceOptions<Value> = {},
+  ) {
+    const { ttlMs, codec = "packed", near } = checkOptions(options, OPTIONS);
+    if (typeof name !== "string" || name === "")
+      throw new TypeError("a namespace name must be a non-empty string");
+    if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
+    this.name = name;
+    this.#source = source;
+    this.#computed = computed;
+    this.#ttl = ttlMs === undefined ? {} : { ttlMs };
+    this.#codec = new ValueCodec(source, codec);
+    this.#near = near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode);
+  }
+
+  /** Statistics of the near cache, or null without `near`. */
+  get nearStats(): NearStats | null {
+    return this.#near?.stats ?? null;
+  }
+
+  /** Returns the full key, as other clients see it. */
+  keyOf(key: string): string {
+    return `${this.name}:${nameArgument("a key", key)}`;
+  }
+
+  /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
+  get(key: string, options?: CallOptions): Promise<Value | null> {
+    const kept = options === undefined && typeof key === "string" ? this.#near?.look(key) : undefined;
+    return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
+  }
+
+  /**
+   * Reads synchronously from the near cache or the local replica. Returns null if the key does not exist, and undefined
+   * if `get` is needed.
+   */
+  peek(key: string): Value | null | undefined {
+    const name = nameArgument("a key", key);
+    const kept = this.#near?.look(name) ?? this.#near?.lookHere(name);
+    if (kept !== undefined) return kept.value;
+    const at = this.keyOf(key);
+    const bytes = this.#source().cache.peekBytes(at);
+    return bytes === null || bytes === undefined ? bytes : this.#codec.decode(at, bytes);
+  }
+
+  async #get(key: string, options?: CallOptions): Promise<Value | null> {
+    if (this.#near !== null) return (await this.#near.read(nameArgument("a key", key), options)).value;
+    const at = this.keyOf(key);
+    const bytes = await this.#source().cache.getBytes(at, options);
+    return bytes === null ? null : this.#codec.decode(at, bytes);
+  }
+
+  /** Reads linearizably. Returns null if the key does not exist. */
+  async consistentGet(key: string, options?: CallOptions): Promise<Value | null> {
+    const at = this.keyOf(key);
+    const bytes = await this.#source().cache.consistentGetBytes(at, options);
+    return bytes === null ? null : this.#codec.decode(at, bytes);
+  }
+
+  /** Reads linearizably, with the version that `cas` compares. */
+  async getVersioned(key: string, options?: CallOptions): Promise<TypedValue<Value> | null> {
+    const at = this.keyOf(key);
+    const stored: StoredValue | null = await this.#source().cache.lookUp(at, "linearizable", options);
+    if (stored === null) return null;
+    const { bytes, version, ttlMs } = stored;
+    return { value: this.#codec.decode(at, bytes), version, ttlMs };
+  }
+
+  /** Stores a value. Returns the new version, or null if a condition failed. */
+  async put(key: string, value: Value, options: PutOptions = {}): Promise<{ version: number } | null> {
+    return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), this.#withTtl(options));
+  }
+
+  /**
+   * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
+   * expiry unless `ttlMs` is given.
+   */
+  async cas(
+    key: string,
+    expectedVersion: number,
+    value: Value,
+    options?: CallOptions & { readonly ttlMs?: number },
+  ): Promise<{ version: number } | null> {
+    const given = expectedVersion === 0 ? this.#withTtl(options ?? {}) : options;
+    return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#codec.encode(value), given);
+  }
+
+  /** Deletes a key. Returns whether it existed. */
+  async delete(key: string, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.delete(this.keyOf(key), options);
+  }
+
+  /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
+  async getMany(keys: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
+    if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
+    const values: (Value | null)[] = [];
+    for (let at = 0; at < keys.length; at += AT_ONCE)
+      values.push(...(await Promise.all(keys.slice(at, at + AT_ONCE).map((key) => this.get(key, options)))));
+    return values;
+  }
+
+  /** Stores all entries; of duplicate keys the last wins. Not atomic: use `transaction` for that. */
+  async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
+    // A wrong key is refused before anything is written.
+    const all = [...entries];
+    for (const entry of all) nameArgument("a key", objectArgument("an entry", entry)[0]);
+    for (let at = 0; at < all.length; at += AT_ONCE)
+      await allWrites(
+        all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),
+        at > 0,
+      );
+  }
+
+  /** Yields every key of the namespace. Keys that are added or removed meanwhile may be missed or appear twice. */
+  async *keys(): AsyncGenerator<string, void> {
+    const prefix = this.keyOf("");
+    for await (const key of keysUnder(this.#source(), prefix)) yield key.slice(prefix.length);
+  }
+
+  /**
+   * Deletes the keys and cached misses that exist when the call begins, not atomically. Loads in flight are not stored.
+   * Returns the number of deleted keys.
+   */
+  async clear(): Promise<number> {
+    let removed = 0;
+    const batch: string[] = [];
+    const source = this.#source();
+    const settle = async (): Promise<void> => {
+      removed += (await allWrites(batch.splice(0).map((key) => source.cache.delete(key)))).filter(
+        Boolean,
+      ).length;
+    };
+    try {
+      // A load that ends during the first walk leaves a value for the second one, or a remembered miss for the third.
+      for (const walk of [guardedKeysUnder, keysUnder, guardedKeysUnder]) {
+        for await (const key of walk(source, this.keyOf(""))) if (batch.push(key) === AT_ONCE) await settle();
+        await settle();
+      }
+    } catch (error) {
+      throw removed > 0 ? afterWrites(error) : error;
+    }
+    return removed;
+  }
+
+  /** Like {@link CremaCache.getOrSet}, within this namespace. */
+  getOrSet(key: string, load: Load<Value, Value>, options?: GetOrSetOptions): Promise<Value>;
+  /** Like {@link CremaCache.getOrSet}, for a loader that returns null or undefined for a missing row. */
+  getOrSet<Missing extends null | undefined>(
+    key: string,
+    load: Load<Value | Missing, Value>,
+    options?: GetOrSetOptions,
+  ): Promise<Value | Missing | null>;
+  async getOrSet(key: string, load: Load<Value, Value>, options: GetOrSetOptions = {}): Promise<Value> {
+    return await this.#computed.getOrSet(this.#placeOf(key), load as Load<Value>, this.#withTtl(options));
+  }
+
+  /** Like {@link CremaCache.getOrSetMany}, within this namespace. */
+  async getOrSetMany(
+    keys: readonly string[],
+    load: LoadMany<Value, Value>,
+    options: GetOrSetOptions = {},
+  ): Promise<(Value | null)[]> {
+    return await this.#computed.getOrSetMany(
+      keys,
+      (key) => this.#placeOf(key),
+      load as LoadMany<Value>,
+      this.#withTtl(options),
+    );
+  }
+
+  /** Like {@link CremaCache.watch} for the keys of this namespace that begin with `prefix`, with decoded values. */
+  watch(prefix = "", options?: WatchOptions): Watch<TypedChange<Value>> {
+    return typedWatch(openWatch(this.#source(), this.keyOf(prefix), options), this.keyOf(""), this.#decode);
+  }
+
+  /** Like {@link CremaCache.liveMap} for the keys of this namespace that begin with `prefix`, with decoded values. */
+  async liveMap(prefix = "", options?: LiveMapOptions): Promise<LiveMap<Value>> {
+    const hiddenLength = this.keyOf("").length;
+    return await LiveMap.open(
+      { source: this.#source, prefix: this.keyOf(prefix), hiddenLength, decode: this.#decode },
+      options,
+    );
+  }
+
+  /** Creates operations for {@link CremaCache.transaction}. One transaction may use several namespaces. */
+  get operations(): NamespaceOperations<Value> {
+    const decode = this.#decode;
+    return {
+      get: (key) => ({ type: "get", key: this.keyOf(key), decode }),
+      getVersioned: (key) => ({ type: "getVersioned", key: this.keyOf(key), decode }),
+      put: (key, value, options = {}) => ({
+        ...this.#withTtl(checkOptions(options, PUT_OPERATION_OPTIONS)),
+        type: "put",
+        key: this.keyOf(key),
+        // The bytes are copied, because a codec may reuse its buffer for the next operation.
+        value: bytesFromBinary(binaryOf(this.#codec.encode(value))),
+      }),
+      delete: (key) => ({ type: "delete", key: this.keyOf(key) }),
+    };
+  }
+
+  /** Adds the default time to live, unless `given` names another or keeps the current one. */
+  #withTtl<Options extends PutOptions>(given: Options): Options {
+    const options = readOptions(given ?? {}, PUT_OPTIONS) as Options;
+    return options.keepTtl ? options : { ...this.#ttl, ...options };
+  }
+
+  #placeOf(key: string): Place<Value> {
+    return {
+      name: nameArgument("a key", key),
+      key: this.keyOf(key),
+      encode: (value) => this.#codec.encode(value),
+      decode: this.#decode,
+      near: this.#near,
+    };
+  }
+}

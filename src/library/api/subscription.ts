@@ -1,0 +1,185 @@
+/**
+ * What a program hears of the channels that it subscribed to, for `for await`. Messages that it has not read wait, up to a limit; a program that
+ * falls behind is told so by an error, and nobody else waits for it.
+ */
+
+import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
+import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
+import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { bytesFromBinary, textFromBinary } from "../../network/wire/binary-text.ts";
+import type { Listener, Message } from "../../requests/pubsub/listeners.ts";
+import type { PacedReader, WatchPace } from "../../streams/changes/watch-pace.ts";
+
+/** Messages that a program may leave unread. */
+export const UNREAD_MESSAGES_MAX = 16_384;
+/** What they may hold together. */
+export const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
+
+/** A message delivered to a subscription. */
+export class ReceivedMessage {
+  /** The channel to which the message was published. */
+  readonly channel: string;
+  /** The pattern that matched, or null for a subscription to the channel itself. */
+  readonly pattern: string | null;
+  /** The message as UTF-8 text. */
+  readonly message: string;
+  readonly #binary: string;
+
+  constructor({ channel, text }: Message, pattern: string | null) {
+    this.channel = textFromBinary(channel);
+    this.pattern = pattern === null ? null : textFromBinary(pattern);
+    this.message = textFromBinary(text);
+    this.#binary = text;
+  }
+
+  /** The message as bytes. */
+  get bytes(): Uint8Array {
+    return bytesFromBinary(this.#binary);
+  }
+}
+
+/** Options of {@link CremaNode.subscribe}. `signal` ends the subscription. */
+export interface SubscribeOptions {
+  readonly signal?: AbortSignalLike;
+}
+
+/** The messages of a subscription, for `for await`. */
+export interface Subscription extends AsyncIterableIterator<ReceivedMessage> {
+  /**
+   * Resolves when every reachable member knows the subscription, so that later messages through any node are delivered.
+   * Also resolves if the subscription ends first.
+   */
+  readonly started: Promise<void>;
+  /** Ends the subscription. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+interface Waiting {
+  resolve(result: IteratorResult<ReceivedMessage> | PromiseLike<never>): void;
+}
+
+interface Unread {
+  readonly message: Message;
+  readonly pattern: string | null;
+}
+
+const DONE = Object.freeze({ done: true, value: undefined });
+
+export class SubscriptionReader implements Subscription, Listener, PacedReader {
+  readonly started: Promise<void>;
+  readonly #pace: WatchPace;
+  readonly #onEnd: () => void;
+  readonly #unread = new BoundedQueue<Unread>(UNREAD_MESSAGES_MAX);
+  #unreadBytes = 0;
+  #waiting: Waiting | null = null;
+  /** `finishing`: nothing comes any more but what is there. */
+  #state: "open" | "finishing" | "ended" = "open";
+  /** Not told yet. */
+  #error: CremaError | null = null;
+  #begin: () => void = () => {};
+
+  constructor(pace: WatchPace, onEnd: () => void) {
+    this.#pace = pace;
+    this.#onEnd = onEnd;
+    this.started = new Promise((resolve) => {
+      this.#begin = resolve;
+    });
+  }
+
+  /** From here on everything is heard. */
+  begin(): void {
+    this.#begin();
+  }
+
+  hear(message: Message, pattern: string | null): void {
+    if (this.#state !== "open") return;
+    this.#unreadBytes += message.text.length;
+    if (this.#unreadBytes > UNREAD_BYTES_MAX || !this.#unread.push({ message, pattern })) {
+      this.fail(behindError());
+      return;
+    }
+    // With more of them it has been called, or will be.
+    if (this.#unread.size === 1) this.readOn();
+  }
+
+  /** Ends at once, with `error`. */
+  fail(error: CremaError): void {
+    if (this.#state !== "open") return;
+    if (this.#waiting === null) this.#error = error;
+    else this.#waiting.resolve(rejectionForCaller(error));
+    this.#waiting = null;
+    this.#end();
+  }
+
+  /** Ends behind what has come so far. */
+  finish(): void {
+    if (this.#state !== "open") return;
+    this.#state = "finishing";
+    this.readOn();
+  }
+
+  next(): Promise<IteratorResult<ReceivedMessage>> {
+    if (this.#error !== null) {
+      const error = this.#error;
+      this.#error = null;
+      return withCallerStack(Promise.reject(error));
+    }
+    if (this.#state === "ended") return Promise.resolve(DONE);
+    if (this.#waiting !== null)
+      return Promise.reject(new TypeError("a subscription allows only one reader at a time"));
+    return new Promise((resolve) => {
+      this.#waiting = { resolve };
+      this.readOn();
+    });
+  }
+
+  readOn(): void {
+    if (this.#waiting === null) return;
+    if (this.#unread.size === 0) {
+      if (this.#state === "finishing") void this.return();
+    } else if (this.#pace.takes(this)) {
+      this.#give(this.#waiting);
+    }
+  }
+
+  return(): Promise<IteratorResult<ReceivedMessage>> {
+    this.#error = null;
+    this.#waiting?.resolve(DONE);
+    this.#waiting = null;
+    this.#end();
+    return Promise.resolve(DONE);
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  #give({ resolve }: Waiting): void {
+    const unread = this.#unread.shift();
+    if (unread === undefined) return;
+    this.#waiting = null;
+    this.#unreadBytes -= unread.message.text.length;
+    resolve({ done: false, value: new ReceivedMessage(unread.message, unread.pattern) });
+  }
+
+  #end(): void {
+    if (this.#state === "ended") return;
+    this.#state = "ended";
+    this.#unread.clear();
+    this.#begin();
+    this.#onEnd();
+  }
+}
+
+function behindError(): CremaError {
+  return new CremaError(
+    "CREMA_WATCH_LAGGED",
+    `the subscriber is more than ${UNREAD_MESSAGES_MAX} messages or ${UNREAD_BYTES_MAX} bytes behind`,
+    { retryable: true },
+  );
+}

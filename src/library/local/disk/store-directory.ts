@@ -1,0 +1,200 @@
+/**
+ * The directory of a persistent store:
+ *
+ *   crema.json      what this is, and in which format
+ *   lock-<random>   the socket of the store that has it open
+ *   log-<n>         changes, in the order of the generations n
+ *   high-water      how far the newest log is known to reach
+ *   snapshot-<n>    the keys as they were while log n was written; valid together with the logs from n on
+ *   reserve         space for logging deletions on a full disk
+ *   cleared         only during `clear`: all logs and snapshots are void
+ */
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { isIncidentalFile } from "../../../foundation/base/incidental-files.ts";
+import type { Part } from "../store-types.ts";
+import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
+import { FrameFile, syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
+import { LogEndFile } from "./log-end-file.ts";
+
+const PRODUCT = "crema-node/local";
+const FORMAT = 1;
+const DESCRIPTION = "crema.json";
+const CLEARED = "cleared";
+const OWNER_ONLY = 0o700;
+const PART_NAME = /^part-\d+-of-(.+)$/;
+
+/** Needs no snapshot, because the store was empty before it. */
+export const FIRST_GENERATION = 1;
+
+export type FileKind = "log" | "snapshot";
+
+export class StoreDirectory {
+  readonly path: string;
+  readonly logEnd: LogEndFile;
+  readonly #unlock: () => void;
+
+  private constructor(path: string, unlock: () => void) {
+    this.path = path;
+    this.logEnd = new LogEndFile(join(path, "high-water"));
+    this.#unlock = unlock;
+  }
+
+  release(): void {
+    try {
+      this.logEnd.close();
+    } finally {
+      this.#unlock();
+    }
+  }
+
+  /** Creates the directory if necessary, and locks it. A foreign or newer one is refused before anything in it changes. */
+  static async open(given: string, part: Part | null): Promise<StoreDirectory> {
+    const root = resolve(given);
+    makeDirectory(root);
+    if (part !== null) checkParts(root, part);
+    const path = part === null ? root : join(root, `part-${part.index}-of-${divisionOf(part)}`);
+    makeDirectory(path);
+    isDescribed(path);
+    const directory = new StoreDirectory(path, await lockDirectory(path));
+    try {
+      for (const name of readdirSync(path)) if (name.endsWith(TEMPORARY_SUFFIX)) rmSync(join(path, name));
+      if (!isDescribed(path)) describe(path);
+      if (existsSync(join(path, CLEARED))) directory.#finishClearing().close();
+    } catch (error) {
+      directory.release();
+      throw error;
+    }
+    return directory;
+  }
+
+  pathOf(kind: FileKind, generation: number): string {
+    return join(this.path, `${kind}-${String(generation).padStart(8, "0")}`);
+  }
+
+  get reservePath(): string {
+    return join(this.path, "reserve");
+  }
+
+  /** Ascending. */
+  generations(kind: FileKind): number[] {
+    const pattern = new RegExp(`^${kind}-(\\d+)$`);
+    const numbers = readdirSync(this.path).flatMap((name) => pattern.exec(name)?.[1] ?? []);
+    return numbers.map(Number).sort((left, right) => left - right);
+  }
+
+  /** Deletes the files before a generation. Snapshots go first, so that none is left without its logs. */
+  removeBefore(generation: number): void {
+    for (const kind of ["snapshot", "log"] as const)
+      for (const old of this.generations(kind)) if (old < generation) rmSync(this.pathOf(kind, old));
+  }
+
+  /** The size of all logs and complete snapshots. */
+  measure(): number {
+    const paths = (["snapshot", "log"] as const).flatMap((kind) =>
+      this.generations(kind).map((generation) => this.pathOf(kind, generation)),
+    );
+    return paths.reduce((sum, path) => sum + statSync(path).size, 0);
+  }
+
+  freeBytes(): number {
+    const { bavail, bsize } = statfsSync(this.path);
+    return bavail * bsize;
+  }
+
+  /** Voids all files in one step, and returns an empty log. It reuses the file of `log`, so it needs no free space. */
+  clear(log: FrameFile): FrameFile {
+    renameSync(log.path, join(this.path, CLEARED));
+    syncDirectoryOf(log.path);
+    return this.#finishClearing();
+  }
+
+  #finishClearing(): FrameFile {
+    const path = this.pathOf("log", FIRST_GENERATION);
+    this.removeBefore(Number.POSITIVE_INFINITY);
+    syncDirectoryOf(path);
+    return FrameFile.recycle(join(this.path, CLEARED), path, FIRST_GENERATION);
+  }
+}
+
+function makeDirectory(path: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  if (mkdirSync(path, { recursive: true, mode: OWNER_ONLY }) !== undefined) syncDirectoryOf(path);
+}
+
+function refusal(path: string, problem: string): CremaError {
+  return new CremaError("CREMA_STORE_FORMAT", `${path} ${problem}`);
+}
+
+/** The end of the name of a part's subdirectory. */
+function divisionOf({ count, routing }: Part): string {
+  return routing === "session" ? `${count}-by-session` : `${count}`;
+}
+
+/** With another number of parts or another routing, keys would be looked for in the wrong one. */
+function checkParts(root: string, part: Part): void {
+  const other = readdirSync(root).find(
+    (name) => !isIncidentalFile(name) && PART_NAME.exec(name)?.[1] !== divisionOf(part),
+  );
+  if (other !== undefined)
+    throw refusal(
+      root,
+      `contains ${other}, so it is not the directory of a store with ${part.count} parts that are routed by ${part.routing}`,
+    );
+}
+
+/** False for an empty directory. Throws CREMA_STORE_FORMAT. */
+function isDescribed(path: string): boolean {
+  const names = readdirSync(path);
+  if (!names.includes(DESCRIPTION)) {
+    const isHarmless = (name: string): boolean =>
+      isIncidentalFile(name) || name === DESCRIPTION + TEMPORARY_SUFFIX || LOCK_NAME.test(name);
+    const other = names.find((name) => !isHarmless(name));
+    if (other === undefined) return false;
+    throw refusal(path, `is not empty and not the directory of an embedded store (it contains ${other})`);
+  }
+  const { product, format } = parseDescription(readFileSync(join(path, DESCRIPTION), "utf8"));
+  if (product !== PRODUCT) throw refusal(path, "is not the directory of an embedded store");
+  if (format !== FORMAT)
+    throw refusal(
+      path,
+      `has format ${format}, but this release reads ${FORMAT}: use the release that wrote it`,
+    );
+  return true;
+}
+
+function parseDescription(text: string): { readonly product?: unknown; readonly format?: unknown } {
+  try {
+    return Object(JSON.parse(text));
+  } catch (error) {
+    if (error instanceof SyntaxError) return {};
+    throw error;
+  }
+}
+
+function describe(path: string): void {
+  const target = join(path, DESCRIPTION);
+  const descriptor = openSync(target + TEMPORARY_SUFFIX, "w");
+  try {
+    writeFileSync(descriptor, `${JSON.stringify({ product: PRODUCT, format: FORMAT })}\n`);
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+  renameSync(target + TEMPORARY_SUFFIX, target);
+  syncDirectoryOf(target);
+}

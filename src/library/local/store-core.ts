@@ -1,0 +1,139 @@
+/**
+ * What a store and its collections, sessions and typed views have in common: the engine, the conversion of keys, and the
+ * steps around every write.
+ */
+import { CremaError } from "../../foundation/base/errors.ts";
+import { DecodedCache } from "./collections/decoded-cache.ts";
+import type { Persistence } from "./disk/persistence.ts";
+import type { Engine, Writer } from "./engine/engine.ts";
+import { type Key, KeyStage } from "./engine/key.ts";
+import { DONE, NO_ROOM } from "./engine/write.ts";
+import { Loads } from "./loads.ts";
+import type { StoreSettings } from "./options.ts";
+import { partOf } from "./parts.ts";
+import type { Removals } from "./removals.ts";
+import type { Part, StoredType, StoreKey } from "./store-types.ts";
+import { reportClosedStore } from "./threads/memory-pressure.ts";
+import { Views } from "./views.ts";
+
+/** Indexed by the type of a record. */
+export const TYPE_NAMES: readonly StoredType[] = ["string", "hash", "list", "set", "zset", "session"];
+
+export function wrongType(expected: StoredType): CremaError {
+  return new CremaError(
+    "CREMA_WRONG_TYPE",
+    `WRONGTYPE the key holds another kind of value than a ${expected}`,
+  );
+}
+
+function closedError(): CremaError {
+  return new CremaError("CREMA_CLOSED", "the store is closed");
+}
+
+export class StoreCore {
+  readonly views: Views;
+  readonly decoded: DecodedCache;
+  readonly part: Part | null;
+  readonly loads = new Loads();
+  persistence: Persistence | null = null;
+  removals: Removals | null = null;
+  #engine: Engine | null;
+  readonly #stage: KeyStage;
+
+  constructor(engine: Engine, { debug, decodedBytesMax, part }: StoreSettings) {
+    this.#engine = engine;
+    this.#stage = new KeyStage(engine.context.hasher);
+    this.views = new Views(debug);
+    this.decoded = new DecodedCache(decodedBytesMax, () => this.engine.memoryBytes);
+    this.part = part;
+  }
+
+  /** Throws CREMA_CLOSED. */
+  get engine(): Engine {
+    if (this.#engine === null) throw closedError();
+    return this.#engine;
+  }
+
+  checkOpen(): void {
+    if (this.#engine === null) throw closedError();
+  }
+
+  /** Valid until the next call. Options are read before, because a getter could use the store. */
+  key(key: StoreKey): Key {
+    return this.#stage.load(key);
+  }
+
+  /** Throws CREMA_KEY_INVALID for a key of another part. */
+  checkOwner(key: Key): void {
+    if (this.part === null) return;
+    const owner = partOf(key, this.part.count, this.part.routing);
+    if (owner !== this.part.index)
+      throw new CremaError(
+        "CREMA_KEY_INVALID",
+        `the key belongs to part ${owner}, not to part ${this.part.index}`,
+      );
+  }
+
+  /** Precedes every write that may create `key`. Throws as {@link StoreCore.checkOwner} does, and invalidates the key's loads. */
+  admit(key: Key): void {
+    this.checkOwner(key);
+    this.loads.invalidate(key);
+  }
+
+  /** Runs one write. Returns whether its condition was met, and throws CREMA_CAPACITY. */
+  write<Argument>(key: Key, writer: Writer<Argument>, argument: Argument): boolean {
+    const engine = this.beginWrites();
+    const outcome = engine.write(key, writer, argument);
+    this.endWrites();
+    if (outcome === NO_ROOM) throw engine.capacityError();
+    return outcome === DONE;
+  }
+
+  /** Throws if the store cannot be written, before anything is changed. A batch passes the number and size of its keys. */
+  beginWrites(keys = 0, keyBytes = 0): Engine {
+    const { engine } = this;
+    this.views.end();
+    this.persistence?.beginWrites(keys, keyBytes);
+    return engine;
+  }
+
+  /** Logs the changes since {@link StoreCore.beginWrites}, and calls `onEviction`, which may write again. */
+  endWrites(): void {
+    this.persistence?.endWrites();
+    this.removals?.deliver();
+  }
+
+  /** As `beginWrites` for a call that only removes keys, which a full disk does not refuse. */
+  beginRemovals(): Engine {
+    const { engine } = this;
+    this.views.end();
+    this.persistence?.checkWritable();
+    return engine;
+  }
+
+  endRemovals(): void {
+    this.persistence?.endRemovals();
+    this.removals?.deliver();
+  }
+
+  /** Reports the removals that no write has delivered yet, such as those of opening a store beyond its limits. */
+  close(): void {
+    try {
+      this.removals?.deliver();
+    } finally {
+      this.#release();
+    }
+  }
+
+  #release(): void {
+    const { persistence } = this;
+    if (this.#engine?.context.memory.isShared)
+      reportClosedStore(this.#engine.parts.settings.seed[0], this.#engine.memoryBytes);
+    this.#engine = null;
+    this.persistence = null;
+    this.decoded.clear();
+    this.loads.invalidateAll();
+    persistence?.close();
+    this.views.end();
+  }
+}

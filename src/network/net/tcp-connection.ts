@@ -1,0 +1,238 @@
+/**
+ * One connection to another node over TCP, encrypted if there is a secret.
+ */
+
+import type { Socket } from "node:net";
+import { type Address, formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
+import type { Connection } from "../../foundation/ports/network.ts";
+import { peekFirstRecord } from "./first-record.ts";
+import { handshakeFailure } from "./secret/handshake-failure.ts";
+import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
+import type { SharedInput } from "./shared-input.ts";
+import type { UserTlsAcceptor } from "./user-tls.ts";
+
+/** How every connection begins that is encrypted by TLS. No frame of a node does. */
+const TLS_HANDSHAKE = 0x16;
+
+const NOT_ENCRYPTED = "its connection is not encrypted: it needs the cluster secret";
+
+export class TcpConnection implements Connection {
+  readonly remote: Address;
+  readonly #onGone: () => void;
+  #socket: Socket;
+  /** Of the key that both ends use; null: it is not encrypted. */
+  #keyId: string | null = null;
+  /** Set while the other end of an outgoing connection has yet to prove itself. */
+  #unproven: SecureDial | null = null;
+  #needsLogin = false;
+  #isStranger = false;
+  #isRevoked = false;
+  #error: Error | null = null;
+  #dialTimer: NodeJS.Timeout | null = null;
+  onOpen: () => void = () => {};
+  onData: (bytes: Uint8Array) => void = () => {};
+  onDrain: () => void = () => {};
+  onClose: (error: Error | null) => void = () => {};
+  /** One function for all writes, not one each. */
+  readonly #written = (): void => {
+    if (this.#socket.writableLength === 0 && this.#socket.writable) this.onDrain();
+  };
+
+  constructor(socket: Socket, remote: Address, onGone: () => void) {
+    this.#socket = socket;
+    this.remote = remote;
+    this.#onGone = onGone;
+    this.#listenTo(socket);
+  }
+
+  get bufferedBytes(): number {
+    return this.#socket.writableLength;
+  }
+
+  get isLocal(): boolean {
+    const { localAddress, remoteAddress } = this.#socket;
+    return remoteAddress === undefined || remoteAddress === localAddress || isLoopbackHost(remoteAddress);
+  }
+
+  get isStranger(): boolean {
+    return this.#isStranger;
+  }
+
+  get needsLogin(): boolean {
+    return this.#needsLogin;
+  }
+
+  /** Of the key that both ends use; null: none. */
+  get keyId(): string | null {
+    return this.#keyId;
+  }
+
+  /** An outgoing connection that has begun. `secure`: it is to be encrypted. */
+  dialling(secure: SecureDial | null, timeoutMs: number): void {
+    const socket = this.#socket;
+    this.#keyId = secure?.keyId ?? null;
+    this.#dialTimer = setTimeout(() => {
+      socket.destroy(new Error(`connect ETIMEDOUT ${formatAddress(this.remote)} after ${timeoutMs} ms`));
+    }, timeoutMs);
+    socket.once("connect", () => {
+      if (isLoopedBack(socket))
+        socket.destroy(new Error(`connect ECONNREFUSED ${formatAddress(this.remote)}`));
+      else if (secure === null) this.#opened();
+      else this.#unproven = secure;
+    });
+    if (secure === null) {
+      this.#read();
+      return;
+    }
+    // Nothing is sent or delivered until the other end has proved itself.
+    socket.cork();
+    socket.once("secureConnect", () => {
+      if (!secure.isProven()) {
+        socket.destroy();
+        return;
+      }
+      socket.uncork();
+      this.#read();
+      this.#opened();
+    });
+  }
+
+  /** An incoming connection. Whoever knows the secret begins with TLS. */
+  accepted(
+    security: SecureLinks | null,
+    users: UserTlsAcceptor | null,
+    input: SharedInput,
+    log: (message: string) => void,
+  ): void {
+    const socket = this.#socket;
+    socket.once("readable", () => {
+      const first: Buffer | null = socket.read(1);
+      if (first !== null) socket.unshift(first);
+      const isEncrypted = first?.[0] === TLS_HANDSHAKE;
+      if (!isEncrypted) {
+        this.#isStranger = security?.allows(null) === false;
+        if (this.#isStranger && first !== null)
+          security?.secret.strangers.refused(this.remote.host, NOT_ENCRYPTED);
+        if (first === null || socket.bytesWritten > 0 || !socket.writable) this.#read();
+        else this.#readInto(input);
+      } else if (users === null) this.#secureWith(security, log);
+      else
+        peekFirstRecord(socket, (record) => {
+          if (users.isWanted(record)) this.#secureForUser(users);
+          else this.#secureWith(security, log);
+        });
+    });
+  }
+
+  /** Mostly the kernel takes everything at once, and Node.js is done with it then. Encryption has made a copy, if nothing was waiting. */
+  write(bytes: Uint8Array): boolean {
+    if (!this.#socket.writable) return false;
+    const isCopied = this.#keyId !== null && this.#dialTimer === null && this.#socket.writableLength === 0;
+    this.#socket.write(bytes, this.#written);
+    return isCopied || this.#socket.writableLength === 0;
+  }
+
+  end(): void {
+    if (this.#dialTimer !== null) this.#socket.destroy();
+    else this.#socket.end();
+  }
+
+  /** Closes a connection whose key is no longer accepted. Unlike {@link end} it does not wait for the peer, which could go on sending. */
+  revoke(): void {
+    this.#isRevoked = true;
+    if (this.#dialTimer !== null) this.#socket.destroy();
+    else this.#socket.destroySoon();
+  }
+
+  /** Passes received bytes on. */
+  receive(bytes: Uint8Array): void {
+    if (!this.#isRevoked) this.onData(bytes);
+  }
+
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  #secureForUser(users: UserTlsAcceptor): void {
+    this.#needsLogin = true;
+    users.accept(this.#socket, (socket) => {
+      this.#socket = socket;
+      this.#listenTo(socket);
+      this.#read();
+    });
+  }
+
+  #secureWith(security: SecureLinks | null, log: (message: string) => void): void {
+    const plain = this.#socket;
+    if (security === null) {
+      log(`refused ${this.remote.host}: it uses a cluster secret, but this node has none (--secret-file)`);
+      plain.destroy();
+      return;
+    }
+    security.accept(plain, {
+      ready: (socket, keyId) => {
+        this.#socket = socket;
+        this.#keyId = keyId;
+        this.#listenTo(socket);
+        this.#read();
+      },
+      failed: (why) => {
+        security.secret.strangers.refused(this.remote.host, why);
+        plain.destroy();
+      },
+    });
+  }
+
+  #opened(): void {
+    this.#stopDialTimer();
+    this.#unproven = null;
+    this.onOpen();
+  }
+
+  #listenTo(socket: Socket): void {
+    socket.on("error", (error) => {
+      this.#error ??= error;
+    });
+    socket.on("close", () => {
+      // Another has taken its place, which is encrypted or reads into shared memory.
+      if (socket !== this.#socket) return;
+      this.#stopDialTimer();
+      this.#onGone();
+      this.onClose(this.#closeError());
+    });
+  }
+
+  #closeError(): Error | null {
+    const cause = this.#error;
+    const dial = this.#unproven;
+    return dial === null
+      ? cause
+      : (dial.finalError?.(cause) ?? new Error(handshakeFailure(cause, dial.mistrust), { cause }));
+  }
+
+  #read(): void {
+    this.#socket.on("data", (bytes) => this.receive(bytes));
+    this.#socket.resume();
+  }
+
+  /** Goes on with a socket that reads into `input`, behind what this one has read already. */
+  #readInto(input: SharedInput): void {
+    const accepted = this.#socket;
+    // From Node.js 26 on, `read()` returns one chunk, not everything that is buffered.
+    const arrived: Buffer[] = [];
+    while (accepted.readableLength > 0) arrived.push(accepted.read());
+    this.#socket = input.read(accepted, (bytes) => this.receive(bytes));
+    if (this.#socket !== accepted) this.#listenTo(this.#socket);
+    this.receive(Buffer.concat(arrived));
+  }
+
+  #stopDialTimer(): void {
+    if (this.#dialTimer !== null) clearTimeout(this.#dialTimer);
+    this.#dialTimer = null;
+  }
+}
+
+/** The kernel can connect a dial to a free port of this machine with itself, when it picks that very port for it. */
+function isLoopedBack(socket: Socket): boolean {
+  return socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress;
+}

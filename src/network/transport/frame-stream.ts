@@ -1,0 +1,313 @@
+/**
+ * Frames over one connection, handshaken or not: cutting what comes in, gathering what goes out into one write per
+ * turn, and the bound on what may wait. What the frames mean is not known here.
+ */
+import { assert } from "../../foundation/base/assert.ts";
+import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
+import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
+import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Connection } from "../../foundation/ports/network.ts";
+import { ByteWriter } from "../wire/byte-writer.ts";
+import { beginFrame, endFrame, FrameReader } from "../wire/frame.ts";
+import {
+  FRAME_CALL,
+  FRAME_PING,
+  FRAME_PONG,
+  FRAME_RAFT,
+  FRAME_REQUESTS,
+  FRAME_WATCH,
+} from "../wire/frame-types.ts";
+import type { Proof } from "../wire/handshake-codec.ts";
+import { WireError } from "../wire/wire-error.ts";
+import type { FlushQueue } from "./flush-queue.ts";
+import { HeldFrames } from "./held-frames.ts";
+import type { LinkCounters } from "./link-counters.ts";
+import type { LinkOptions } from "./link-options.ts";
+
+/** First allocation of the outgoing writer, and the size below which copying beats handing a buffer over. */
+const WRITER_BYTES = 4 * 1024;
+/** A buffer of more is not kept for the next frames; one of less is while they are large, too: a node may have a thousand links. */
+const REUSED_BYTES_MAX = 128 * 1024;
+/** One up to this size is kept for so many small writes in a row: under load the next larger one comes soon. */
+const KEPT_BYTES_MAX = 32 * 1024;
+const SMALL_WRITES_MAX = 32;
+/** The network gets no more frames while it has so much before it: what goes ahead of them would come too late. */
+const NETWORK_BYTES_MAX = 256 * 1024;
+/** How long an orderly close may take before it is cut short. */
+const LINGER_MS = 5_000;
+
+/**
+ * How a frame travels. `usual`: in order, and not at all while much waits, if it is of a type that can be repeated. `light`: it is short, and is
+ * taken for longer. `ahead`: likewise, and nothing in it depends on what was written before, so it overtakes what waits here.
+ */
+export type FrameManner = "usual" | "light" | "ahead";
+
+/** What all connections of one node share. */
+export interface LinkContext {
+  readonly clock: Clock;
+  readonly options: LinkOptions;
+  readonly counters: LinkCounters;
+  readonly flushes: FlushQueue;
+  readonly version: ClusterVersion;
+  /** The release of this program, for people. */
+  readonly release: string;
+  /** As what peers are dialled. */
+  readonly purpose: "link" | "client";
+  /** Sent in every hello. Default: none. */
+  readonly proof?: Proof | undefined;
+}
+
+/** One connection as frames. Its owner sets the callbacks right after construction. */
+export class FrameStream {
+  readonly #context: LinkContext;
+  readonly #connection: Connection;
+  readonly #reader: FrameReader;
+  readonly #writer = new ByteWriter(WRITER_BYTES, true);
+  /** Written before what {@link #writer} has, and not given to the network. */
+  readonly #held = new HeldFrames();
+  /** Something was left here by the last flush. */
+  #isBehind = false;
+  /** Frames that leave before all others; null: there never were any. */
+  #ahead: ByteWriter | null = null;
+  /** Who has the frame that is being written. */
+  #pen: ByteWriter = this.#writer;
+  #frameStart = -1;
+  /** In a row. */
+  #smallWrites = 0;
+  #queued = false;
+  #state: "open" | "ending" | "closed" = "open";
+  #closeReported = false;
+  #linger: Timer | null = null;
+  #lastHeardMs: number;
+  #lastSentMs: number;
+  /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the connection. */
+  onFrame: (type: number, body: Uint8Array) => void = () => {};
+  /** Nothing waits any more. */
+  onDrain: () => void = () => {};
+  /** Called once, never from within a call to this object. */
+  onClose: (error: Error | null) => void = () => {};
+
+  constructor(context: LinkContext, connection: Connection, frameBytesMax: number) {
+    this.#context = context;
+    this.#connection = connection;
+    this.#lastHeardMs = context.clock.nowMs();
+    this.#lastSentMs = this.#lastHeardMs;
+    this.#reader = new FrameReader((type, body) => {
+      context.counters.framesReceived++;
+      this.onFrame(type, body);
+    }, frameBytesMax);
+    connection.onData = (bytes) => this.#receive(bytes);
+    connection.onDrain = () => {
+      if (this.#isBehind) this.flush();
+      else this.onDrain();
+    };
+    connection.onClose = (error) => this.#closed(error);
+  }
+
+  get remoteHost(): string {
+    return this.#connection.remote.host;
+  }
+
+  get isOpen(): boolean {
+    return this.#state === "open";
+  }
+
+  /** Bytes that are written here and not yet handed to the network. */
+  get bufferedBytes(): number {
+    return this.#connection.bufferedBytes + this.#held.bytes + this.#writer.length;
+  }
+
+  /** What is written now has to wait, unless it goes ahead. */
+  get isHeldUp(): boolean {
+    return !this.#held.isEmpty || this.#connection.bufferedBytes >= NETWORK_BYTES_MAX;
+  }
+
+  get nowMs(): number {
+    return this.#context.clock.nowMs();
+  }
+
+  get wallMs(): number {
+    return this.#context.clock.wallMs();
+  }
+
+  /** When bytes last came, in monotonic milliseconds. */
+  get lastHeardMs(): number {
+    return this.#lastHeardMs;
+  }
+
+  /** When a frame last left. */
+  get lastSentMs(): number {
+    return this.#lastSentMs;
+  }
+
+  /** Forgives silence up to now: it was ours, not the peer's. */
+  forgiveSilence(): void {
+    this.#lastHeardMs = this.#context.clock.nowMs();
+  }
+
+  /** From now on frames may have their full size. */
+  trust(): void {
+    this.#reader.limit(FRAME_BYTES_MAX);
+  }
+
+  /**
+   * A pen for the body of a frame of `type`, to be followed by {@link FrameStream.endFrame} in the same turn. Null when
+   * the frame cannot be sent: the connection is closed, or too much waits (counted as dropped or refused by its type).
+   */
+  beginFrame(type: number, manner: FrameManner = "usual"): ByteWriter | null {
+    if (this.#state !== "open") return null;
+    assert(this.#frameStart < 0, "one frame is written at a time", { type });
+    if (this.bufferedBytes >= this.#admitBelowBytes(type, manner)) {
+      if (type === FRAME_RAFT || type === FRAME_WATCH) this.#context.counters.framesDropped++;
+      else this.#context.counters.framesRefused++;
+      return null;
+    }
+    if (this.#writer.length >= NETWORK_BYTES_MAX) this.#hold();
+    const overtakes = manner === "ahead" || type === FRAME_PING || type === FRAME_PONG;
+    this.#pen = overtakes && this.isHeldUp ? this.#aheadWriter() : this.#writer;
+    this.#frameStart = beginFrame(this.#pen, type);
+    return this.#pen;
+  }
+
+  /** The frame is complete; it leaves at the end of this turn. */
+  endFrame(): void {
+    const start = this.#frameStart;
+    assert(start >= 0, "a frame was begun");
+    this.#frameStart = -1;
+    endFrame(this.#pen, start);
+    this.#context.counters.framesSent++;
+    if (this.#queued) return;
+    this.#queued = true;
+    this.#context.flushes.add(this);
+  }
+
+  /** Takes back the frame that was begun. */
+  cancelFrame(): void {
+    assert(this.#frameStart >= 0, "a frame was begun");
+    this.#pen.reset(this.#frameStart);
+    this.#frameStart = -1;
+  }
+
+  /**
+   * Hands what was written in this turn to the connection, in one write; large entries as they are, between what else was written. While the
+   * network is behind, what is in order waits here.
+   */
+  flush(): void {
+    this.#queued = false;
+    if (this.#state === "closed") return;
+    assert(this.#frameStart < 0, "no frame is flushed half written");
+    if (this.#ahead !== null && this.#ahead.length > 0) {
+      this.#count(this.#ahead.length);
+      this.#connection.write(this.#ahead.copy());
+      this.#ahead.reset();
+    }
+    this.#release(NETWORK_BYTES_MAX);
+    if (this.#writer.length === 0) this.#isBehind = !this.#held.isEmpty;
+    else if (this.isHeldUp) this.#isBehind = true;
+    else this.#sendWritten();
+  }
+
+  /** All that is left. */
+  #sendWritten(): void {
+    this.#isBehind = false;
+    const bytes = this.#writer.length;
+    this.#count(bytes);
+    if (this.#writer.isBorrowing) {
+      for (const piece of this.#writer.takePieces()) this.#connection.write(piece);
+    } else if (bytes <= WRITER_BYTES) {
+      this.#connection.write(this.#writer.copy());
+      const isKept = ++this.#smallWrites < SMALL_WRITES_MAX && this.#writer.roomBytes <= KEPT_BYTES_MAX;
+      this.#startOver(isKept || this.#writer.roomBytes <= WRITER_BYTES);
+    } else {
+      this.#smallWrites = 0;
+      const isFree = this.#connection.write(this.#writer.view());
+      this.#startOver(isFree && bytes <= REUSED_BYTES_MAX);
+    }
+  }
+
+  /** What was written has left: the next frames are written into the same bytes, or into new ones. */
+  #startOver(inPlace: boolean): void {
+    if (inPlace) this.#writer.reset();
+    else this.#writer.take();
+  }
+
+  #hold(): void {
+    this.#held.add(this.#writer.takePieces());
+  }
+
+  /** Hands over what is held as long as the network has less than `bytesMax` before it. */
+  #release(bytesMax: number): void {
+    while (!this.#held.isEmpty && this.#connection.bufferedBytes < bytesMax) {
+      const before = this.#held.bytes;
+      const pieces = this.#held.take();
+      this.#count(before - this.#held.bytes);
+      for (const piece of pieces) this.#connection.write(piece);
+    }
+  }
+
+  #count(bytes: number): void {
+    this.#context.counters.writes++;
+    this.#context.counters.bytesSent += bytes;
+    this.#lastSentMs = this.#context.clock.nowMs();
+  }
+
+  #aheadWriter(): ByteWriter {
+    this.#ahead ??= new ByteWriter();
+    return this.#ahead;
+  }
+
+  /** Sends what is written, then closes. Nothing more is delivered. Idempotent. */
+  end(): void {
+    if (this.#state !== "open") return;
+    this.flush();
+    this.#release(Number.POSITIVE_INFINITY);
+    if (this.#writer.length > 0) this.#sendWritten();
+    this.#state = "ending";
+    this.#reader.stop();
+    this.#connection.end();
+    this.#linger = this.#context.clock.setTimer(LINGER_MS, () => this.#connection.destroy());
+  }
+
+  /** Closes at once; `onClose` will report `error`. Idempotent. */
+  destroy(error: Error | null): void {
+    if (this.#state === "closed") return;
+    this.#state = "closed";
+    this.#reader.stop();
+    this.#connection.onClose = () => this.#report(error);
+    this.#connection.destroy();
+  }
+
+  /** Raft's entries, requests, calls and change streams stop at the limit; answers, pings, what is light and the rest at twice the limit. */
+  #admitBelowBytes(type: number, manner: FrameManner): number {
+    const limit = this.#context.options.outgoingBytesMax;
+    const sheds =
+      type === FRAME_RAFT || type === FRAME_REQUESTS || type === FRAME_CALL || type === FRAME_WATCH;
+    return sheds && manner === "usual" ? limit : limit * 2;
+  }
+
+  #receive(bytes: Uint8Array): void {
+    if (this.#state !== "open") return;
+    this.#lastHeardMs = this.#context.clock.nowMs();
+    this.#context.counters.bytesReceived += bytes.length;
+    try {
+      this.#reader.push(bytes);
+    } catch (error) {
+      if (!(error instanceof WireError)) throw error;
+      this.#context.counters.malformed++;
+      this.destroy(error);
+    }
+  }
+
+  #closed(error: Error | null): void {
+    this.#state = "closed";
+    this.#reader.stop();
+    this.#report(error);
+  }
+
+  #report(error: Error | null): void {
+    if (this.#closeReported) return;
+    this.#closeReported = true;
+    this.#linger?.cancel();
+    this.onClose(error);
+  }
+}

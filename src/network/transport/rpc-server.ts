@@ -1,0 +1,118 @@
+/**
+ * The serving end of control-plane calls: finds the handler, runs it, and answers on the channel the call came on.
+ */
+import { assert } from "../../foundation/base/assert.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { ByteReader } from "../wire/byte-reader.ts";
+import { FRAME_CALL_RESULT } from "../wire/frame-types.ts";
+import type { Identity } from "../wire/handshake-codec.ts";
+import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "../wire/rpc-codec.ts";
+import { UnsendableValueError } from "../wire/value-codec.ts";
+import type { Channel } from "./channel.ts";
+import type { Login } from "./logins.ts";
+
+/**
+ * Serves one method. What it throws travels back: a `CremaError` as it is, anything else as `CREMA_INTERNAL`. `speaks` is the newest
+ * cluster version that the caller's program and this one speak: what is answered must not need more. `login` is set if the
+ * caller has only the rights of a user.
+ */
+export type RpcHandler = (
+  params: unknown,
+  from: Identity,
+  timeoutMs: number,
+  speaks: number,
+  login?: Login,
+) => unknown | Promise<unknown>;
+
+/** Returns why the caller may not make a call, or null. */
+export type CallScreen = (method: string, params: unknown) => CremaError | null;
+
+/** Handlers by method name, with a bound on the calls that are being served. */
+export class RpcServer {
+  readonly #servedMax: number;
+  readonly #handlers = new Map<string, RpcHandler>();
+  #serving = 0;
+  /** Those of users. They get at most half of the places, so that members always find one. */
+  #servingUsers = 0;
+  /** A handler failed with something that is not a `CremaError`: a bug, or a broken invariant. */
+  onHandlerFailure: (method: string, error: unknown) => void = () => {};
+
+  constructor(servedMax: number) {
+    this.#servedMax = servedMax;
+  }
+
+  get methods(): readonly string[] {
+    return [...this.#handlers.keys()];
+  }
+
+  /** Once per method. */
+  handle(method: string, handler: RpcHandler): void {
+    assert(!this.#handlers.has(method), "one handler per method", { method });
+    this.#handlers.set(method, handler);
+  }
+
+  /** A call arrived. Throws `WireError` when it is not one. Without `screen`, all methods are open to the caller. */
+  serve(channel: Channel, body: Uint8Array, screen?: CallScreen): void {
+    const call = readCall(new ByteReader(body));
+    const handler = this.#handlers.get(call.method);
+    const refusal = screen?.(call.method, call.params) ?? null;
+    const isUser = channel.terms.login !== undefined;
+    if (refusal !== null) {
+      this.#refuse(channel, call, refusal);
+    } else if (handler === undefined) {
+      this.#refuse(channel, call, new CremaError("CREMA_PROTOCOL", `unknown method '${call.method}'`));
+    } else if (this.#serving >= this.#servedMax || (isUser && 2 * this.#servingUsers >= this.#servedMax)) {
+      const message = `this node has reached its limit of ${this.#servedMax} concurrent calls`;
+      this.#refuse(channel, call, new CremaError("CREMA_BUSY", message, { retryable: true }));
+    } else {
+      void this.#run(channel, call, handler, isUser);
+    }
+  }
+
+  async #run(channel: Channel, call: CallFrame, handler: RpcHandler, isUser: boolean): Promise<void> {
+    this.#serving++;
+    if (isUser) this.#servingUsers++;
+    try {
+      const { protocol, login } = channel.terms;
+      const value = await handler(call.params, channel.remote, call.timeoutMs, protocol, login);
+      this.#answer(channel, call, { type: "value", id: call.id, value });
+    } catch (error) {
+      if (!(error instanceof CremaError)) this.onHandlerFailure(call.method, error);
+      this.#refuse(channel, call, asCremaError(error));
+    } finally {
+      this.#serving--;
+      if (isUser) this.#servingUsers--;
+    }
+  }
+
+  #refuse(channel: Channel, call: CallFrame, error: CremaError): void {
+    this.#answer(channel, call, { type: "error", id: call.id, error });
+  }
+
+  /** Without room for the answer, or without a channel, the caller runs into its timeout or sees the channel close. */
+  #answer(channel: Channel, call: CallFrame, result: CallResultFrame): void {
+    const writer = channel.beginFrame(FRAME_CALL_RESULT, "ahead");
+    if (writer === null) return;
+    try {
+      writeCallResult(writer, result);
+    } catch (error) {
+      channel.cancelFrame();
+      if (!(error instanceof UnsendableValueError)) throw error;
+      this.#refuse(
+        channel,
+        call,
+        new CremaError(
+          "CREMA_INTERNAL",
+          `the result of '${call.method}' cannot be encoded: ${error.message}`,
+        ),
+      );
+      return;
+    }
+    channel.endFrame();
+  }
+}
+
+function asCremaError(error: unknown): CremaError {
+  if (error instanceof CremaError) return error;
+  return new CremaError("CREMA_INTERNAL", error instanceof Error ? error.message : String(error));
+}

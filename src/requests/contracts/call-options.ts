@@ -1,0 +1,124 @@
+/**
+ * The options of calls on the cache. What is not known is refused: an option that means nothing, such as `ttl` for `ttlMs`, would let
+ * entries stay for ever, unnoticed.
+ */
+
+import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
+import { flagArgument, numberArgument } from "../../foundation/base/arguments.ts";
+
+/** Options that most calls accept. */
+export interface CallOptions {
+  /** Maximum wait for the response in milliseconds, including all hops and retries. Default: `requestTimeoutMs`. */
+  readonly timeoutMs?: number;
+  readonly signal?: AbortSignalLike;
+}
+
+/** Options of {@link CremaCache.put}. */
+export interface PutOptions extends CallOptions {
+  /** Time to live in milliseconds, or 0 for none. Default: `defaultTtlMs`. */
+  readonly ttlMs?: number;
+  /** Keeps the key's current expiry. */
+  readonly keepTtl?: boolean;
+  /** Writes only if the key does not exist. */
+  readonly ifAbsent?: boolean;
+  /** Writes only if the key exists. */
+  readonly ifPresent?: boolean;
+}
+
+export interface CasOptions extends CallOptions {
+  readonly ttlMs?: number;
+}
+
+/** Options of {@link CremaCache.transaction}. */
+export interface TransactionOptions extends CallOptions {
+  /** The version that each key must have, as returned by `getVersioned` or a write. 0 means that the key must not exist. */
+  readonly ifVersions?: Readonly<Record<string, number>>;
+}
+
+type Known<Options> = Readonly<Record<keyof Options, true>>;
+
+export const CALL_OPTIONS: Known<CallOptions> = Object.freeze({ timeoutMs: true, signal: true });
+export const CAS_OPTIONS: Known<CasOptions> = Object.freeze({ ttlMs: true, ...CALL_OPTIONS });
+export const PUT_OPTIONS: Known<PutOptions> = Object.freeze({
+  ttlMs: true,
+  keepTtl: true,
+  ifAbsent: true,
+  ifPresent: true,
+  ...CALL_OPTIONS,
+});
+export const TRANSACTION_OPTIONS: Known<TransactionOptions> = Object.freeze({
+  ifVersions: true,
+  ...CALL_OPTIONS,
+});
+
+/**
+ * The options of the basic key-value calls. Programs pass one object to several of these calls, so each accepts all of them and
+ * uses those that apply to it.
+ */
+export const SHARED_OPTIONS: Known<PutOptions & { readonly from?: unknown }> = Object.freeze({
+  ...PUT_OPTIONS,
+  from: true,
+});
+
+/** Who gives no options has nothing to check. */
+export const NO_OPTIONS: CallOptions & PutOptions & CasOptions = Object.freeze({});
+
+const FLAGS: ReadonlySet<string> = new Set(["keepTtl", "ifAbsent", "ifPresent", "reverse", "force"]);
+
+/** Like {@link readOptions}, but also throws `TypeError` for an option that neither `known` nor `tolerated` has. */
+export function checkOptions<Options extends object>(
+  options: Options,
+  known: object,
+  tolerated: object = known,
+): Options {
+  if (options === NO_OPTIONS) return options;
+  const read = readOptions(options, known);
+  for (const name in options)
+    if (!Object.hasOwn(known, name) && !Object.hasOwn(tolerated, name) && options[name] !== undefined)
+      throw new TypeError(`unknown option '${name}': this call accepts ${namesOf(known)}`);
+  return read;
+}
+
+/**
+ * Returns `options` with each `known` one in its proper type, which follows from its name. Options that are undefined or null are left out,
+ * so that defaults stay in force. The object is copied only if that changes it. Throws `TypeError` or `RangeError` for a value that would
+ * be misread.
+ */
+export function readOptions<Options extends object>(options: Options, known: object): Options {
+  if (options === NO_OPTIONS) return options;
+  if (typeof options !== "object" || options === null)
+    throw new TypeError(
+      `options must be an object with any of ${namesOf(known)}, got ${JSON.stringify(options)}`,
+    );
+  let read = options;
+  for (const name in options) {
+    if (!Object.hasOwn(known, name)) continue;
+    const value = optionValue(name, options[name]);
+    if (value !== undefined && value === options[name]) continue;
+    if (read === options) {
+      read = {} as Options;
+      // Inherited options count too.
+      for (const each in options) read[each] = options[each];
+    }
+    if (value === undefined) delete read[name];
+    else Reflect.set(read, name, value);
+  }
+  return read;
+}
+
+function optionValue(name: string, value: unknown): unknown {
+  if (value === undefined || value === null) return undefined;
+  if (name === "signal") return signalOption(value);
+  if (name.endsWith("Ms") || name === "jitter") return numberArgument(name, value);
+  return FLAGS.has(name) ? flagArgument(name, value) : value;
+}
+
+function signalOption(value: NonNullable<unknown>): unknown {
+  if (!value) return undefined;
+  if (typeof (value as Partial<AbortSignalLike>).addEventListener === "function") return value;
+  throw new TypeError("signal must be an AbortSignal, such as the signal of an AbortController");
+}
+
+function namesOf(known: object): string {
+  return Object.keys(known).join(", ");
+}

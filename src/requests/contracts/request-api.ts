@@ -1,0 +1,79 @@
+import type { ArgumentBytes, ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type {
+  KeysQuestion,
+  LocalStringSink,
+  ReplySink,
+  ShardApi,
+  TransactionCondition,
+  TransactionStep,
+  WaitingCall,
+} from "../../storage/shard/shard-api.ts";
+
+/**
+ * Order: the requests of one node to one shard are decided in the order they were asked, across retries and changes of
+ * leaders too. A linearizable read sees every write that was asked before it, answered or not; it may also see later
+ * ones, so a caller that promises more (a pipeline on one connection) holds a write back until the reads before it are answered.
+ */
+export interface RequestApi extends ShardApi {
+  /** Absent where requests have to be inspected or rewritten. */
+  readonly byBytes?: ByteRequests | undefined;
+  transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void;
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, sink: ReplySink): void;
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall;
+  /** The answer to a `stats` query, for a backup: also from a node that answers nobody else, so that its data can be saved. */
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void;
+}
+
+/** The API for a program in the same process, which can get a synchronous result. */
+export interface EmbeddedApi extends RequestApi {
+  /** Whether {@link ShardApi.readLeased} is worth trying. */
+  readonly usesLeases?: boolean | undefined;
+  /**
+   * What a `local` read of `shard` would be answered by this node's replica, now; undefined when there is none that was ever filled, or it is
+   * behind what callers of this node were told, so that `read` has to wait or to ask another node. Throws what `read` fails with at once, and counts as it does, except for undefined.
+   */
+  readHere(shard: ShardId, query: Query): Reply | undefined;
+}
+
+/** Requests on the key in argument 1, taken as the bytes that a client has sent. A method that returns false has had no effect. */
+export interface ByteRequests {
+  /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
+  readonly isReady: boolean;
+  /** As `write`, or a linearizable `read`, of what `encode` makes of `args`. The sink is never called before this returns. */
+  send(
+    shard: ShardId,
+    isWrite: boolean,
+    encode: ArgumentEncoder,
+    args: ArgumentBytes,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): boolean;
+  /** For a read whose `reply` is a reference to a long string: answers `sink` with that string, or calls `repeat` if it is gone. */
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void;
+  /** A local GET, if the replica on this node can answer it at once. */
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
+  /** Absent while read leases are off. */
+  readonly leased?: LeasedByteReads | undefined;
+}
+
+/** As {@link ShardApi.readLeased}, for a connection whose earlier requests all have their replies. */
+export interface LeasedByteReads {
+  readEncoded(shard: ShardId, encode: ArgumentEncoder, args: ArgumentBytes): Reply | undefined;
+  /** A GET. Returns whether `to` has received the value. */
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
+}

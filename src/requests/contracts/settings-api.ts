@@ -1,0 +1,54 @@
+/** Users and configuration values that belong to the cluster. All texts are binary strings. */
+import type { NodeId } from "../../foundation/base/ids.ts";
+
+/** The origin of a change that the embedding program makes. */
+export const BY_PROGRAM = "by the program";
+
+/** The result of a committed change to the cluster's users or configuration. */
+export interface SettingsChange {
+  /** Members that did not confirm the change, such as unreachable ones. They use the previous state until they receive it. */
+  readonly unconfirmed: readonly NodeId[];
+}
+
+/** The result of deleting cluster users. */
+export interface UserDeletion extends SettingsChange {
+  /** The names that the cluster had. */
+  readonly deleted: readonly string[];
+  /** Members that define one of the names themselves, as in an ACL file. There the user can still sign in. */
+  readonly stillLocalOn: readonly NodeId[];
+}
+
+/** A user of the cluster. */
+export interface ClusterUser {
+  readonly name: string;
+  /** In the syntax of `ACL LIST`, with passwords as hashes. */
+  readonly rules: string;
+}
+
+/** A configuration parameter that the cluster can hold. */
+export interface ConfigValue {
+  readonly name: string;
+  /** The value in effect on the responding node. */
+  readonly value: string;
+  /** The cluster's value, or null if each node uses its own. */
+  readonly clusterValue: string | null;
+  /** Present if the responding node was started with a flag that is not in force, such as `--eviction none`. */
+  readonly overriddenFlag?: string;
+}
+
+/**
+ * Invalid arguments reject with `RangeError`. `by` names the origin of a change for the log. Unless that is the program itself, a change is
+ * refused if no user could manage users afterwards. @see SettingsWriter.change for the other errors
+ */
+export interface SettingsApi {
+  /** Whether `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster instead of one node. */
+  readonly sharesCommands: boolean;
+  /** Whether `CONFIG SET` of the parameter `name` changes the cluster. Some always do, and behind Sentinel most do, whatever {@link sharesCommands} says. */
+  sharesParameter(name: string): boolean;
+  users(): readonly ClusterUser[];
+  setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange>;
+  deleteUsers(names: readonly string[], by: string): Promise<UserDeletion>;
+  config(): readonly ConfigValue[];
+  /** A null value removes the cluster's value, and each node returns to its own. */
+  setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange>;
+}

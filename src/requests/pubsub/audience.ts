@@ -1,0 +1,69 @@
+/** Another node that has subscribers: their topics, and the link on which that node is sent their messages. */
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { Message } from "../../foundation/base/message.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import type { BacklogReader } from "./logged/backlog.ts";
+import { failedResponse, type LogResponse, writeLogResponse } from "./logged/protocol.ts";
+import { Receipts } from "./logged/receipts.ts";
+import { OP_CONFIRM, OP_LOG_MESSAGE, OP_LOG_RESPONSE, writeMessage } from "./message-frames.ts";
+import { MessageQueue, messageBytes } from "./message-queue.ts";
+import { TopicTable } from "./topic-table.ts";
+
+export class Audience implements BacklogReader {
+  readonly line: MessageQueue;
+  /** The number of its subscribers for each topic. */
+  readonly topics = new TopicTable<number>();
+  readonly receipts: Receipts;
+  /** The direct messages that it was sent, and how many of them need no receipt any more. */
+  sent = 0;
+  confirmed = 0;
+  readonly #counters: { sent: number };
+
+  constructor(channel: Channel, clock: Clock, counters: { sent: number }) {
+    this.line = new MessageQueue(channel);
+    this.receipts = new Receipts(clock);
+    this.#counters = counters;
+  }
+
+  receivers({ kind, channel }: Omit<Message, "text">): number {
+    let count = 0;
+    this.topics.forEachHearing(kind, channel, (each) => {
+      count += each;
+    });
+    return count;
+  }
+
+  wants(message: Omit<Message, "text">): boolean {
+    return this.receivers(message) > 0;
+  }
+
+  respond(messages: readonly Message[], response: LogResponse): void {
+    const fits = messages.every((message) =>
+      this.line.addFrame(messageBytes(message), (writer) => {
+        writer.u8(OP_LOG_MESSAGE);
+        writer.varint(response.id);
+        writeMessage(writer, message);
+      }),
+    );
+    if (fits) this.#counters.sent += messages.length;
+    this.line.addControl((writer) => {
+      writer.u8(OP_LOG_RESPONSE);
+      writeLogResponse(writer, fits ? response : failedResponse(response.id, "refused"));
+    });
+  }
+
+  /** Calls `done` when the node has delivered all direct messages so far, and the messages of `shard` up to `index`. */
+  confirm(shard: ShardId, index: number, done: () => void): void {
+    const { sent } = this;
+    const request = (id: number): void =>
+      this.line.addControl((writer) => {
+        writer.u8(OP_CONFIRM);
+        for (const field of [id, shard, index]) writer.varint(field);
+      });
+    this.receipts.expect(request, () => {
+      this.confirmed = Math.max(this.confirmed, sent);
+      done();
+    });
+  }
+}

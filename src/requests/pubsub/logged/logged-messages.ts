@@ -1,0 +1,220 @@
+/**
+ * Delivers the messages of scripts and transactions. It connects this node's backlog and follower to each other and to those of its peers.
+ * @see docs/decisions/0075-logged-messages.md
+ */
+import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import type { Message } from "../../../foundation/base/message.ts";
+import type { Channel } from "../../../network/transport/channel.ts";
+import type { ByteReader } from "../../../network/wire/byte-reader.ts";
+import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import { FRAME_MESSAGES } from "../../../network/wire/frame-types.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import type { Announcer } from "../announcer.ts";
+import type { Audience } from "../audience.ts";
+import type { Listeners } from "../listeners.ts";
+import {
+  OP_CONFIRM,
+  OP_CONFIRMED,
+  OP_LOG_HURRY,
+  OP_LOG_MESSAGE,
+  OP_LOG_READ,
+  OP_LOG_RESPONSE,
+  readMessage,
+} from "../message-frames.ts";
+import { type BacklogReader, MessageBacklog, type ReplicaState } from "./backlog.ts";
+import { type FollowerDeps, LogFollower } from "./follower.ts";
+import { type LogRead, readLogRead, readLogResponse, readShard, writeLogRead } from "./protocol.ts";
+import { Receipts } from "./receipts.ts";
+
+/** What logged messages need of their node. */
+export interface ShardLogs extends Pick<FollowerDeps, "clock" | "shards" | "leaderOf" | "replicas"> {
+  readonly self: NodeId;
+  readonly version: VersionGate;
+  /** Returns null unless this node has a working replica of `shard`. */
+  replicaOf(shard: ShardId): ReplicaState | null;
+  /** Returns the newest log index of `shard` that was acknowledged to this node. */
+  acknowledgedIndex(shard: ShardId): number;
+  warn(text: string): void;
+}
+
+/** The state that logged messages share with direct ones. */
+export interface Subscriptions {
+  readonly listeners: Listeners;
+  readonly announcer: Announcer;
+  readonly audiences: ReadonlyMap<NodeId, Audience>;
+  readonly counters: { received: number };
+}
+
+export class LoggedMessages {
+  readonly backlog: MessageBacklog;
+  readonly #node: ShardLogs;
+  readonly #subscriptions: Subscriptions;
+  readonly #follower: LogFollower;
+  readonly #ownReader: BacklogReader;
+  readonly #ownReceipts: Receipts;
+  #isClosed = false;
+
+  constructor(node: ShardLogs, subscriptions: Subscriptions) {
+    const { listeners, announcer } = subscriptions;
+    this.#node = node;
+    this.#subscriptions = subscriptions;
+    this.backlog = new MessageBacklog(node.clock, node.replicaOf);
+    this.#ownReceipts = new Receipts(node.clock);
+    this.#follower = new LogFollower({
+      ...node,
+      send: (peer, read) => this.#send(peer, read),
+      hurry: (peer, shard) => {
+        if (peer === node.self) node.clock.defer(() => this.backlog.hurry(this.#ownReader, shard));
+        else sendFrame(announcer.linkTo(peer), OP_LOG_HURRY, (writer) => writer.varint(shard));
+      },
+      deliver: (message) => listeners.deliver(message),
+      missed: (shard) => this.reportLoss(`on shard ${shard}`),
+    });
+    this.#ownReader = {
+      wants: ({ kind, channel }) => listeners.receivers(kind, channel) > 0,
+      respond: (messages, response) => {
+        for (const message of messages) this.#follower.onMessage(response.id, message);
+        this.#follower.onResponse(response);
+      },
+    };
+  }
+
+  /** Shards are followed before the upgrade too, because their leaders may learn of it before this node does. */
+  get #isInUse(): boolean {
+    return this.#node.version.allows(SINCE.loggedMessages);
+  }
+
+  /** Calls `done` once the present subscribers will get every later message, or be notified that they have missed one. */
+  whenFollowing(done: () => void): void {
+    if (!this.#isClosed && !this.#subscriptions.listeners.isEmpty) this.#follower.start();
+    if (this.#isInUse) this.#follower.whenOpen(done);
+    else done();
+  }
+
+  /** @see PubSubApi.whenDelivered */
+  whenDelivered(shard: ShardId, messages: readonly Message[], done: () => void): void {
+    const index = this.#node.acknowledgedIndex(shard);
+    const isWanted = (reader: BacklogReader): boolean => messages.some((message) => reader.wants(message));
+    const audiences = [...this.#subscriptions.audiences.values()].filter(isWanted);
+    const confirmed = afterCalls(audiences.length + 1, done);
+    for (const audience of audiences) audience.confirm(shard, index, confirmed);
+    const receipts = this.#ownReceipts;
+    if (!isWanted(this.#ownReader)) confirmed();
+    else
+      receipts.expect(
+        (id) => this.#follower.whenDelivered(shard, index, () => receipts.received(id)),
+        confirmed,
+      );
+  }
+
+  /** @see PubSubApi.whenFlushed */
+  whenFlushed(done: () => void): void {
+    const all = this.#isInUse ? [...this.#subscriptions.audiences.values()] : [];
+    const audiences = all.filter(({ sent, confirmed }) => confirmed < sent);
+    const confirmed = afterCalls(audiences.length + 1, done);
+    // Every follower has passed index 0 of shard 0.
+    for (const audience of audiences) audience.confirm(shardId(0), 0, confirmed);
+    confirmed();
+  }
+
+  /** Handles a frame whose operation has been read. `audience` is the sender, if it has announced topics on `channel`. Throws `WireError`. */
+  onFrame(channel: Channel, audience: Audience | undefined, operation: number, reader: ByteReader): void {
+    switch (operation) {
+      case OP_LOG_READ:
+        if (audience !== undefined) this.backlog.read(audience, readLogRead(reader));
+        break;
+      case OP_LOG_HURRY:
+        if (audience !== undefined) this.backlog.hurry(audience, readShard(reader));
+        break;
+      case OP_LOG_MESSAGE:
+        this.#subscriptions.counters.received++;
+        this.#follower.onMessage(reader.varint(), readMessage(reader));
+        break;
+      case OP_LOG_RESPONSE:
+        this.#follower.onResponse(readLogResponse(reader));
+        break;
+      case OP_CONFIRM: {
+        const id = reader.varint();
+        this.#follower.whenDelivered(readShard(reader), reader.varint(), () =>
+          sendFrame(channel, OP_CONFIRMED, (writer) => writer.varint(id)),
+        );
+        break;
+      }
+      case OP_CONFIRMED:
+        audience?.receipts.received(reader.varint());
+        break;
+      default:
+        throw new WireError("unknown pub/sub operation", 0);
+    }
+  }
+
+  /** Notifies the subscribers that messages may have been lost. `where` tells the log which ones. */
+  reportLoss(where: string): void {
+    const { listeners } = this.#subscriptions;
+    if (!this.#isInUse || listeners.isEmpty) return;
+    this.#node.warn(
+      `messages of scripts or transactions ${where} may be lost; disconnecting Redis subscribers`,
+    );
+    listeners.missed();
+  }
+
+  leaderChanged(shard: ShardId): void {
+    this.backlog.serveSoon(shard);
+    if (!this.#subscriptions.listeners.isEmpty)
+      this.#node.clock.defer(() => this.#follower.leaderChanged(shard));
+  }
+
+  /** A link to `peer` has closed, and may have taken reads with it. */
+  linkClosed(peer: NodeId): void {
+    this.#follower.linkClosed(peer);
+  }
+
+  /** Runs ten times a second. */
+  sweep(): void {
+    const { listeners, audiences } = this.#subscriptions;
+    this.backlog.sweep();
+    this.#ownReceipts.sweep();
+    for (const { receipts } of audiences.values()) receipts.sweep();
+    if (this.#isClosed || listeners.isEmpty) {
+      this.#follower.stop();
+      return;
+    }
+    this.#follower.start();
+    this.#follower.sweep();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#follower.stop();
+    this.#ownReceipts.giveUp();
+  }
+
+  #send(peer: NodeId, read: LogRead): boolean {
+    if (peer !== this.#node.self)
+      return sendFrame(this.#subscriptions.announcer.linkTo(peer), OP_LOG_READ, (writer) =>
+        writeLogRead(writer, read),
+      );
+    this.backlog.read(this.#ownReader, read);
+    return true;
+  }
+}
+
+/** Returns false if the link is down or full, or leads to an older release. */
+function sendFrame(channel: Channel | null, operation: number, write: (writer: ByteWriter) => void): boolean {
+  if (channel === null || channel.terms.protocol < SINCE.loggedMessages) return false;
+  const writer = channel.beginFrame(FRAME_MESSAGES, "light");
+  if (writer === null) return false;
+  writer.u8(operation);
+  write(writer);
+  channel.endFrame();
+  return true;
+}
+
+/** Returns a function whose call number `count` calls `done`. */
+function afterCalls(count: number, done: () => void): () => void {
+  let left = count;
+  return () => {
+    if (--left === 0) done();
+  };
+}

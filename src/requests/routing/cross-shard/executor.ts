@@ -1,0 +1,288 @@
+/**
+ * Runs the commands, scripts and transactions of this node whose keys are on several shards. Jobs of one key family run in order of arrival, and
+ * those that queue up are committed together. A batch is first tried without locks, and with locks after a conflict.
+ * @see docs/decisions/0033-transactions.md
+ */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import { familyOf } from "../../../foundation/base/key-family.ts";
+import { Restart } from "../../../storage/shard/cross-shard/task.ts";
+import { declaredKeys, type Job } from "../../../storage/shard/cross-shard/trial.ts";
+import { isSupported } from "../../../storage/shard/cross-shard/workspace.ts";
+import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
+import { LimitExceeded } from "../../../storage/shard/metering/limit-replies.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink, TransactionStep, WaitingCall } from "../../../storage/shard/shard-api.ts";
+import { overloadError } from "../pending-request.ts";
+import { replanJob } from "../splits/replan.ts";
+import type { CrossShardApi } from "../transactions/cross-shard-api.ts";
+import type { ShardPart } from "../transactions/shard-parts.ts";
+import { Attempt, type AttemptDeps, timedOut } from "./attempt.ts";
+import { Holds, type WantedLocks } from "./holds.ts";
+import { CrossShardWaits } from "./waits.ts";
+
+const QUEUED_JOBS_MAX = 100_000;
+const BATCH_JOBS_MAX = 128;
+/** Failed attempts whose extra time the next one keeps. */
+const EXTENDED_ATTEMPTS_MAX = 3;
+/** After a conflict, a family takes locks first for this long. Competition for these locks renews that time. */
+const CONTENDED_MS = 1_000;
+/** How long the next batch waits for the shards to apply the last one, which spares it a conflict. */
+const APPLY_WAIT_MS = 100;
+
+interface QueuedJob extends Job {
+  readonly keys: readonly string[];
+  /** The number of shards by which its steps are addressed. */
+  readonly shardCount: number;
+  /** A local read, whose copies need no check. */
+  readonly mayBeStale: boolean;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+}
+
+export class CrossShardExecutor implements CrossShardApi {
+  readonly counters = { jobs: 0, commits: 0, conflicts: 0 };
+  readonly #deps: AttemptDeps;
+  readonly #waits: CrossShardWaits;
+  readonly #queues = new Map<string, QueuedJob[]>();
+  readonly #conflicting = new RecentFamilies();
+  /** Families whose last attempt has competed for its locks. */
+  readonly #competing = new RecentFamilies();
+  /** By family: resolves when the shards have applied its last commit, or after {@link APPLY_WAIT_MS}. */
+  readonly #applying = new Map<string, Promise<void>>();
+  #queued = 0;
+
+  constructor(deps: AttemptDeps) {
+    this.#deps = deps;
+    this.#waits = new CrossShardWaits(deps.router, deps.clock);
+  }
+
+  canRun(steps: readonly TransactionStep[]): boolean {
+    return steps.every((step) => isSupported(step, this.#deps));
+  }
+
+  run(job: Job, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): void {
+    if (this.#queued >= QUEUED_JOBS_MAX) {
+      sink.fail(overloadError(QUEUED_JOBS_MAX));
+      return;
+    }
+    const { clock, router } = this.#deps;
+    const shardCount = router.shardMap.count;
+    const keys = declaredKeys(job, this.#deps);
+    const queued = { ...job, keys, shardCount, mayBeStale, deadlineMs: clock.nowMs() + timeoutMs, sink };
+    const family = familyOf(keys[0] ?? "");
+    this.#queued++;
+    const queue = this.#queues.get(family);
+    if (queue !== undefined) {
+      queue.push(queued);
+      return;
+    }
+    this.#queues.set(family, [queued]);
+    // At the end of the turn, so that a pipeline becomes one batch.
+    clock.defer(() => void this.#drain(family));
+  }
+
+  wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+    return this.#waits.wait(call, forMs, timeoutMs, sink);
+  }
+
+  async #drain(family: string): Promise<void> {
+    const queue = this.#queues.get(family) as QueuedJob[];
+    // After a batch has failed, its jobs run one by one, so that only those fail that have a reason to.
+    let singles = 0;
+    while (queue.length > 0) {
+      const jobsMax = singles > 0 ? 1 : BATCH_JOBS_MAX;
+      const batch = nextBatch(queue, jobsMax);
+      singles = Math.max(0, singles - 1);
+      let outcome: Outcome;
+      try {
+        outcome = await this.#runBatch(family, batch, () => nextBatch(queue, jobsMax));
+      } catch (cause) {
+        const error =
+          cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
+        if (batch.length > 1 && !error.ambiguous) singles = batch.length;
+        else for (const { sink } of this.#take(queue, batch.length)) sink.fail(error);
+        continue;
+      }
+      const { replies, applied } = outcome;
+      const jobs = this.#take(queue, replies.length);
+      const answer = (): void => {
+        for (const [at, { sink }] of jobs.entries()) sink.reply(replies[at] ?? null);
+      };
+      // A caller can wait for the delivery of its messages only when their shard has applied them.
+      const answersLater = applied !== null && outcome.publishes === true;
+      if (!answersLater) answer();
+      if (applied !== null) this.#noteApplying(family, applied);
+      if (answersLater) void this.#applying.get(family)?.then(answer);
+    }
+    this.#queues.delete(family);
+  }
+
+  /** Commits the first jobs of the queue, at least one, and leaves those that it tries in `batch`. `refill` returns the batch with later arrivals. */
+  async #runBatch(family: string, batch: QueuedJob[], refill: () => QueuedJob[]): Promise<Outcome> {
+    const { router, clock } = this.#deps;
+    let deadlineMs = Math.min(...batch.map((job) => job.deadlineMs));
+    const keys = new Set(batch.flatMap((job) => job.keys));
+    let locks: "none" | "keys" | "all-shards" = this.#conflicting.has(family, clock.nowMs())
+      ? "keys"
+      : "none";
+    let extraMs = 0;
+    for (let attempts = 1; ; attempts++) {
+      if (clock.nowMs() >= deadlineMs) throw timedOut();
+      const { version } = router.shardMap;
+      const isOutdated = (): boolean => router.shardMap.version !== version;
+      const isLayoutError = (error: unknown): boolean =>
+        error instanceof CremaError && error.code === "CREMA_MISPLACED" && isOutdated();
+      const wanted = this.#wantedLocks(locks === "none" ? [] : keys, locks === "all-shards");
+      let holds: Holds | null = null;
+      try {
+        const queues = this.#competing.has(family, clock.nowMs());
+        if (wanted.size > 0) holds = await Holds.acquire(router.writes, wanted, deadlineMs, extraMs, queues);
+      } catch (error) {
+        if (isLayoutError(error)) continue;
+        throw error;
+      }
+      if (holds?.hasCompeted === true) {
+        this.#competing.add(family, clock.nowMs());
+        if (locks === "keys") this.#conflicting.add(family, clock.nowMs());
+      } else if (holds !== null) this.#competing.delete(family);
+      // The locks follow the last commit in each lane, so both waits overlap.
+      await this.#applying.get(family);
+      for (const job of attempts === 1 ? refill().slice(batch.length) : []) {
+        batch.push(job);
+        for (const key of job.keys) keys.add(key);
+        deadlineMs = Math.min(deadlineMs, job.deadlineMs);
+      }
+      const attempt = new Attempt(this.#deps, deadlineMs, holds, locks === "all-shards");
+      try {
+        // The locks are those of the former shards, which cannot split or merge until they are released.
+        if (isOutdated()) continue;
+        const replies = await this.#try(attempt, batch, [...keys]);
+        if (isOutdated()) continue;
+        const parts = attempt.trial.parts();
+        const needsNoCheck = batch.every((job) => job.mayBeStale);
+        if (needsNoCheck || (await attempt.commit(parts))) {
+          this.#count(replies.length, parts);
+          return { replies, applied: attempt.applied, publishes: attempt.trial.publishes };
+        }
+      } catch (error) {
+        if (isLayoutError(error)) continue;
+        // A larger batch fails, and its jobs are then tried singly.
+        if (error instanceof LimitExceeded && batch.length === 1)
+          return { replies: [error.reply], applied: null };
+        // Its locks have timed out before it could extend them.
+        if (
+          error instanceof CremaError &&
+          error.code === "CREMA_BUSY" &&
+          !error.ambiguous &&
+          attempt.extraMs > extraMs
+        )
+          continue;
+        if (!(error instanceof Restart)) throw error;
+        if (error.reason === "all-shards") {
+          locks = "all-shards";
+          continue;
+        }
+      } finally {
+        attempt.abandon();
+        extraMs = Math.max(extraMs, 2 * attempt.extraMs);
+        if (attempts <= EXTENDED_ATTEMPTS_MAX) deadlineMs += attempt.extraMs;
+      }
+      this.counters.conflicts++;
+      this.#conflicting.add(family, clock.nowMs());
+      for (const { conditions } of attempt.trial.parts()) for (const { key } of conditions) keys.add(key);
+      if (locks === "none") locks = "keys";
+    }
+  }
+
+  async #try(attempt: Attempt, batch: QueuedJob[], keys: readonly string[]): Promise<Reply[]> {
+    const { trial } = attempt;
+    const { shardMap } = this.#deps.router;
+    await attempt.drive(trial.prefetch(keys));
+    const replies: Reply[] = [];
+    for (const queued of batch) {
+      const plan = shardMap.hasChanged
+        ? replanJob(queued, queued.shardCount, shardMap, this.#deps.commands)
+        : null;
+      const reply = await attempt.drive(trial.run(plan?.job ?? queued));
+      replies.push(plan === null || reply === null ? reply : plan.merge(reply));
+      if (trial.isFull) break;
+    }
+    batch.length = replies.length;
+    return replies;
+  }
+
+  #wantedLocks(keys: Iterable<string>, allShards: boolean): WantedLocks {
+    const { shardMap } = this.#deps.router;
+    if (allShards) return new Map(shardMap.ids.map((shard) => [shard, []]));
+    const wanted = new Map<ShardId, string[]>();
+    for (const key of keys) {
+      const shard = shardMap.shardOf(key);
+      const own = wanted.get(shard);
+      if (own === undefined) wanted.set(shard, [key]);
+      else own.push(key);
+    }
+    return wanted;
+  }
+
+  #count(jobs: number, parts: readonly ShardPart[]): void {
+    this.counters.jobs += jobs;
+    this.counters.commits++;
+    if (parts.length > 1)
+      this.#deps.router.prefixes.note(parts.flatMap(({ conditions }) => conditions.map(({ key }) => key)));
+  }
+
+  #take(queue: QueuedJob[], count: number): QueuedJob[] {
+    this.#queued -= count;
+    return queue.splice(0, count);
+  }
+
+  #noteApplying(family: string, applied: Promise<void>): void {
+    const applying = new Promise<void>((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        if (this.#applying.get(family) === applying) this.#applying.delete(family);
+        resolve();
+      };
+      const timer = this.#deps.clock.setTimer(APPLY_WAIT_MS, end);
+      void applied.then(end);
+    });
+    this.#applying.set(family, applying);
+  }
+}
+
+/** Families that are forgotten {@link CONTENDED_MS} after they were added. */
+class RecentFamilies {
+  /** In ascending order. */
+  readonly #untilMs = new Map<string, number>();
+
+  add(family: string, nowMs: number): void {
+    this.#untilMs.delete(family);
+    this.#untilMs.set(family, nowMs + CONTENDED_MS);
+  }
+
+  delete(family: string): void {
+    this.#untilMs.delete(family);
+  }
+
+  has(family: string, nowMs: number): boolean {
+    for (const [oldest, untilMs] of this.#untilMs) {
+      if (untilMs > nowMs) break;
+      this.#untilMs.delete(oldest);
+    }
+    return this.#untilMs.has(family);
+  }
+}
+
+interface Outcome {
+  readonly publishes?: boolean;
+  readonly replies: readonly Reply[];
+  readonly applied: Promise<void> | null;
+}
+
+/** A job with conditions must be the first of its batch. */
+function nextBatch(queue: readonly QueuedJob[], jobsMax: number): QueuedJob[] {
+  const jobs = queue.slice(0, jobsMax);
+  const end = jobs.findIndex(({ conditions }, at) => at > 0 && conditions.length > 0);
+  return end < 0 ? jobs : jobs.slice(0, end);
+}

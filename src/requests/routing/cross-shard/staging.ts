@@ -1,0 +1,116 @@
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Random } from "../../../foundation/base/random.ts";
+import {
+  bytesOfSteps,
+  exceedsEntry,
+  type Piece,
+  piecesOf,
+  piecesOfValues,
+} from "../../../storage/shard/cross-shard/pieces.ts";
+import { Restart } from "../../../storage/shard/cross-shard/task.ts";
+import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
+import type { Growth } from "../../../storage/shard/growth.ts";
+import { detachValues } from "../../../storage/shard/long-strings/op-values.ts";
+import { isLimitReply, LimitExceeded } from "../../../storage/shard/metering/limit-replies.ts";
+import type { ErrorReply, Reply } from "../../../storage/shard/reply.ts";
+import type { StagedRef } from "../../../storage/shard/transactions/part-options.ts";
+import { discardOp, type StageOp } from "../../../storage/shard/transactions/stage-op.ts";
+import { mayStepGrow } from "../../../storage/shard/transactions/step.ts";
+import { misplacedError } from "../pending-request.ts";
+import type { ShardPart } from "../transactions/shard-parts.ts";
+import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { unchanged } from "../transactions/two-phase-coordinator.ts";
+
+/** A piece has this share of the largest part that is sent whole. */
+const PIECE_SHARE = 1 / 24;
+const DISCARD_TIMEOUT_MS = 5_000;
+
+export interface StagingDeps {
+  readonly commands: ShardCommands;
+  readonly random: Random;
+  /** A larger part is staged. */
+  readonly partBytesMax: number;
+}
+
+export class Staging {
+  readonly #writes: ShardWrites;
+  readonly #deps: StagingDeps;
+  readonly #layoutVersion: number;
+  readonly #begun: { readonly shard: ShardId; readonly id: number }[] = [];
+
+  constructor(writes: ShardWrites, deps: StagingDeps) {
+    this.#writes = writes;
+    this.#deps = deps;
+    this.#layoutVersion = writes.shardMap.version;
+  }
+
+  isNeeded(part: ShardPart): boolean {
+    return exceedsEntry(part, this.#deps.partBytesMax);
+  }
+
+  /** Resolves with `part` as it is to be committed. Rejects with {@link Restart}, {@link LimitExceeded} or an unambiguous `CremaError`. */
+  async stage(part: ShardPart, deadlineMs: number): Promise<ShardPart> {
+    const { commands } = this.#deps;
+    const { shard, conditions } = part;
+    const steps = part.steps.filter(({ command }) => command?.type !== "hold");
+    const growing = steps.filter((step) => mayStepGrow(step, commands));
+    const entries = growing.length === 0 ? 0 : conditions.filter(({ version }) => version === 0).length;
+    const growth = { bytes: bytesOfSteps(growing), entries };
+    const staged = await this.#send(shard, piecesOf(steps, this.#pieceBytes), growth, deadlineMs);
+    return staged.pieces === 0 ? part : { ...part, staged };
+  }
+
+  /** As {@link stage}, for the long strings of `part` alone. Each piece must be stored within `timeoutMs`. */
+  async stageValues(part: ShardPart, deadlineMs: number, timeoutMs: number): Promise<ShardPart> {
+    const { steps, values } = detachValues(part.steps);
+    if (values.length === 0) return part;
+    const growth = { bytes: values.reduce((sum, { value }) => sum + value.length, 0), entries: 0 };
+    const contents = piecesOfValues(values, this.#pieceBytes);
+    return {
+      ...part,
+      steps,
+      stagedValues: await this.#send(part.shard, contents, growth, deadlineMs, timeoutMs),
+    };
+  }
+
+  get #pieceBytes(): number {
+    return Math.ceil(this.#deps.partBytesMax * PIECE_SHARE);
+  }
+
+  async #send(
+    shard: ShardId,
+    contents: Iterable<Piece>,
+    growth: Growth,
+    deadlineMs: number,
+    timeoutMs = Number.POSITIVE_INFINITY,
+  ): Promise<StagedRef> {
+    const { random } = this.#deps;
+    const id = random.nextU32() * 2 ** 16 + (random.nextU32() >>> 16);
+    this.#begun.push({ shard, id });
+    let pieces = 0;
+    for (const content of contents) {
+      // The piece would wait for its shard to split, which may wait for the locks of this attempt.
+      if (this.#writes.shardMap.version !== this.#layoutVersion) throw misplacedError(shard);
+      const keepMs = Math.max(1, Math.ceil(deadlineMs - this.#writes.nowMs));
+      const op: StageOp = { type: "stage", id, piece: pieces++, keepMs, growth, ...content };
+      const reply = await new Promise<Reply>((resolve, reject) =>
+        this.#writes.send(shard, op, Math.min(deadlineMs, this.#writes.nowMs + timeoutMs), {
+          reply: resolve,
+          fail: (error) => reject(unchanged(error)),
+        }),
+      );
+      if (isLimitReply(reply)) throw new LimitExceeded(reply as ErrorReply);
+      if (reply !== 1) throw new Restart("changed");
+    }
+    return { id, pieces };
+  }
+
+  /** Drops the pieces that no transaction is prepared with. If that fails, they expire. */
+  discard(): void {
+    for (const { shard, id } of this.#begun.splice(0))
+      this.#writes.send(shard, discardOp(id), this.#writes.nowMs + DISCARD_TIMEOUT_MS, {
+        reply: () => {},
+        fail: () => {},
+      });
+  }
+}

@@ -1,0 +1,310 @@
+/**
+ * Blocking commands whose keys are on several shards. No shard can serve one by itself, so the command is tried as a cross-shard job, and tried
+ * again when a shard reports that one of its keys is ready. Clients of this node that wait for the same thing share one `await-ready`, and are
+ * tried oldest first.
+ *
+ * In a crowd of idle clients, a call that repeats a known one is not tried on arrival, because its keys are being watched already. It may time out only
+ * when a linearizable check of its keys, begun after its arrival, has found nothing. One check thus serves the whole crowd.
+ */
+
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { ANY_SHARD } from "../../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import { undoing } from "../../../storage/shard/blocking/blocked-clients.ts";
+import { AWAIT_READY } from "../../../storage/shard/blocking/wait-line.ts";
+import { waitForStreams } from "../../../storage/shard/cross-shard/stream-waits.ts";
+import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
+import type { ShardCommand, Waiting } from "../../../storage/shard/execution/shard-command.ts";
+import type { CommandInvocation } from "../../../storage/shard/execution/shard-context.ts";
+import type { Query } from "../../../storage/shard/query.ts";
+import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink, WaitingCall } from "../../../storage/shard/shard-api.ts";
+import { faultError, promisedReply } from "../../contracts/promised-reply.ts";
+import { RETURN_MS, Timeouts } from "../blocking/timeouts.ts";
+import type { Router } from "../router.ts";
+
+/** The calls that have the same arguments. */
+interface Group {
+  readonly name: string;
+  readonly lines: readonly Line[];
+  size: number;
+  /** Whether the latest attempt has run without an error. Otherwise each call is tried on arrival. */
+  isValid: boolean;
+  /** Calls are numbered on arrival. Those up to `emptyUpTo` are known to have found nothing. */
+  arrivals: number;
+  emptyUpTo: number;
+  /** The attempts and checks in flight. */
+  attempts: number;
+  /** Calls whose time is over, and that wait for the outcome of a check, or of another call's attempt. */
+  readonly overdue: Set<Waiter>;
+  /** This timer keeps the lines of an empty group until its clients poll again. */
+  linger: Timer | null;
+}
+
+interface Waiter {
+  readonly call: CommandInvocation;
+  readonly timeoutMs: number;
+  readonly sink: ReplySink;
+  readonly group: Group;
+  readonly number: number;
+  timer: Timer | null;
+  isTrying: boolean;
+  end: "none" | "time" | "over";
+}
+
+interface Line {
+  readonly name: string;
+  /** The arguments of `await-ready`. */
+  readonly args: readonly string[];
+  readonly waiters: Set<Waiter>;
+  /** The number of groups that use it. */
+  groups: number;
+  probe: WaitingCall | null;
+  /** `ready`: the key may have something, and a waiter is to be tried. `serving`: one is being tried. */
+  state: "idle" | "waiting" | "ready" | "serving";
+}
+
+export class CrossShardWaits {
+  readonly #router: Router;
+  readonly #clock: Clock;
+  readonly #lines = new Map<string, Line>();
+  readonly #groups = new Map<string, Group>();
+  readonly #timeouts: Timeouts;
+
+  constructor(router: Router, clock: Clock) {
+    this.#router = router;
+    this.#clock = clock;
+    this.#timeouts = new Timeouts(clock);
+  }
+
+  wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
+    const spec = this.#router.commands.find(call.args[0] ?? "") as ShardCommand;
+    if (!spec.flags.includes("write"))
+      return waitForStreams(this.#router, spec, call, forMs, timeoutMs, sink);
+    const group = this.#groupOf(spec, call.args);
+    const isWatched = group.isValid && group.lines.every(({ state }) => state === "waiting");
+    const isTrying = !(isWatched && forMs > 0 && sink.runsAlone === true && this.#timeouts.isCrowded);
+    const waiter: Waiter = {
+      call,
+      timeoutMs,
+      sink,
+      group,
+      number: ++group.arrivals,
+      timer: null,
+      isTrying,
+      end: "none",
+    };
+    group.size++;
+    group.linger?.cancel();
+    for (const line of group.lines) line.waiters.add(waiter);
+    if (forMs > 0) waiter.timer = this.#timeouts.set(forMs, () => this.#stop(waiter));
+    if (isTrying) this.#try(waiter, null);
+    return {
+      stop: () => this.#stop(waiter),
+      leave: () => {
+        this.#finish(waiter);
+        return !waiter.isTrying;
+      },
+    };
+  }
+
+  #groupOf(spec: ShardCommand, args: readonly string[]): Group {
+    const name = JSON.stringify(args);
+    const known = this.#groups.get(name);
+    if (known !== undefined) return known;
+    const waits = spec.waits as Waiting;
+    const keys = new Set((waits.keys?.(args) ?? keyPositions(spec, args)).map((at) => args[at] as string));
+    const lines = [...keys].map((key) => this.#join([AWAIT_READY, key, ...waits.ofKey(args, key)]));
+    const group: Group = {
+      name,
+      lines,
+      size: 0,
+      isValid: false,
+      arrivals: 0,
+      emptyUpTo: 0,
+      attempts: 0,
+      overdue: new Set(),
+      linger: null,
+    };
+    this.#groups.set(name, group);
+    return group;
+  }
+
+  #join(args: readonly string[]): Line {
+    const name = JSON.stringify(args);
+    const line = this.#lines.get(name) ?? {
+      name,
+      args,
+      waiters: new Set(),
+      groups: 0,
+      probe: null,
+      state: "idle",
+    };
+    this.#lines.set(name, line);
+    line.groups++;
+    return line;
+  }
+
+  /** `cause`: the line that has reported its key. */
+  #try(waiter: Waiter, cause: Line | null): void {
+    const { call, timeoutMs, sink, group } = waiter;
+    const { arrivals } = group;
+    group.attempts++;
+    group.overdue.delete(waiter);
+    waiter.isTrying = true;
+    const tried = (isServed: boolean, settle: (() => void) | null): void => {
+      waiter.isTrying = false;
+      group.attempts--;
+      // The next waiter may find something too.
+      if (cause !== null) cause.state = isServed ? "ready" : "idle";
+      if (settle !== null) this.#finish(waiter);
+      for (const line of group.lines) this.#advance(line);
+      settle?.();
+      this.#endOverdue(group);
+    };
+    const timed = call.atMs === undefined ? call : { ...call, atMs: Math.floor(this.#router.wallMs()) };
+    this.#router.write(ANY_SHARD, { type: "call", ...timed }, timeoutMs, {
+      reply: (value) => {
+        const isServed = value !== null;
+        if (!isServed) group.emptyUpTo = Math.max(group.emptyUpTo, arrivals);
+        group.isValid = !(value instanceof ErrorReply);
+        if (waiter.end === "over") tried(false, () => this.#putBack(call, value));
+        else tried(isServed, isServed || waiter.end === "time" ? () => sink.reply(value) : null);
+      },
+      fail: (error) => {
+        this.#failUntried([...group.overdue], error);
+        tried(false, waiter.end === "over" ? null : () => sink.fail(error));
+      },
+    });
+  }
+
+  #advance(line: Line): void {
+    if (line.groups === 0) {
+      if (this.#lines.get(line.name) === line) this.#lines.delete(line.name);
+      line.probe?.leave();
+      line.probe = null;
+      return;
+    }
+    if (line.state === "waiting" || line.state === "serving") return;
+    for (const waiter of line.waiters) {
+      if (waiter.isTrying) continue;
+      if (line.state === "idle") {
+        this.#probe(line, waiter.timeoutMs);
+      } else {
+        line.state = "serving";
+        this.#try(waiter, line);
+      }
+      return;
+    }
+  }
+
+  #probe(line: Line, timeoutMs: number): void {
+    const { args } = line;
+    line.state = "waiting";
+    const fail = (error: CremaError): void => {
+      line.probe = null;
+      line.state = "idle";
+      this.#failUntried(
+        [...line.waiters].filter(({ isTrying }) => !isTrying),
+        error,
+      );
+    };
+    const probe = this.#router.wait(this.#router.shardOf(args[1] as string), { args }, 0, timeoutMs, {
+      reply: (value) => {
+        if (value instanceof ErrorReply) {
+          fail(faultError(value));
+          return;
+        }
+        line.probe = null;
+        line.state = "ready";
+        this.#advance(line);
+      },
+      fail,
+    });
+    if (line.state === "waiting") line.probe = probe;
+  }
+
+  /** Fails calls that have no attempt in flight, and have therefore taken nothing. */
+  #failUntried(waiters: readonly Waiter[], cause: CremaError): void {
+    for (const waiter of waiters) this.#finish(waiter);
+    const unchanged = new CremaError(cause.code, "could not wait for a key; nothing was changed", {
+      retryable: true,
+      cause,
+    });
+    for (const { sink } of waiters) sink.fail(unchanged);
+  }
+
+  #stop(waiter: Waiter): void {
+    if (waiter.end !== "none") return;
+    waiter.end = "time";
+    if (!waiter.isTrying) this.#timeOut(waiter);
+  }
+
+  #timeOut(waiter: Waiter): void {
+    const { group } = waiter;
+    if (waiter.number <= group.emptyUpTo) {
+      this.#finish(waiter);
+      waiter.sink.reply(null);
+      return;
+    }
+    group.overdue.add(waiter);
+    if (group.attempts === 0) this.#check(group, waiter.timeoutMs);
+  }
+
+  #endOverdue({ overdue }: Group): void {
+    for (const waiter of [...overdue]) if (overdue.has(waiter)) this.#timeOut(waiter);
+  }
+
+  /** Reads whether the keys of `group` have anything, which unlike an attempt takes no log entry. If so, the oldest overdue call is tried. */
+  #check(group: Group, timeoutMs: number): void {
+    const { arrivals, lines, overdue } = group;
+    const router = this.#router;
+    group.attempts++;
+    const reads = lines.map(({ args }) => {
+      const [, key = "", name = ""] = args;
+      // An existing key of the wrong type is never ready, but makes a pop fail.
+      const isPop = router.commands.find(name)?.group !== "stream";
+      const query: Query = isPop ? { type: "exists", keys: [key] } : { type: "call", args };
+      return promisedReply((sink) =>
+        router.read(router.shardOf(key), query, "linearizable", timeoutMs, sink),
+      );
+    });
+    Promise.all(reads).then(
+      (replies) => {
+        const [oldest] = overdue;
+        group.attempts--;
+        if (!replies.some(Boolean)) group.emptyUpTo = Math.max(group.emptyUpTo, arrivals);
+        else if (oldest !== undefined) this.#try(oldest, null);
+        this.#endOverdue(group);
+      },
+      (error: CremaError) => {
+        group.attempts--;
+        this.#failUntried([...overdue], error);
+      },
+    );
+  }
+
+  #finish(waiter: Waiter): void {
+    const { group, end } = waiter;
+    if (end === "over") return;
+    waiter.end = "over";
+    waiter.timer?.cancel();
+    group.overdue.delete(waiter);
+    for (const line of group.lines) line.waiters.delete(waiter);
+    if (--group.size > 0) return;
+    if (end === "time" && this.#timeouts.isCrowded)
+      group.linger = this.#clock.setTimer(RETURN_MS, () => this.#drop(group));
+    else this.#drop(group);
+  }
+
+  #drop({ name, lines }: Group): void {
+    this.#groups.delete(name);
+    for (const line of lines) if (--line.groups === 0) this.#advance(line);
+  }
+
+  /** The client has gone while its attempt was committed. An element that was moved stays in its destination, as it would in Redis. */
+  #putBack({ args }: CommandInvocation, answer: Reply): void {
+    const key = undoing(this.#router.commands, args, answer)?.[1];
+    if (key !== undefined) this.#router.putBack(this.#router.shardOf(key), args, answer);
+  }
+}

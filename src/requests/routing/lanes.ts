@@ -1,0 +1,200 @@
+/** The lanes of one router, and what they share: batching, the count of outstanding requests, the clock for deadlines, splits and merges. */
+import type { CremaError, CremaErrorCode } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { Timer } from "../../foundation/ports/clock.ts";
+import { isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../storage/shard/reply.ts";
+import type { RequestSpan } from "../contracts/tracing.ts";
+import { Batcher } from "./batches/batcher.ts";
+import type { LaneBatches } from "./batches/lane-batches.ts";
+import type { LaneDeps } from "./lane-deps.ts";
+import { deadlineError, misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
+import type { RouterDeps } from "./router-deps.ts";
+import { ShardLane } from "./shard-lane.ts";
+import { Handover, type HandoverDeps } from "./splits/handover.ts";
+import type { RoutingLayout } from "./splits/routing-layout.ts";
+
+/** How often deadlines are checked and stalled lanes tried again. */
+export const SWEEP_MS = 25;
+/** What a request fails with when its shard has no leader, or loses it meanwhile. */
+const UNDECIDED: ReadonlySet<CremaErrorCode> = new Set([
+  "CREMA_NO_QUORUM",
+  "CREMA_NO_LEADER",
+  "CREMA_TIMEOUT",
+]);
+
+export interface LanesDeps extends Pick<HandoverDeps, "clock" | "layout" | "transact"> {
+  readonly node: RouterDeps;
+  readonly counters: LaneDeps["counters"];
+  spanOf(what: string, shard: ShardId): RequestSpan | null;
+}
+
+export class Lanes {
+  readonly batcher: Batcher;
+  readonly handover: Handover;
+  readonly #deps: LanesDeps;
+  readonly #layout: RoutingLayout;
+  readonly #laneDeps: LaneDeps;
+  readonly #lanes = new Map<ShardId, ShardLane>();
+  /** The round in which a new lane begins. Peers may still fence the rounds of a lane that ended with a merge, and a split reuses its shard id. */
+  #firstRound = 0;
+  /** Requests in all lanes. */
+  #inLanes = 0;
+  #sweepTimer: Timer | null = null;
+  #closed = false;
+
+  constructor(deps: LanesDeps) {
+    const { node, clock, layout } = deps;
+    this.#deps = deps;
+    this.#layout = layout;
+    this.batcher = new Batcher(
+      clock,
+      (work) => node.beforeSending(work),
+      () => this.#inLanes--,
+    );
+    this.handover = new Handover({
+      clock,
+      layout,
+      commands: node.commands,
+      lane: (shard) => this.of(shard),
+      lanes: () => this.all(),
+      submit: (request) => this.#submit(this.of(request.shard), request),
+      transact: deps.transact,
+      onHeld: () => this.#armSweep(),
+    });
+    this.#laneDeps = {
+      batching: this.batcher,
+      version: node.version,
+      self: node.self,
+      boot: node.boot,
+      shards: node.shards,
+      leaders: node.leaders,
+      forwarding: node.forwarding,
+      replicas: (shard) => node.replicas(shard),
+      zoneReplicas: (shard) => node.zoneReplicas(shard),
+      readsLeasedInZone: node.readsLeasedInZone,
+      channel: (peer) => node.channel(peer),
+      leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
+      quorumLoss: (shard) => node.quorumLoss(shard),
+      finish: (request, reply, error) => this.#finish(request, reply, error),
+      counters: deps.counters,
+    };
+  }
+
+  /** Requests without an answer. */
+  get outstanding(): number {
+    return this.#inLanes + this.handover.size;
+  }
+
+  find(shard: ShardId): ShardLane | undefined {
+    return this.#lanes.get(shard);
+  }
+
+  all(): IterableIterator<ShardLane> {
+    return this.#lanes.values();
+  }
+
+  of(shard: ShardId): ShardLane {
+    let lane = this.#lanes.get(shard);
+    if (lane === undefined) {
+      lane = new ShardLane(shard, this.#laneDeps, this.#firstRound);
+      if (this.#layout.hasArrived(shard)) lane.routedBy = this.#layout.version;
+      this.#lanes.set(shard, lane);
+    }
+    return lane;
+  }
+
+  /** null: requests to `shard` are sent singly now. Call {@link countBatched} for each that joins a batch. */
+  batchesOf(shard: ShardId): LaneBatches | null {
+    const lane = this.of(shard);
+    return this.handover.admits(lane) ? lane.openBatches : null;
+  }
+
+  countBatched(): void {
+    this.#inLanes++;
+    this.#armSweep();
+  }
+
+  add(request: RoutedRequest): void {
+    const lane = this.of(request.shard);
+    if (!this.handover.holds(lane, request)) this.#submit(lane, request);
+  }
+
+  /**
+   * Ends the requests to shards that a merge has ended. Those in flight get their chance of a reply first. What is left for such a shard,
+   * the end of a transaction for example, was settled before the merge.
+   */
+  dropEnded(): void {
+    for (const lane of this.#lanes.values()) {
+      if (!this.#layout.isMerged(lane.shard)) continue;
+      if (!this.#layout.hasEnded(lane.shard)) {
+        if (lane.unanswered().length > 0) this.#deps.node.misplaced?.();
+        continue;
+      }
+      for (const request of lane.unanswered()) {
+        if (request.inFlight > 0) continue;
+        if (!this.handover.awaits(request)) lane.withdraw(request, null);
+        else if (request.uncertain === 0) lane.withdraw(request, SHARD_SPLIT);
+        else lane.withdraw(request, null, deadlineError(request));
+      }
+      if (lane.unanswered().length > 0) continue;
+      this.#firstRound = Math.max(this.#firstRound, lane.round + 1);
+      this.#lanes.delete(lane.shard);
+    }
+  }
+
+  /** Fails everything that waits, with what `errorFor` says. Requests that were never sent are null to it. */
+  failAll(errorFor: (request: PendingRequest | null) => CremaError): void {
+    for (const lane of this.#lanes.values()) lane.close(errorFor);
+    this.handover.close(errorFor(null));
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#sweepTimer?.cancel();
+  }
+
+  #submit(
+    lane: ShardLane,
+    { kind, shard, command, query, deadlineMs, sink, number, isOrdered }: RoutedRequest,
+  ): void {
+    const request = new PendingRequest(lane, kind, shard, command, query, deadlineMs, sink, number);
+    request.isOrdered = isOrdered;
+    request.span = this.#deps.spanOf((command ?? query)?.type ?? "", shard);
+    this.countBatched();
+    lane.add(request);
+  }
+
+  #finish(request: PendingRequest, reply: Reply, failure: CremaError | null): void {
+    if (request.finished) return;
+    const { node, counters } = this.#deps;
+    const isRefused = isMisplaced(reply) || isShardSplit(reply);
+    const error = isRefused ? misplacedError(request.shard) : failure;
+    this.#inLanes--;
+    request.span?.ended(error);
+    if (this.handover.retries(request, reply)) {
+      request.finished = true;
+      counters.retries++;
+    } else if (error === null) {
+      request.complete(reply);
+    } else {
+      // The session was replaced while its shard confirmed the layout.
+      if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
+      if (UNDECIDED.has(error.code)) node.undecided(request.shard);
+      if (isRefused) node.misplaced?.();
+      request.abandon(error);
+    }
+  }
+
+  #armSweep(): void {
+    if (this.#sweepTimer !== null || this.#closed) return;
+    const { clock } = this.#deps;
+    this.#sweepTimer = clock.setTimer(SWEEP_MS, () => {
+      this.#sweepTimer = null;
+      const nowMs = clock.nowMs();
+      this.dropEnded();
+      for (const lane of this.#lanes.values()) lane.sweep(nowMs);
+      this.handover.sweep(nowMs);
+      if (this.outstanding > 0) this.#armSweep();
+    });
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * The local reads of this node to one shard that its replica could not answer at once: there is none, or it is behind what callers of this
+ * node were told. One that holds what it has still to apply needs a moment, and less than asking anybody takes.
+ */
+
+import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { PendingRequest } from "./pending-request.ts";
+import { ReadFloor } from "./read-floor.ts";
+import type { RequestList } from "./request-list.ts";
+
+export class LocalReads {
+  /** How new a replica must be. */
+  readonly floor = new ReadFloor();
+  readonly #shards: Replicas;
+  /** Waiting for the replica here since the last {@link takeLate}; some may be answered. */
+  #awaiting: PendingRequest[] = [];
+
+  constructor(shards: Replicas) {
+    this.#shards = shards;
+  }
+
+  /** The oldest local read in `pending` that has no attempt in flight. Any replica can answer it. */
+  static oldestUnsent(pending: RequestList): PendingRequest | null {
+    return pending.select(({ kind, inFlight }) => kind === "local-read" && inFlight === 0)[0] ?? null;
+  }
+
+  /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */
+  awaitReplica(request: PendingRequest): boolean {
+    const { shard, query } = request;
+    const { index, moment } = this.floor;
+    if (index === Number.POSITIVE_INFINITY) request.confirmedFrom = moment;
+    if (query === null || !this.#shards.readSoon(shard, query, index, request)) return false;
+    request.inFlight++;
+    request.uncertain++;
+    this.#awaiting.push(request);
+    return true;
+  }
+
+  /** Those that still wait: somebody else should be asked as well. */
+  takeLate(): readonly PendingRequest[] {
+    if (this.#awaiting.length === 0) return this.#awaiting;
+    const late = this.#awaiting.filter(({ finished }) => !finished);
+    this.#awaiting = [];
+    return late;
+  }
+
+  /** Whether `request` may be answered by a replica that is at `index`. */
+  admits(request: PendingRequest, index: number): boolean {
+    if (request.confirmedFrom === 0) return this.floor.admits(index);
+    this.floor.confirmed(index, request.confirmedFrom);
+    return true;
+  }
+}

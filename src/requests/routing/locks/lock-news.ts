@@ -1,0 +1,179 @@
+/**
+ * Delivers grants to the lock tickets of this process on one shard. While any ticket waits, one `lock-news` query is open at the leader,
+ * which answers as soon as an entry grants one. The query bypasses the request lane, where a late answer would mean a dead leader.
+ */
+import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import { encodeQuery } from "../../../network/wire/query-codec.ts";
+import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import type { RequestEncoder } from "../forwarding.ts";
+import type { LaneDeps } from "../lane-deps.ts";
+import { PendingRequest, type RequestOwner } from "../pending-request.ts";
+
+/** After a query that no leader accepted. */
+const RETRY_MS = 50;
+/** A leader answers within 1.1 s. */
+const SILENCE_MS = 1_500;
+const NO_SINK: ReplySink = Object.freeze({ reply: () => {}, fail: () => {} });
+
+export type NewsSurroundings = Omit<LaneDeps, "batching" | "counters" | "finish">;
+
+export interface TicketListener {
+  granted(token: number, isOffer: boolean): void;
+  /** The shard may have dropped the waiting ticket. */
+  dropped(): void;
+}
+
+export interface NewsOwner {
+  /** The shard has granted a ticket that this process has given up. */
+  onOrphan(id: number): void;
+  /** Whether a merge has given the locks of the shard to its parent. */
+  isMerged(): boolean;
+}
+
+export class LockNews implements RequestOwner, RequestEncoder {
+  readonly #shard: ShardId;
+  readonly #node: NewsSurroundings;
+  readonly #clock: Clock;
+  readonly #locks: NewsOwner;
+  readonly #listeners = new Map<number, TicketListener>();
+  /** Tickets that the shard has queued. The first is the next probe. */
+  readonly #queued = new Set<number>();
+  #afterToken = 0;
+  #question: PendingRequest | null = null;
+  #timer: Timer | null = null;
+  #failures = 0;
+
+  constructor(shard: ShardId, node: NewsSurroundings, clock: Clock, locks: NewsOwner) {
+    this.#shard = shard;
+    this.#node = node;
+    this.#clock = clock;
+    this.#locks = locks;
+  }
+
+  get owner(): BootNonce {
+    return this.#node.boot;
+  }
+
+  /** To be called before the ticket is first sent: its grant may overtake the reply. */
+  add(id: number, listener: TicketListener): void {
+    this.#listeners.set(id, listener);
+  }
+
+  /** The shard has replied that the ticket waits. */
+  expect(id: number): void {
+    this.#queued.add(id);
+    this.#ask();
+  }
+
+  /** Returns whether the ticket had a listener. */
+  delete(id: number): boolean {
+    if (this.#queued.delete(id) && this.#queued.size === 0) this.#stopAsking();
+    return this.#listeners.delete(id);
+  }
+
+  /** Another node may lead now. */
+  routeChanged(): void {
+    if (this.#queued.size > 0) this.#askAgainIn(0);
+  }
+
+  /** Ignores answers that are still on their way. */
+  close(): void {
+    this.#listeners.clear();
+    this.#queued.clear();
+    this.#stopAsking();
+  }
+
+  encode({ query }: PendingRequest, to: ByteWriter): void {
+    if (query !== null) encodeQuery(to, query);
+  }
+
+  /** Grants are committed facts, so the answer to a superseded query counts too. */
+  onReply(request: PendingRequest, reply: Reply): void {
+    const news = reply as readonly (readonly [id: number, token: number, isOffer: number])[];
+    if (reply instanceof ErrorReply) this.onAttemptFailed(request);
+    if (this.#listeners.size === 0 || reply instanceof ErrorReply) return;
+    for (const [id, token, isOffer] of news) {
+      if (token === 0) continue;
+      this.#afterToken = Math.max(this.#afterToken, token);
+      this.#queued.delete(id);
+      const listener = this.#listeners.get(id);
+      if (listener === undefined) this.#locks.onOrphan(id);
+      else listener.granted(token, isOffer === 1);
+    }
+    if (request === this.#question) {
+      this.#failures = 0;
+      this.#stopAsking();
+      if (news.some(([id, token]) => token === 0 && this.#queued.has(id))) this.dropAll();
+      else if (news.length === 0) this.#rotateProbe();
+    }
+    if (this.#queued.size === 0) this.#stopAsking();
+    else this.#ask();
+  }
+
+  onAttemptFailed(request: PendingRequest): void {
+    if (request !== this.#question) return;
+    this.#failures++;
+    if (this.#locks.isMerged()) this.dropAll();
+    else this.#askAgainIn(RETRY_MS);
+  }
+
+  /** Has all waiting tickets sent again. The shard drops the waiters of an owner together. */
+  dropAll(): void {
+    const ids = [...this.#queued];
+    this.#queued.clear();
+    this.#stopAsking();
+    for (const id of ids) this.#listeners.get(id)?.dropped();
+  }
+
+  /** Replies can arrive out of order, so the first ticket may have survived a drop that others have not. */
+  #rotateProbe(): void {
+    const [first] = this.#queued;
+    if (first !== undefined && this.#queued.delete(first)) this.#queued.add(first);
+  }
+
+  #ask(): void {
+    const [probe] = this.#queued;
+    if (this.#question !== null || probe === undefined) return;
+    const { self, shards, forwarding } = this.#node;
+    const query = { type: "lock-news", owner: this.owner, afterToken: this.#afterToken, probe } as const;
+    const request = new PendingRequest(this, "read", this.#shard, null, query, Infinity, NO_SINK);
+    this.#question = request;
+    request.inFlight++;
+    request.uncertain++;
+    this.#timer = this.#clock.setTimer(SILENCE_MS, () => this.onAttemptFailed(request));
+    const target = this.#target();
+    if (target === self) {
+      shards.read(this.#shard, query, request);
+      return;
+    }
+    const channel = target === null ? null : this.#node.channel(target);
+    if (channel === null || !forwarding.send(channel, request, this)) this.onAttemptFailed(request);
+  }
+
+  #askAgainIn(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#clock.setTimer(delayMs, () => {
+      this.#stopAsking();
+      this.#ask();
+    });
+  }
+
+  #stopAsking(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#question = null;
+  }
+
+  /** The leader. After a failure every second query goes to another replica, whose refusal names the leader. */
+  #target(): NodeId | null {
+    const { self, shards, leaders, replicas } = this.#node;
+    if (shards.group(this.#shard)?.isLeader === true) return self;
+    const { leader } = leaders.get(groupOfShard(this.#shard));
+    if (leader !== null && leader !== self && this.#failures % 2 === 0) return leader;
+    const others = replicas(this.#shard).filter((node) => node !== self && node !== leader);
+    return others[(this.#failures >> 1) % Math.max(1, others.length)] ?? (leader === self ? null : leader);
+  }
+}

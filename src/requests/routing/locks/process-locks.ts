@@ -1,0 +1,154 @@
+/**
+ * The locks that one node or client holds or waits for. It ends them together when the process closes or leaves its cluster, and owns the
+ * channels on which grants arrive.
+ */
+
+import { ballotOf } from "../../../fleet/cluster/recovery/recovery.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { ShardWrites } from "../transactions/shard-writes.ts";
+import { LockNews, type NewsSurroundings } from "./lock-news.ts";
+
+/** How long closing waits for releases. Locks that remain expire. */
+const RELEASE_ALL_MS = 1_000;
+const ORPHAN_TIMEOUT_MS = 5_000;
+
+/** A lock that is held or waited for. */
+export interface LockUse {
+  /**
+   * Aborts the signal of a held lock at once, or rejects a waiting call with `reason`. Resolves when its release has succeeded or failed.
+   * `releases` false: a held lock is left to expire.
+   */
+  end(reason: CremaError, releases: boolean): Promise<void>;
+  /** Of a held lock: checks that its shard still knows it. */
+  verify?(): void;
+}
+
+export class ProcessLocks {
+  /** Set when a node closes to continue under a new id. Resolves when the new node runs, or will not. */
+  succession: Promise<void> | null = null;
+  readonly #node: NewsSurroundings;
+  readonly #writes: ShardWrites;
+  readonly #clock: Clock;
+  readonly #uses = new Set<LockUse>();
+  readonly #news = new Map<ShardId, LockNews>();
+  /** Ends the pauses before retries. */
+  readonly #pauses = new Set<() => void>();
+  #lastId = 0;
+  #ballot = 0;
+  #isClosed = false;
+
+  constructor(node: NewsSurroundings, writes: ShardWrites, clock: Clock) {
+    this.#node = node;
+    this.#writes = writes;
+    this.#clock = clock;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** Throws CREMA_CLOSED once closing has begun. */
+  add(use: LockUse): void {
+    if (this.#isClosed) throw closedError();
+    this.#uses.add(use);
+  }
+
+  delete(use: LockUse): void {
+    this.#uses.delete(use);
+  }
+
+  nextTicketId(): number {
+    return ++this.#lastId;
+  }
+
+  newsOf(shard: ShardId): LockNews {
+    const news =
+      this.#news.get(shard) ??
+      new LockNews(shard, this.#node, this.#clock, {
+        onOrphan: (id) => this.#releaseOrphan(shard, id),
+        isMerged: () => shard >= this.#writes.shardMap.count,
+      });
+    this.#news.set(shard, news);
+    return news;
+  }
+
+  /** The shards have split or merged. Waiting tickets ask again, each at the shard that has its lock now. */
+  followLayout(): void {
+    for (const news of this.#news.values()) news.dropAll();
+  }
+
+  /** A forced recovery, which shows in the version of the cluster map, may have lost locks. */
+  followRecovery(mapVersion: number): void {
+    if (ballotOf(mapVersion) === this.#ballot) return;
+    this.#ballot = ballotOf(mapVersion);
+    for (const use of this.#uses) use.verify?.();
+  }
+
+  routeChanged(shard: ShardId): void {
+    this.#news.get(shard)?.routeChanged();
+  }
+
+  /** Resolves after `delayMs`, or when closing begins, so that no retry keeps the process alive. */
+  pause(delayMs: number): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer.cancel();
+        this.#pauses.delete(end);
+        resolve();
+      };
+      const timer = this.#clock.setTimer(delayMs, end);
+      this.#pauses.add(end);
+    });
+  }
+
+  /**
+   * Gives up every lock at once, for example because the cluster was replaced. Signals abort and waiting calls reject with `reason`;
+   * candidates of elections stand again. New locks can be taken afterwards.
+   */
+  giveUpAll(reason: CremaError): void {
+    // In another cluster, the version of a lease key may belong to another holder.
+    void this.#endAll(reason, false);
+  }
+
+  /** Gives up every lock, refuses new ones, and waits briefly until the shards have released them. */
+  async releaseAll(): Promise<void> {
+    const released = this.#close();
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.setTimer(RELEASE_ALL_MS, resolve);
+      void released.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Gives up every lock without waiting. Idempotent. */
+  close(): void {
+    void this.#close();
+  }
+
+  #close(): Promise<unknown> {
+    this.#isClosed = true;
+    for (const end of this.#pauses) end();
+    return this.#endAll(closedError(), true);
+  }
+
+  #endAll(reason: CremaError, releases: boolean): Promise<unknown> {
+    for (const news of this.#news.values()) news.close();
+    this.#news.clear();
+    return Promise.all([...this.#uses].map((use) => use.end(reason, releases)));
+  }
+
+  /** If this fails, the lease expires. */
+  #releaseOrphan(shard: ShardId, id: number): void {
+    const command = { type: "release-lock", owner: this.#node.boot, id } as const;
+    this.#writes.send(shard, command, this.#writes.nowMs + ORPHAN_TIMEOUT_MS, { reply() {}, fail() {} });
+  }
+}
+
+function closedError(): CremaError {
+  return new CremaError("CREMA_CLOSED", "the node or client is closed");
+}

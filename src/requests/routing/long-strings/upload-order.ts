@@ -1,0 +1,155 @@
+/**
+ * Keeps the calls of a program in order when one of them writes a long string. That write enters the log only after its pieces, so later calls
+ * on its keys wait here, within their own timeouts. A Redis connection orders its requests itself, and does not use this class.
+ */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
+import { hasLongValue } from "../../../storage/shard/long-strings/op-values.ts";
+import type { Query } from "../../../storage/shard/query.ts";
+import type { Reply } from "../../../storage/shard/reply.ts";
+import type {
+  Consistency,
+  ReplySink,
+  TransactionCondition,
+  TransactionStep,
+} from "../../../storage/shard/shard-api.ts";
+import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
+import type { EmbeddedApi } from "../../contracts/request-api.ts";
+import { CurrentRequestApi } from "../current-request-api.ts";
+import { overloadError } from "../pending-request.ts";
+import type { Router } from "../router.ts";
+
+/** Each new call is compared with all of these. */
+const LINE_MAX = 1_000;
+
+interface Call {
+  /** null: any key. */
+  readonly keys: ReadonlySet<string> | null;
+  /** null once it has started. */
+  start: (() => void) | null;
+}
+
+export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
+  readonly #router: Router;
+  readonly #clock: Clock;
+  /** Running uploads and waiting calls, in order of arrival. */
+  readonly #line = new Set<Call>();
+
+  constructor(router: Router, clock: Clock) {
+    super(router);
+    this.#router = router;
+    this.#clock = clock;
+  }
+
+  readHere(shard: ShardId, query: Query): Reply | undefined {
+    return this.#router.readHere(shard, query);
+  }
+
+  override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
+    const isUpload = hasLongValue(command);
+    if (!isUpload && this.#line.size === 0) this.#router.write(shard, command, timeoutMs, sink);
+    else
+      this.#inTurn(command, isUpload, timeoutMs, sink, (...rest) =>
+        this.#router.write(shard, command, ...rest),
+      );
+  }
+
+  override read(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    if (this.#line.size === 0 || consistency === "local")
+      this.#router.read(shard, query, consistency, timeoutMs, sink);
+    else
+      this.#inTurn({ type: "ask", query }, false, timeoutMs, sink, (...rest) =>
+        this.#router.read(shard, query, consistency, ...rest),
+      );
+  }
+
+  override transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    const isUpload = steps.some(({ command }) => hasLongValue(command));
+    if (!isUpload && this.#line.size === 0) this.#router.transact(steps, conditions, timeoutMs, sink);
+    else
+      this.#inTurn({ type: "transaction", steps, conditions }, isUpload, timeoutMs, sink, (...rest) =>
+        this.#router.transact(steps, conditions, ...rest),
+      );
+  }
+
+  #inTurn(
+    op: LogOp,
+    isUpload: boolean,
+    timeoutMs: number,
+    sink: ReplySink,
+    send: (timeoutMs: number, sink: ReplySink) => void,
+  ): void {
+    // A count or a scan does not wait, because all later calls would then wait for it.
+    const keys = keysOf(op, this.#router.commands) ?? (op.type === "ask" ? [] : null);
+    const call: Call = { keys: keys && new Set(keys), start: null };
+    const start = (leftMs: number): void => {
+      if (!isUpload) this.#line.delete(call);
+      send(leftMs, isUpload ? this.#leaving(call, sink) : sink);
+    };
+    const waits = this.#isBlocked(call);
+    if (waits && this.#line.size >= LINE_MAX) {
+      sink.fail(overloadError(LINE_MAX));
+      return;
+    }
+    this.#line.add(call);
+    if (!waits) {
+      start(timeoutMs);
+      return;
+    }
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    const timer = this.#clock.setTimer(timeoutMs, () => this.#leaving(call, sink).fail(timedOut()));
+    call.start = () => {
+      call.start = null;
+      timer.cancel();
+      start(isUpload ? timeoutMs : Math.max(1, deadlineMs - this.#clock.nowMs()));
+    };
+  }
+
+  /** A sink that removes `call` from the line, and starts the calls that have waited for it. */
+  #leaving(call: Call, sink: ReplySink): ReplySink {
+    const leave = (): void => {
+      this.#line.delete(call);
+      for (const next of this.#line) if (!this.#isBlocked(next)) next.start?.();
+    };
+    return {
+      reply(value) {
+        sink.reply(value);
+        leave();
+      },
+      fail(error) {
+        sink.fail(error);
+        leave();
+      },
+    };
+  }
+
+  #isBlocked(call: Call): boolean {
+    for (const earlier of this.#line) {
+      if (earlier === call) break;
+      if (call.keys === null) return true;
+      for (const key of call.keys) if (earlier.keys?.has(key) !== false) return true;
+    }
+    return false;
+  }
+}
+
+function timedOut(): CremaError {
+  return new CremaError(
+    "CREMA_TIMEOUT",
+    "an earlier call is still writing a long string to this key; nothing was changed",
+    { retryable: true },
+  );
+}

@@ -1,0 +1,286 @@
+/**
+ * One request on its way: from the door that took it to the shard that decides it, across hops and leader changes.
+ * A plain object that plays every waiting part itself, so that the way of a request needs no closure and no promise.
+ */
+
+import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import { textFromBinary } from "../../network/wire/binary-text.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { encodeSessionOp } from "../../network/wire/log-op-codec.ts";
+import { encodeQuery } from "../../network/wire/query-codec.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type { CommandNumber, ReplySink } from "../../storage/shard/shard-api.ts";
+import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
+import type { RequestSpan } from "../contracts/tracing.ts";
+import type { QuorumLoss } from "./group-quorum.ts";
+
+export type { CommandNumber };
+
+/** `zone-read`: one attempt of a local read at a replica in the own zone. It is never in a lane. */
+export type RequestKind = "write" | "read" | "local-read" | "zone-read" | "leased-read";
+
+/** A request before it enters a lane. Exactly one of `command` and `query` is set. */
+export interface RoutedRequest {
+  readonly kind: RequestKind;
+  readonly shard: ShardId;
+  readonly command: LogOp | null;
+  readonly query: Query | null;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+  readonly number: CommandNumber | null;
+  /** @see PendingRequest.isOrdered */
+  readonly isOrdered: boolean;
+}
+
+export interface RequestOwner {
+  /** `index`: of the entry that applied a write, or how far the replica was that answered; {@link NOT_TOLD} by a node that does not tell. */
+  onReply(request: PendingRequest, reply: Reply, index: number): void;
+  /** `by`: the node that has refused it, if another one has. */
+  onAttemptFailed(request: PendingRequest, why: AttemptFailure, by?: NodeId): void;
+}
+
+export class PendingRequest implements AttemptSink {
+  readonly kind: RequestKind;
+  readonly shard: ShardId;
+  /** Set for a write. */
+  readonly command: LogOp | null;
+  /** Set for a read. */
+  readonly query: Query | null;
+  /** It is sent as this command of this session or not at all. */
+  readonly isNumbered: boolean;
+  /** On the monotonic clock; whole, for V8 makes an object of each fraction. */
+  deadlineMs: number;
+  readonly #owner: RequestOwner;
+  readonly #sink: ReplySink;
+  session: number;
+  sequence: number;
+  /** Attempts handed out whose end is not known yet. */
+  inFlight = 0;
+  /** Attempts after which the command may have been appended somewhere: those in flight and those that ended `unknown`. */
+  uncertain = 0;
+  /** Why the leader refused it while another attempt was still in flight. Only the lane sets it. */
+  refusal: AttemptFailure | null = null;
+  finished = false;
+  /** It keeps its order over a split, and follows its keys. False for a step of a transaction, which fails with CREMA_MISPLACED instead. */
+  isOrdered = true;
+  /** Of a local read that only a leader with a majority behind it can answer: the moment since when. Else 0. @see ReadFloor */
+  confirmedFrom = 0;
+  /** Draws its trace; null: nobody does. */
+  span: RequestSpan | null = null;
+  /** The round of its lane in which it was sent last. Only the lane sets it. */
+  round = 0;
+  /** The list that holds it, and its neighbours there. Only {@link RequestList} sets them. */
+  list: object | null = null;
+  before: object | null = null;
+  after: object | null = null;
+
+  constructor(
+    owner: RequestOwner,
+    kind: RequestKind,
+    shard: ShardId,
+    command: LogOp | null,
+    query: Query | null,
+    deadlineMs: number,
+    sink: ReplySink,
+    number: CommandNumber | null = null,
+  ) {
+    this.isNumbered = number !== null;
+    this.session = number?.session ?? 0;
+    this.sequence = number?.sequence ?? 0;
+    this.#owner = owner;
+    this.kind = kind;
+    this.shard = shard;
+    this.command = command;
+    this.query = query;
+    this.deadlineMs = Math.ceil(deadlineMs);
+    this.#sink = sink;
+  }
+
+  /** Answers the caller. Only the first of `complete` and `abandon` has an effect. */
+  complete(reply: Reply): void {
+    if (this.finished) return;
+    this.finished = true;
+    this.#sink.reply(reply);
+  }
+
+  abandon(error: CremaError): void {
+    if (this.finished) return;
+    this.finished = true;
+    this.#sink.fail(error);
+  }
+
+  /** To be sent again, under another number. */
+  asRouted(): RoutedRequest {
+    const { kind, shard, command, query, deadlineMs, isOrdered } = this;
+    return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.#sink, number: null };
+  }
+
+  /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
+  get isPersistent(): boolean {
+    return this.#sink.overdue !== undefined;
+  }
+
+  /** Reports that the deadline of a persistent request has passed, and removes the deadline. */
+  outliveDeadline(): void {
+    this.deadlineMs = Number.POSITIVE_INFINITY;
+    this.#sink.overdue?.(deadlineError(this));
+  }
+
+  /** What the node is asked that gets it. */
+  get sentAs(): RequestKind {
+    return this.confirmedFrom === 0 ? this.kind : "read";
+  }
+
+  /**
+   * Writes the session command or query, anew for each attempt: most requests are sent once, and keeping their bytes would cost more.
+   * Session and sequence stay the same, while `lowWater` may have risen.
+   */
+  encode(to: ByteWriter, lowWater: number): void {
+    const { session, sequence, command, query } = this;
+    if (query !== null) encodeQuery(to, query);
+    else if (command !== null)
+      encodeSessionOp(to, { session, sequence, lowWater: session === 0 ? 0 : lowWater, command });
+  }
+
+  /** An attempt has been handed out in `round` of its lane. */
+  beginAttempt(round: number): void {
+    this.round = round;
+    this.refusal = null;
+    this.inFlight++;
+    this.uncertain++;
+    this.#sink.onAttempt?.({ session: this.session, sequence: this.sequence });
+  }
+
+  answered(reply: Reply, index: number): void {
+    this.inFlight--;
+    this.#owner.onReply(this, reply, index);
+  }
+
+  dropped(why: AttemptFailure, by?: NodeId): void {
+    this.inFlight--;
+    if (why !== "unknown") this.uncertain--;
+    this.#owner.onAttemptFailed(this, why, by);
+  }
+}
+
+/** What a caller is told when its deadline passed. */
+export function deadlineError(request: PendingRequest): CremaError {
+  const what = `${request.kind} on shard ${request.shard}`;
+  if (request.kind === "write" && request.uncertain > 0) {
+    return new CremaError(
+      "CREMA_TIMEOUT",
+      `${what}: no reply within the deadline; the write may or may not have been applied`,
+      { ambiguous: true },
+    );
+  }
+  if (request.uncertain > 0) {
+    return new CremaError("CREMA_TIMEOUT", `${what}: no reply within the deadline`, { retryable: true });
+  }
+  return new CremaError(
+    "CREMA_NO_LEADER",
+    `${what}: no leader could be reached within the deadline; nothing was changed`,
+    { retryable: true },
+  );
+}
+
+/** The rules of the user forbid `request`. An earlier attempt may have been applied under the previous rules. `text` is binary. */
+export function deniedError(text: string, request: PendingRequest): CremaError {
+  const ambiguous = request.kind === "write" && request.uncertain > 1;
+  return new CremaError("CREMA_NOT_ALLOWED", textFromBinary(text), { ambiguous });
+}
+
+export function resentError(): CremaError {
+  return new CremaError("CREMA_INTERNAL", "a command was resent after its reply", { ambiguous: true });
+}
+
+export function busyError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_BUSY",
+    `shard ${shard} has too many requests waiting, or is being refilled; try again`,
+    {
+      retryable: true,
+      retryAfterMs: 50,
+    },
+  );
+}
+
+/** Whoever would have to decide does not answer. */
+export function noQuorumError(shard: ShardId, { voters, answering }: QuorumLoss): CremaError {
+  const who = answering.length === 0 ? "none is reachable" : `only ${answering.join(" ")} is reachable`;
+  return new CremaError(
+    "CREMA_NO_QUORUM",
+    `shard ${shard} has no majority: of its voters ${voters.join(" ")} ${who}; nothing was changed, and the shard resumes when a majority is back`,
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+/** Nobody else could lead the shard, and its leader has no space to write to. */
+export function diskFullError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_DISK_FULL",
+    `the disk of the leader of shard ${shard} is full, and no other node can take over; nothing was changed`,
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+export function capacityError(shard: ShardId): CremaError {
+  return new CremaError(
+    "CREMA_CAPACITY",
+    `command not allowed: a node that holds shard ${shard} is full, and no keys can be evicted`,
+    { retryable: true, retryAfterMs: 1_000 },
+  );
+}
+
+/** `request`: what was under way; null: it was never sent. */
+export function closedError(request: PendingRequest | null): CremaError {
+  if (request === null) return new CremaError("CREMA_CLOSED", "the node is closed");
+  return new CremaError("CREMA_CLOSED", `the node closed while a ${request.kind} was in progress`, {
+    ambiguous: request.kind === "write" && request.uncertain > 0,
+  });
+}
+
+/** The node answers nobody for now, and says why. `request`: what was under way; null: it was not taken. */
+export function barredError(reason: string | CremaError, request: PendingRequest | null): CremaError {
+  const ambiguous = request !== null && request.kind === "write" && request.uncertain > 0;
+  if (typeof reason !== "string") return new CremaError(reason.code, reason.message, { ambiguous });
+  return new CremaError("CREMA_NOT_READY", reason, { retryable: !ambiguous, ambiguous });
+}
+
+export function needsUpgrade(): CremaError {
+  const release = firstRelease(SINCE.transactions);
+  return new CremaError(
+    "CREMA_NOT_READY",
+    `transactions need a cluster whose members all run ${release}, see crema upgrade or node.upgrade()`,
+  );
+}
+
+export function notReady(reason = "this node has not joined a cluster yet"): CremaError {
+  return new CremaError("CREMA_NOT_READY", reason, { retryable: true });
+}
+
+export function overloadError(limit: number): CremaError {
+  return new CremaError("CREMA_BUSY", `too many pending requests on this node (limit ${limit})`, {
+    retryable: true,
+    retryAfterMs: 100,
+  });
+}
+
+export function misplacedError(shard: ShardId): CremaError {
+  const message = `shard ${shard} does not own a key of this request, because the placement rules or the shards are changing: nothing was changed, retry`;
+  return new CremaError("CREMA_MISPLACED", message, { retryable: true });
+}
+
+/**
+ * Whether `request` is refused when its shard has lost its quorum. A write that may have been appended somewhere keeps waiting: it may yet be
+ * answered, and is ambiguous if it is not. A local read needs only one replica and keeps looking, unless this node has one, which then lacks
+ * writes that it has acknowledged.
+ */
+export function failsWithoutQuorum(request: PendingRequest, hasReplica: boolean): boolean {
+  // A put-back has no deadline and must stay ahead of later commands.
+  if (request.isPersistent && request.deadlineMs === Number.POSITIVE_INFINITY) return false;
+  return request.kind === "write" ? request.uncertain === 0 : request.kind === "read" || hasReplica;
+}

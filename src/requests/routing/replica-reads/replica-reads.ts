@@ -1,0 +1,249 @@
+/**
+ * The batches of linearizable reads of one lane that the replica on this node answers. A batch needs a confirmation from one other voter,
+ * or a lease, instead of a trip to the leader and a heartbeat round. If anything is unusual, it is forwarded to the leader like any other batch.
+ *
+ * Invariants, which keep the order of the lane:
+ * - A batch is answered only after all earlier requests of the lane, from a state that is at least as new as their replies.
+ * - No read is sent to the leader while an earlier one waits here.
+ * @see docs/decisions/0001-request-lanes.md
+ */
+
+import type { ReadSink } from "../../../consensus/host/state-machine.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
+import {
+  answerConfirmed,
+  cacheAt,
+  confirmRead,
+  UNCONFIRMED,
+} from "../../../storage/replica/confirmed-reads.ts";
+import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
+import type { RequestBatch } from "../batches/request-batch.ts";
+import type { LaneDeps } from "../lane-deps.ts";
+import type { RequestList } from "../request-list.ts";
+import { type ConfirmationResponse, requestConfirmation } from "./confirmation-frames.ts";
+
+/** Sweeps of the lane for which the oldest batch may wait in all, and for a replica that is behind. */
+const SWEEPS_MAX = 8;
+const SWEEPS_BEHIND_MAX = 2;
+/** After a batch has waited too long, reads go to the leader for this long. */
+const PAUSE_MS = 1_000;
+/** Reads of collections may take milliseconds each. After this time the rest of a batch waits for another round of the turn. */
+const SLICE_MS = 2;
+
+/** The ticket of a batch that a lease has confirmed. */
+const LEASED = 0;
+
+interface WaitingBatch {
+  readonly batch: RequestBatch;
+  readonly ticket: number;
+  /** The replica must have applied this entry. */
+  index: number;
+  /** The leader's term and machine time. */
+  term: number;
+  nowMs: number;
+  /** It is the oldest request of the lane, and `index` is final. */
+  isDue: boolean;
+  sweepsLeft: number;
+}
+
+export class ReplicaReads implements ReadSink {
+  readonly #shard: ShardId;
+  readonly #node: LaneDeps;
+  readonly #pending: RequestList;
+  readonly #sendToLeader: (batch: RequestBatch) => void;
+  /** Oldest first. */
+  #waiting: WaitingBatch[] = [];
+  #lastTicket = 0;
+  /** The highest index of a reply in the lane while batches have been waiting. */
+  #repliedIndex = 0;
+  #pausedUntilMs = 0;
+
+  constructor(
+    shard: ShardId,
+    node: LaneDeps,
+    pending: RequestList,
+    sendToLeader: (batch: RequestBatch) => void,
+  ) {
+    this.#shard = shard;
+    this.#node = node;
+    this.#pending = pending;
+    this.#sendToLeader = sendToLeader;
+  }
+
+  /** Whether the oldest request of the lane waits here. The leader has not received it then, and its silence means nothing. */
+  get holdsOldest(): boolean {
+    const oldest = this.#waiting[0];
+    return oldest !== undefined && this.#pending.beginsWith(oldest.batch);
+  }
+
+  /** Takes a sealed batch of reads and requests its confirmation. Returns false, with no effect, if it has to be sent to `leader`. */
+  take(batch: RequestBatch, leader: NodeId): boolean {
+    const { self, shards, version } = this.#node;
+    const raft = shards.group(this.#shard)?.raft;
+    if (raft?.leader !== leader || batch.sealedMs < this.#pausedUntilMs) return false;
+    if (!version.allows(SINCE.replicaReads) || raft.isQuorumWith(self)) return false;
+    if (shards.usesLeases && this.#takeLeased(batch)) return true;
+    const ticket = this.#lastTicket + 1;
+    const reportsUses = leader !== self && shards.reportsLocalReads();
+    let isRequested = false;
+    for (const voter of raft.configuration.voters) {
+      if ((leader !== self && voter !== leader) || !raft.isQuorumWith(voter)) continue;
+      const channel = this.#node.channel(voter);
+      if (channel !== null && requestConfirmation(channel, batch, ticket, raft.term, reportsUses))
+        isRequested = true;
+    }
+    if (!isRequested) return false;
+    this.#lastTicket = ticket;
+    if (this.#waiting.length === 0) this.#repliedIndex = 0;
+    this.#waiting.push({
+      batch,
+      ticket,
+      index: UNCONFIRMED,
+      term: 0,
+      nowMs: 0,
+      isDue: false,
+      sweepsLeft: SWEEPS_MAX,
+    });
+    return true;
+  }
+
+  #takeLeased(batch: RequestBatch): boolean {
+    const replica = this.#node.shards.leased(this.#shard);
+    const cache = replica?.open();
+    if (replica === undefined || cache === undefined) return false;
+    let index = 0;
+    for (let position = 0; position < batch.count; position++) {
+      const query = batch.keepQueryAt(position);
+      if (replica.needsExactTime(query, cache)) return false;
+      index = Math.max(index, replica.indexFor(query, cache));
+    }
+    if (this.#waiting.length === 0) this.#repliedIndex = 0;
+    const { nowMs, group } = replica;
+    this.#waiting.push({
+      batch,
+      ticket: LEASED,
+      index,
+      term: group.raft.term,
+      nowMs,
+      isDue: false,
+      sweepsLeft: SWEEPS_MAX,
+    });
+    this.advance();
+    return true;
+  }
+
+  /** A confirmation also holds for older batches, whose own may have been lost. */
+  onResponse(from: NodeId, response: ConfirmationResponse): void {
+    const { ticket } = response;
+    if (!this.#waiting.some((each) => each.ticket <= ticket && each.index === UNCONFIRMED)) return;
+    const group = this.#node.shards.group(this.#shard);
+    const { index, term, nowMs } =
+      group?.isLeader === true ? confirmRead(group, from, response.term) : response;
+    if (index === UNCONFIRMED) {
+      this.forward();
+      return;
+    }
+    for (const each of this.#waiting) {
+      if (each.ticket > ticket || each.index !== UNCONFIRMED) continue;
+      each.index = index;
+      each.term = term;
+      each.nowMs = nowMs;
+    }
+    this.advance();
+  }
+
+  /** A request of the lane has been answered at `index`. */
+  noteReply(index: number): void {
+    if (index > this.#repliedIndex) this.#repliedIndex = index;
+  }
+
+  /** To be called when a request has left the lane. Answers nothing before it returns. */
+  advance(): void {
+    if (this.#waiting.length === 0) return;
+    const oldest = this.#waiting[0] as WaitingBatch;
+    if (oldest.isDue || oldest.index === UNCONFIRMED || !this.#pending.beginsWith(oldest.batch)) return;
+    oldest.isDue = true;
+    oldest.index = Math.max(oldest.index, this.#repliedIndex);
+    oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
+    this.#awaitReplica(oldest);
+  }
+
+  /** The replica has applied an index that some batch has waited for. */
+  granted(): void {
+    const oldest = this.#waiting[0];
+    if (oldest?.isDue !== true) return;
+    const cache = cacheAt(this.#node.shards.group(this.#shard), oldest.index, oldest.term);
+    if (cache === undefined) this.forward();
+    else this.#answer(oldest, cache);
+  }
+
+  /** The leadership has changed. */
+  dropped(): void {
+    this.forward();
+  }
+
+  /** Sends all waiting batches to the leader, in order. */
+  forward(): void {
+    if (this.#waiting.length === 0) return;
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const { batch } of waiting) {
+      if (batch.isDissolved) continue;
+      batch.removeAnswered();
+      this.#sendToLeader(batch);
+    }
+  }
+
+  /** Forgets the waiting batches, which the lane is about to dissolve. Returns whether there were any. */
+  clear(): boolean {
+    if (this.#waiting.length === 0) return false;
+    this.#waiting = [];
+    return true;
+  }
+
+  sweep(nowMs: number): void {
+    const oldest = this.#waiting[0];
+    if (oldest === undefined || --oldest.sweepsLeft >= 0) return;
+    this.#pausedUntilMs = nowMs + PAUSE_MS;
+    this.forward();
+  }
+
+  #awaitReplica({ index }: WaitingBatch): void {
+    const group = this.#node.shards.group(this.#shard);
+    // Without a replica the next sweeps forward the batch.
+    group?.readAfter(logIndex(index), this);
+  }
+
+  /** A reply may make its caller add requests to the lane, and so forward or dissolve the batch. */
+  #answer(oldest: WaitingBatch, cache: CacheMachine): void {
+    const { shards, batching } = this.#node;
+    const { batch, nowMs } = oldest;
+    let sliceEndMs = 0;
+    while (this.#waiting[0] === oldest) {
+      const position = batch.count - batch.unanswered;
+      const query = batch.queryAt(position);
+      if (query.type === "call") {
+        const clockMs = batching.nowMs();
+        sliceEndMs ||= clockMs + SLICE_MS;
+        if (clockMs > sliceEndMs) {
+          oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
+          this.#awaitReplica(oldest);
+          return;
+        }
+      }
+      shards.answers(query);
+      const reply = answerConfirmed(cache, query, nowMs);
+      if (reply === undefined) {
+        this.forward();
+        return;
+      }
+      if (batch.unanswered === 1) this.#waiting.shift();
+      if (oldest.ticket === LEASED) {
+        this.#node.counters.leasedReads++;
+        shards.onLocalRead?.(this.#shard, query);
+      } else this.#node.counters.replicaReads++;
+      batch.answerAt(position, reply, cache.appliedIndex);
+    }
+  }
+}

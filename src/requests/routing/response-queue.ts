@@ -1,0 +1,92 @@
+/**
+ * Backpressure for responses to one peer. They wait as references to the shard's values, not as bytes of a frame, so a
+ * hundred reads of one megabyte cost a hundred references and the link's buffer stays short.
+ *
+ * A read is refused as busy if too much is queued or it has waited too long: its caller is about to time out, and
+ * sending it would delay the others. The response to a write always waits, because the write has been applied.
+ */
+import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type { AttemptFailure } from "../contracts/attempt.ts";
+
+/** An answer of so much waits for its turn; a smaller one goes ahead. */
+export const LARGE_ANSWER_BYTES_MIN = 64 * 1024;
+/** A link on which more waits gets no large answer. */
+const LINK_BYTES_MAX = 1024 * 1024;
+/** Answers to reads that wait for one peer. */
+const WAITING_BYTES_MAX = 256 * 1024 * 1024;
+/** Somewhat less than the time that a request has by default. */
+const WAIT_MS_MAX = 4_000;
+/** As many as one node may ask for. */
+const ANSWERS_MAX = 100_000;
+
+export interface Answer {
+  /** Under which the peer knows its request. */
+  readonly number: number;
+  readonly shard: ShardId;
+  /** What is answered, unless there is a failure. */
+  readonly value: Reply;
+  /** Of the log: how far the replica was that answered. */
+  readonly index: number;
+  readonly failure: AttemptFailure | null;
+  /** Of the value. */
+  readonly bytes: number;
+  /** Nothing was changed for it: it may be asked for again. */
+  readonly isRead: boolean;
+  /** Whether a long list may travel in parts. */
+  readonly isDivisible: boolean;
+  /** It is a part of a list, and others follow. */
+  readonly hasMore: boolean;
+}
+
+/** Where answers go. */
+export interface ResponseLink {
+  /** Bytes that wait to be sent. */
+  readonly bufferedBytes: number;
+  /** False when the link takes nothing now. */
+  write(answer: Answer): boolean;
+}
+
+export class ResponseQueue {
+  readonly #link: ResponseLink;
+  /** Oldest first. */
+  readonly #waiting = new BoundedQueue<{ readonly answer: Answer; readonly sinceMs: number }>(ANSWERS_MAX);
+  #bytes = 0;
+
+  constructor(link: ResponseLink) {
+    this.#link = link;
+  }
+
+  get size(): number {
+    return this.#waiting.size;
+  }
+
+  /** Writes `answer` now, if nothing is before it, or later; or tells that there is too much of them. */
+  add(answer: Answer, nowMs: number): void {
+    if (this.size === 0 && this.#link.bufferedBytes < LINK_BYTES_MAX && this.#link.write(answer)) return;
+    let waits = answer;
+    if (answer.isRead && this.#bytes + answer.bytes > WAITING_BYTES_MAX) {
+      waits = refusalOf(answer);
+      if (this.#link.write(waits)) return;
+    }
+    if (this.#waiting.push({ answer: waits, sinceMs: nowMs })) this.#bytes += waits.bytes;
+  }
+
+  /** The link has sent what it had. */
+  drained(nowMs: number): void {
+    while (this.#link.bufferedBytes < LINK_BYTES_MAX) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      const { answer, sinceMs } = next;
+      this.#bytes -= answer.bytes;
+      const isLate = answer.isRead && nowMs - sinceMs > WAIT_MS_MAX;
+      // A link that takes nothing though nothing waits is closed, and its end answers them all.
+      this.#link.write(isLate ? refusalOf(answer) : answer);
+    }
+  }
+}
+
+function refusalOf(answer: Answer): Answer {
+  return { ...answer, value: null, failure: "busy", bytes: 0, hasMore: false };
+}

@@ -1,0 +1,544 @@
+/**
+ * Takes every request of this node to whoever can decide it. Each shard has its lane, which keeps order and retries;
+ * the router checks limits, and chooses how a request travels.
+ */
+
+import type { ShardMap } from "../../fleet/placement/shard-map.ts";
+import type { ArgumentBytes, ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import {
+  ANY_SHARD,
+  type GroupId,
+  type NodeId,
+  type ShardId,
+  SYSTEM_GROUP,
+  shardOfGroup,
+} from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { limitError, queryLimitError } from "../../storage/replica/request-limits.ts";
+import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
+import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
+import { hasLongValue } from "../../storage/shard/long-strings/op-values.ts";
+import { hasReference } from "../../storage/shard/long-strings/references.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import type {
+  Consistency,
+  KeysQuestion,
+  LocalStringSink,
+  ReplySink,
+  TransactionCondition,
+  TransactionStep,
+  WaitingCall,
+} from "../../storage/shard/shard-api.ts";
+import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
+import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
+import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
+import type { LaneBatches } from "./batches/lane-batches.ts";
+import { BlockingCalls } from "./blocking/blocking-calls.ts";
+import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
+import { Lanes, SWEEP_MS } from "./lanes.ts";
+import { ProcessLocks } from "./locks/process-locks.ts";
+import { Downloads, mayReturnLongString } from "./long-strings/downloads.ts";
+import {
+  barredError,
+  type CommandNumber,
+  closedError,
+  notReady,
+  overloadError,
+  type RequestKind,
+  type RoutedRequest,
+} from "./pending-request.ts";
+import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
+import { LeasedReads } from "./replica-reads/leased-reads.ts";
+import type { RouterDeps } from "./router-deps.ts";
+import type { Handover } from "./splits/handover.ts";
+import { mergeOf } from "./splits/replan.ts";
+import { RoutingLayout } from "./splits/routing-layout.ts";
+import { CompletedTransactions } from "./transactions/completed-transactions.ts";
+import type { CrossShardApi } from "./transactions/cross-shard-api.ts";
+import { CrossShardRead, type KnownEntries } from "./transactions/cross-shard-read.ts";
+import { PromisedParts } from "./transactions/promised-parts.ts";
+import type { ShardWrites } from "./transactions/shard-writes.ts";
+import {
+  execute,
+  restartTransaction,
+  spreadStep,
+  startTransaction,
+} from "./transactions/transaction-routes.ts";
+
+/** Requests of this node without an answer, at most; more answer busy. */
+export const OUTSTANDING_MAX = 100_000;
+
+const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
+
+export class Router implements EmbeddedApi, ByteRequests {
+  readonly commands: ShardCommands;
+  readonly #node: RouterDeps;
+  readonly #clock: Clock;
+  readonly random: Random;
+  readonly #downloads: Downloads;
+  readonly #layout: RoutingLayout;
+  readonly #lanes: Lanes;
+  readonly #leased: LeasedReads;
+  /** Calls of clients that wait until somebody writes. */
+  readonly #waits: BlockingCalls;
+  readonly #knownEntries: KnownEntries = new Map();
+  /** For transactions, which finish what they have begun. */
+  readonly writes: ShardWrites;
+  /** The locks that this process holds or waits for. */
+  readonly locks: ProcessLocks;
+  readonly handover: Handover;
+  readonly prefixes: CrossShardPrefixes;
+  /** Set on members. */
+  crossShard: CrossShardApi | null = null;
+  readonly #done: CompletedTransactions;
+  readonly #promised: PromisedParts;
+  #closed = false;
+  /** Why nobody is answered; null: everybody is. */
+  #barred: string | CremaError | null = null;
+  /** Why new requests are refused with CREMA_NOT_READY, except through {@link writes}; null: they are served. */
+  refusal: string | null = null;
+  #isPrepared = false;
+  readonly counters = {
+    reads: 0,
+    localReads: 0,
+    replicaReads: 0,
+    leasedReads: 0,
+    retries: 0,
+    busy: 0,
+    sessionsOpened: 0,
+  };
+
+  constructor(node: RouterDeps, clock: Clock, random: Random) {
+    this.#node = node;
+    this.commands = node.commands;
+    this.#clock = clock;
+    this.random = random;
+    this.#downloads = new Downloads({
+      router: this,
+      clock,
+      pinsOf: (shard) => node.shards.machine(shard)?.cache.pinned,
+    });
+    this.#layout = new RoutingLayout(
+      () => node.layout(),
+      node.hashModulo,
+      () => node.whyNoLayout?.(),
+    );
+    this.#lanes = new Lanes({
+      node,
+      clock,
+      layout: this.#layout,
+      counters: this.counters,
+      spanOf: (what, shard) => this.#spanOf(what, shard),
+      transact: (...args) => restartTransaction(this, ...args),
+    });
+    this.handover = this.#lanes.handover;
+    this.#leased = new LeasedReads(node.shards, this.#lanes, clock, this.counters);
+    const layout = this.#layout;
+    this.writes = {
+      get nowMs() {
+        return clock.nowMs();
+      },
+      get shardMap() {
+        return layout.map;
+      },
+      send: (shard, command, deadlineMs, sink, number) =>
+        this.#send(shard, command, deadlineMs, sink, false, number),
+      sendInOrder: (shard, command, deadlineMs, sink) => this.#send(shard, command, deadlineMs, sink, true),
+      reserve: (shard) => this.#lanes.of(shard).reserve(),
+      shardOf: (key) => this.shardOf(key),
+      giveBack: (shard, number) => this.#lanes.of(shard).giveBack(number),
+      done: (transaction) => this.#done.add(transaction),
+      carryOut: (transaction, parts, applied) => this.#promised.carryOut(transaction, parts, applied),
+    };
+    this.#waits = new BlockingCalls(node, this.writes, clock, () => this.crossShard);
+    this.locks = new ProcessLocks(node, this.writes, clock);
+    this.prefixes = new CrossShardPrefixes(clock);
+    this.#done = new CompletedTransactions(this.writes, clock);
+    this.#promised = new PromisedParts(this.writes, clock, node.commands);
+    node.forwarding.onLayout = (version) => this.noteLayout(version);
+  }
+
+  get shardMap(): ShardMap {
+    return this.#layout.map;
+  }
+
+  /** Draws traces of what is asked here, and of what this node serves; null: nobody does. */
+  get tracer(): Tracer | null {
+    return this.#node.forwarding.tracer;
+  }
+
+  set tracer(tracer: Tracer | null) {
+    this.#node.forwarding.tracer = tracer;
+  }
+
+  allows(needed: number): boolean {
+    return this.#node.version.allows(needed);
+  }
+
+  /** Requests without an answer. */
+  get outstanding(): number {
+    return this.#lanes.outstanding;
+  }
+
+  shardOf(key: string): ShardId {
+    return this.shardMap.shardOf(key);
+  }
+
+  nowMs(): number {
+    return this.#clock.nowMs();
+  }
+
+  wallMs(): number {
+    return this.#clock.wallMs();
+  }
+
+  randomU32(): number {
+    return this.random.nextU32();
+  }
+
+  write(shard: ShardId, command: LogOp, timeoutMs: number, caller: ReplySink): void {
+    let refused = this.#refusal() ?? limitError(command, this.commands, this);
+    if (refused !== null && hasLongValue(command) && this.allows(SINCE.wholeLongStrings)) {
+      const alone = spreadStep({ command: command as SingleOp, query: null }, caller, shard);
+      this.transact(alone.job.steps, [], timeoutMs, alone.sink);
+      return;
+    }
+    const sink = mayReturnLongString(command) ? this.#downloads.completing(caller, timeoutMs, null) : caller;
+    if (shard === ANY_SHARD)
+      refused ??= this.#startSpread({ command: command as SingleOp, query: null }, false, timeoutMs, sink);
+    if (refused !== null) sink.fail(refused);
+    if (refused !== null || shard === ANY_SHARD) return;
+    const batches = this.#batchesOf(shard);
+    if (batches !== null && this.#lanes.batcher.write(batches, command, timeoutMs, sink))
+      this.#lanes.countBatched();
+    else this.#send(shard, command, this.#clock.nowMs() + timeoutMs, sink, true);
+  }
+
+  get byBytes(): ByteRequests {
+    return this;
+  }
+
+  get isReady(): boolean {
+    return (
+      !this.#closed &&
+      this.#barred === null &&
+      this.refusal === null &&
+      this.#lanes.outstanding < OUTSTANDING_MAX &&
+      this.tracer === null &&
+      this.#node.layout() !== null
+    );
+  }
+
+  send(
+    shard: ShardId,
+    isWrite: boolean,
+    encode: ArgumentEncoder,
+    args: ArgumentBytes,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): boolean {
+    const batches = this.#batchesOf(shard);
+    if (
+      batches === null ||
+      !this.#lanes.batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
+    )
+      return false;
+    if (!isWrite) this.counters.reads++;
+    this.#lanes.countBatched();
+    return true;
+  }
+
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void {
+    this.#downloads.complete(reply, timeoutMs, sink, repeat);
+  }
+
+  readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
+    if (!this.#promised.isEmpty || !this.#node.shards.readString(shard, args, this.floorOf(shard), to))
+      return false;
+    this.counters.reads++;
+    this.counters.localReads++;
+    return true;
+  }
+
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, caller: ReplySink): void {
+    const sink = mayReturnLongString(query)
+      ? this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+          this.read(shard, query, consistency, leftMs, caller),
+        )
+      : caller;
+    this.counters.reads++;
+    let refused = this.#refusal() ?? queryLimitError(query);
+    const isLocal = consistency === "local" && !this.#promised.concerns(shard, query);
+    if (shard === ANY_SHARD)
+      refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
+    if (refused !== null) sink.fail(refused);
+    if (refused !== null || shard === ANY_SHARD) return;
+    if (isLocal && this.#answerHere(shard, query, sink)) return;
+    const isSingle =
+      isLocal || (this.#node.readsLeasedInZone?.() === true && this.#lanes.of(shard).readsInZone(query));
+    const batches = isSingle ? null : this.#batchesOf(shard);
+    if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
+      this.#lanes.countBatched();
+    else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
+  }
+
+  get usesLeases(): boolean {
+    return this.#node.shards.usesLeases;
+  }
+
+  get leased(): LeasedReads | undefined {
+    return this.#node.shards.usesLeases ? this.#leased : undefined;
+  }
+
+  readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    if (!this.#node.shards.usesLeases || shard === ANY_SHARD) return undefined;
+    // The caller's next step, `read`, reports and counts a refusal.
+    if (this.outstanding >= OUTSTANDING_MAX || (this.#refusal() ?? queryLimitError(query)) !== null)
+      return undefined;
+    const reply = this.#leased.read(shard, query, followsWrites);
+    if (reply !== undefined && this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    return reply;
+  }
+
+  transact(
+    steps: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    timeoutMs: number,
+    caller: ReplySink,
+  ): void {
+    const sink = steps.some(({ command, query }) => mayReturnLongString(command ?? query))
+      ? this.#downloads.completing(caller, timeoutMs, null)
+      : caller;
+    const job = { steps, conditions };
+    let refused = this.#refusal();
+    if (refused === null && !this.handover.holdsJob(job, this.nowMs() + timeoutMs, sink))
+      refused = startTransaction(this, job, timeoutMs, sink);
+    if (refused !== null) sink.fail(refused);
+  }
+
+  /** As {@link read} for a step of cross-shard execution: it waits for no earlier request, and fails with CREMA_MISPLACED after a split. */
+  readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
+    const refused = this.#refusal() ?? queryLimitError(query);
+    if (refused !== null) sink.fail(refused);
+    else if (consistency !== "local" || this.#promised.concerns(shard, query))
+      this.#ask(shard, query, "read", timeoutMs, sink, false);
+    else {
+      this.counters.reads++;
+      if (!this.#answerHere(shard, query, sink))
+        this.#ask(shard, query, "local-read", timeoutMs, sink, false);
+    }
+  }
+
+  /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
+  relay(request: Omit<RoutedRequest, "number" | "isOrdered">, formerCount: number): void {
+    const refused = this.#refusal();
+    if (refused !== null) request.sink.fail(refused);
+    else this.handover.readdress({ ...request, number: null, isOrdered: true }, formerCount);
+  }
+
+  /** A shard has said that it has the layout `version`. */
+  noteLayout(version: number): void {
+    if (!this.#layout.hear(version)) return;
+    if (this.#layout.isAhead) this.#node.misplaced?.();
+    this.followLayout();
+  }
+
+  /** To be called when the cluster map has changed. */
+  followLayout(): void {
+    this.locks.followRecovery(this.#node.layout()?.version ?? 0);
+    this.#waits.flush();
+    const formerCount = this.#closed ? null : this.#layout.adopt();
+    if (formerCount !== null) {
+      this.#isPrepared = false;
+      this.handover.begin(formerCount);
+      this.locks.followLayout();
+      this.#waits.followLayout();
+    }
+    this.#lanes.dropEnded();
+  }
+
+  readAcrossShards(questions: readonly KeysQuestion[], timeoutMs: number, caller: ReplySink): void {
+    const sink = this.#downloads.completing(caller, timeoutMs, (leftMs) =>
+      this.readAcrossShards(questions, leftMs, caller),
+    );
+    new CrossShardRead(this, this.#knownEntries, questions, this.nowMs() + timeoutMs, sink).begin(
+      caller.mayOvertake,
+    );
+  }
+
+  wait(
+    shard: ShardId,
+    call: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
+    const refused = this.#refusal() ?? limitError({ type: "call", ...call }, this.commands, this);
+    if (refused === null) {
+      const waits = shard === ANY_SHARD ? (this.crossShard as CrossShardApi) : this.#waits.of(shard);
+      return waits.wait(call, forMs, timeoutMs, sink);
+    }
+    sink.fail(refused);
+    return NOT_WAITING;
+  }
+
+  /** Returns to `shard` what the blocking command `args` took for a client that has gone. */
+  putBack(shard: ShardId, args: readonly string[], answer: Reply): void {
+    this.#waits.of(shard).putBack(args, answer);
+  }
+
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
+    this.counters.reads++;
+    const refused = (this.#barred ?? this.refusal) === null || this.#closed ? this.#refusal() : null;
+    if (refused === null) this.#ask(shard, { type: "stats" }, "read", timeoutMs, sink);
+    else sink.fail(refused);
+  }
+
+  readHere(shard: ShardId, query: Query): Reply | undefined {
+    const refused = this.#refusal() ?? queryLimitError(query);
+    if (refused !== null) throw refused;
+    if (this.#promised.concerns(shard, query)) return undefined;
+    const reply = this.#readIfHere(shard, query);
+    if (reply === undefined) return undefined;
+    this.counters.reads++;
+    this.counters.localReads++;
+    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    return hasReference(reply) ? this.#node.shards.machine(shard)?.cache.pinned.resolve(reply) : reply;
+  }
+
+  /** Makes this node known to every shard that it may write to. To be called until it is, which it remembers. */
+  prepare(): void {
+    if (this.#isPrepared) return;
+    let open = 0;
+    const { ids } = this.shardMap;
+    for (const shard of ids) if (this.#lanes.of(shard).prepare()) open++;
+    this.#isPrepared = open === ids.length;
+  }
+
+  /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
+  async finishPutBacks(timeoutMs: number): Promise<void> {
+    const deadlineMs = this.nowMs() + timeoutMs;
+    while (this.nowMs() < deadlineMs && this.#waits.owesPutBack)
+      await new Promise<void>((resolve) => this.#clock.setTimer(SWEEP_MS, resolve));
+  }
+
+  /** The sessions that are open, by shard. */
+  sessions(): readonly (readonly [ShardId, number])[] {
+    return [...this.#lanes.all()].flatMap(({ shard, session }) => (session === 0 ? [] : [[shard, session]]));
+  }
+
+  onReadConfirmation(from: NodeId, response: ConfirmationResponse): void {
+    this.#lanes.find(response.shard)?.replicaReads.onResponse(from, response);
+  }
+
+  /** Something changed that may let requests to `group` go on. */
+  routeChanged(group: GroupId): void {
+    if (group === SYSTEM_GROUP) return;
+    this.#lanes.find(shardOfGroup(group))?.routeChanged();
+    this.locks.routeChanged(shardOfGroup(group));
+  }
+
+  /** Answers nobody from now on, those who wait included, and tells them `reason`; null: answers again. */
+  bar(reason: string | CremaError | null): void {
+    this.#barred = reason;
+    if (reason === null) return;
+    this.locks.giveUpAll(barredError(reason, null));
+    this.#waits.close(barredError(reason, null));
+    this.#lanes.failAll((request) => barredError(reason, request));
+  }
+
+  /** Fails everything that waits: the node closes. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#lanes.close();
+    this.locks.close();
+    this.#done.close();
+    this.#promised.close();
+    this.#waits.close(closedError(null));
+    this.#lanes.failAll(closedError);
+  }
+
+  /** The newest log index of `shard` that was acknowledged to callers of this node. */
+  floorOf(shard: ShardId): number {
+    const lane = this.#lanes.find(shard);
+    return lane === undefined ? 0 : lane.localReads.floor.index;
+  }
+
+  #readIfHere(shard: ShardId, query: Query): Reply | undefined {
+    const { shards } = this.#node;
+    const { version } = this.#layout;
+    // A replica that has yet to split still has the keys of its child.
+    const needsLayout =
+      version !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
+    if (needsLayout && shards.machine(shard)?.cache.layoutVersion !== version) return undefined;
+    return shards.readIfHere(shard, query, this.floorOf(shard));
+  }
+
+  /** Returns whether the replica on this node has answered. */
+  #answerHere(shard: ShardId, query: Query, sink: ReplySink): boolean {
+    const reply = this.#readIfHere(shard, query);
+    if (reply === undefined) return false;
+    this.counters.localReads++;
+    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+    sink.reply(reply);
+    return true;
+  }
+
+  #ask(
+    shard: ShardId,
+    query: Query,
+    kind: RequestKind,
+    timeoutMs: number,
+    sink: ReplySink,
+    isOrdered = true,
+  ): void {
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
+  }
+
+  /** Without a look at limits: what was begun is to be finished. */
+  #send(
+    shard: ShardId,
+    command: LogOp,
+    deadlineMs: number,
+    sink: ReplySink,
+    isOrdered: boolean,
+    number: CommandNumber | null = null,
+  ): void {
+    if (this.#closed || this.#barred !== null)
+      sink.fail(new CremaError("CREMA_CLOSED", "the node is closed"));
+    else this.#lanes.add({ kind: "write", shard, command, query: null, deadlineMs, sink, number, isOrdered });
+  }
+
+  /** null: requests to `shard` are sent singly now. Each traced request has a span of its own. */
+  #batchesOf(shard: ShardId): LaneBatches | null {
+    return this.tracer === null ? this.#lanes.batchesOf(shard) : null;
+  }
+
+  /** Starts one command or query for `ANY_SHARD`, or returns why it cannot. */
+  #startSpread(step: Step, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): CremaError | null {
+    const { job, sink: ofJob } = spreadStep(step, sink);
+    if (!mayBeStale && this.handover.holdsJob(job, this.nowMs() + timeoutMs, ofJob)) return null;
+    return execute(this, job, mayBeStale, timeoutMs, ofJob);
+  }
+
+  #spanOf(what: string, shard: ShardId): RequestSpan | null {
+    return this.tracer?.asked(what, shard, this.allows(SINCE.tracing)) ?? null;
+  }
+
+  #refusal(): CremaError | null {
+    if (this.#closed) return new CremaError("CREMA_CLOSED", "the node is closed");
+    if (this.#node.layout() === null) return notReady(this.#node.whyNoLayout?.());
+    if (this.#barred !== null) return barredError(this.#barred, null);
+    if (this.refusal !== null) return new CremaError("CREMA_NOT_READY", this.refusal, { retryable: true });
+    if (this.#lanes.outstanding < OUTSTANDING_MAX) return null;
+    this.counters.busy++;
+    return overloadError(OUTSTANDING_MAX);
+  }
+}

@@ -1,0 +1,544 @@
+/**
+ * The requests of this node to one shard, in order. The lane sends each to the shard's leader as it comes; when an attempt
+ * fails it stalls, finds the leader, and sends everything unanswered again, oldest first.
+ *
+ * Three promises are kept here:
+ *  - Order: what was asked first is decided first, also across a change of leaders, so a pipeline of SET and GET on one
+ *    connection behaves as on a single server.
+ *  - Own writes: a local read sees what callers of this node were told before. It waits a moment for the replica here or in this zone, or goes to the leader.
+ *  - Once: a write keeps its session and sequence over all attempts, and the shard applies a sequence once. It goes on
+ *    under another session only when no earlier attempt can have been applied.
+ */
+
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { isKeyRead } from "../../storage/replica/batched-requests.ts";
+import { keysReadBy, keysWrittenBy } from "../../storage/replica/leases/written-keys.ts";
+import { replySizeError } from "../../storage/replica/request-limits.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
+import type { AttemptFailure } from "../contracts/attempt.ts";
+import { quarantinedError } from "../contracts/quarantine.ts";
+import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
+import { type BatchKind, RequestBatch } from "./batches/request-batch.ts";
+import type { RequestEncoder } from "./forwarding.ts";
+import type { LaneDeps } from "./lane-deps.ts";
+import { LeaderSearch } from "./leader-search.ts";
+import { attemptLocally } from "./local-attempt.ts";
+import { LocalReads } from "./local-reads.ts";
+import {
+  busyError,
+  type CommandNumber,
+  capacityError,
+  deadlineError,
+  deniedError,
+  diskFullError,
+  failsWithoutQuorum,
+  noQuorumError,
+  type PendingRequest,
+  resentError,
+} from "./pending-request.ts";
+import { ReplicaReads } from "./replica-reads/replica-reads.ts";
+import { type ListedRequest, RequestList } from "./request-list.ts";
+import { NO_ROUND } from "./round-fences.ts";
+import { SenderSession } from "./sender-session.ts";
+import { sessionRequest } from "./session-request.ts";
+import { ZoneReads } from "./zone-reads.ts";
+
+/** A longer lane is not searched for the keys of its writes. */
+const SEARCHED_REQUESTS_MAX = 128;
+
+export class ShardLane implements BatchLane, RequestEncoder {
+  readonly shard: ShardId;
+  readonly localReads: LocalReads;
+  readonly replicaReads: ReplicaReads;
+  readonly zoneReads: ZoneReads;
+  /** The layout version that the shard has confirmed to this lane; 0: that of the founding. @see splits/handover.ts */
+  routedBy = 0;
+  readonly #search: LeaderSearch;
+  readonly #node: LaneDeps;
+  readonly #session: SenderSession;
+  #opening: PendingRequest | null = null;
+  /** Unanswered requests, oldest first. */
+  readonly #pending = new RequestList();
+  readonly #batches: LaneBatches;
+  #stalled = false;
+  /** It stalled only because the link had no room: what was sent in this round is on its way. */
+  #lacksRoom = false;
+  /** Counts how often everything unanswered was sent from the beginning. */
+  #round: number;
+  /** Requests are being handed out. A synchronous refusal may make its caller add another, which must not overtake the rest. */
+  #isSending = false;
+  /** Some requests wait to be sent although the lane has not stalled. */
+  #hasUnsent = false;
+  /** Where the requests in flight went. */
+  #target: NodeId | null = null;
+
+  constructor(shard: ShardId, node: LaneDeps, firstRound = 0) {
+    this.shard = shard;
+    this.#round = firstRound;
+    this.#session = new SenderSession(node.version);
+    this.#search = new LeaderSearch(shard, node);
+    this.#node = node;
+    this.localReads = new LocalReads(node.shards);
+    this.replicaReads = new ReplicaReads(shard, node, this.#pending, (batch) =>
+      this.dispatchBatch(batch, false),
+    );
+    this.zoneReads = new ZoneReads(shard, node, {
+      answered: (request, reply, index) => {
+        this.localReads.floor.admits(index);
+        this.#finish(request, reply, null);
+      },
+      sendToLeader: (request) => this.#dispatch(request),
+    });
+    this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
+  }
+
+  /** Of this node in the shard; 0: none is open. */
+  get session(): number {
+    return this.#session.id;
+  }
+
+  /** Where small requests are gathered; null while they have to be added singly. */
+  get openBatches(): LaneBatches | null {
+    const isUsual = !this.#stalled && this.#opening === null;
+    return isUsual && this.#node.version.allows(SINCE.batchedRequests) ? this.#batches : null;
+  }
+
+  get round(): number {
+    return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
+  }
+
+  add(request: PendingRequest): void {
+    this.#batches.seal();
+    if (request.kind === "read") this.replicaReads.forward();
+    if (request.kind === "write" && this.#session.isFull && !request.isNumbered) {
+      this.#node.counters.busy++;
+      this.#node.finish(request, null, busyError(this.shard));
+      return;
+    }
+    this.#pending.append(request);
+    if (request.kind === "write" && !this.#session.isOpen) {
+      this.#openSession();
+      return;
+    }
+    if (request.kind === "local-read" && this.localReads.awaitReplica(request)) return;
+    if (
+      (request.kind === "local-read" || (request.query !== null && this.readsInZone(request.query))) &&
+      this.zoneReads.send(request, this.localReads.floor.index, this.routedBy)
+    )
+      return;
+    this.#dispatch(request);
+  }
+
+  /**
+   * Opens the session before there is anything to write, if that is possible now: the first write is spared a round. It also keeps its place
+   * when the leader dies: with a session it reaches the next one as soon as that leads, without one later than others who ask about it.
+   * Whether it is open.
+   */
+  prepare(): boolean {
+    if (this.#session.isOpen) return true;
+    if (this.#pending.size > 0) return false;
+    if (this.#opening === null) this.#openSession();
+    else if (this.#opening.inFlight === 0) this.#resume();
+    return this.#session.isOpen;
+  }
+
+  /** Whether a linearizable read should go to a replica in this zone. Only the leader can order it behind an unanswered write. */
+  readsInZone(query: Query): boolean {
+    if (!this.zoneReads.takesLeased || !isKeyRead(query) || this.#pending.size > SEARCHED_REQUESTS_MAX)
+      return false;
+    const isWrite = ({ kind }: ListedRequest): boolean => kind === "write";
+    return !this.#batches.unsealed.some(isWrite) && !this.#pending.some(isWrite);
+  }
+
+  /** Whether an unanswered write of this lane may change the reply that `cache` gives to `query`. */
+  mayChange(query: Query, cache: CacheMachine): boolean {
+    const { unsealed } = this.#batches;
+    if (this.#pending.size === 0 && unsealed.length === 0) return false;
+    if (this.#pending.size > SEARCHED_REQUESTS_MAX) return true;
+    const keys = keysReadBy(query, cache);
+    const conflicts = (request: ListedRequest): boolean => {
+      if (request instanceof RequestBatch) return request.mayWrite(keys, cache.commands);
+      if (request.kind !== "write") return false;
+      const written = request.command === null ? null : keysWrittenBy(request.command, cache.commands);
+      return keys === null || written === null || written.some((key) => keys.includes(key));
+    };
+    return unsealed.some(conflicts) || this.#pending.some(conflicts);
+  }
+
+  /** The number of a command that is sent later; null: no session is open. */
+  reserve(): CommandNumber | null {
+    if (!this.#session.isOpen) return null;
+    return { session: this.#session.id, sequence: this.#session.take() };
+  }
+
+  /** Nothing was sent under `number`, and nothing will be. */
+  giveBack({ session, sequence }: CommandNumber): void {
+    this.#session.answered(session, sequence);
+  }
+
+  /** Sends it where the others went. If somebody else leads by now, all go there, oldest first. */
+  #dispatch(request: PendingRequest): void {
+    if (this.#stalled || this.#opening !== null) return;
+    this.#hasUnsent ||= this.#isSending;
+    if (this.#hasUnsent) return;
+    const target = this.#search.route();
+    if (target === null || (this.#target !== null && target !== this.#target && this.#pending.size > 1)) {
+      this.#resume();
+    } else if (!this.#send(request, target)) {
+      this.#stallForRoom();
+    }
+  }
+
+  /** As {@link #dispatch}, but unless the batch can follow the others at once, it is dissolved. */
+  dispatchBatch(batch: RequestBatch, triesReplica = batch.kind === "read"): void {
+    const isUsual = !this.#stalled && this.#opening === null && !this.#isSending && !this.#hasUnsent;
+    const target = isUsual ? this.#search.route() : null;
+    if (target === null || target !== (this.#target ?? target)) {
+      this.#batches.dissolve();
+      if (isUsual) this.#resume();
+      return;
+    }
+    this.#target = target;
+    if (triesReplica && this.replicaReads.take(batch, target)) return;
+    if (triesReplica) this.replicaReads.forward();
+    if (batch.isDissolved) return;
+    batch.round = this.#round;
+    this.#isSending = true;
+    const isSent = batch.send(this.#node, target);
+    this.#isSending = false;
+    if (isSent) return;
+    this.#batches.dissolve();
+    this.#stallForRoom();
+  }
+
+  noteUnsent(): void {
+    this.#hasUnsent = true;
+  }
+
+  sendUnsent(): void {
+    if (!this.#hasUnsent || this.#isSending || this.#stalled || this.#opening !== null) return;
+    this.#lacksRoom = true;
+    this.#resume();
+  }
+
+  onBatchedReply(kind: BatchKind, index: number): void {
+    this.#search.onReply();
+    if (kind === "write") this.localReads.floor.acknowledged(index);
+    this.replicaReads.noteReply(index);
+    this.#afterRemoval();
+  }
+
+  /**
+   * Somebody new may lead. Everything unanswered goes there: what the old leader already applied is not applied again. That includes a session that is
+   * being opened before anybody writes.
+   */
+  routeChanged(): void {
+    if (this.#pending.size === 0 && this.#opening === null) return;
+    const target = this.#search.route();
+    if (target === null || (target === this.#target && !this.#stalled)) return;
+    if (this.#search.mayHop()) this.#resume();
+    else this.#stall();
+  }
+
+  /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
+  sweep(nowMs: number): void {
+    if (this.#batches.isLate(nowMs)) this.#batches.dissolve();
+    for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      if (request.finished) continue;
+      if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
+      else this.#finish(request, null, this.#lateError(request));
+    }
+    this.#search.onSweep();
+    this.replicaReads.sweep(nowMs);
+    this.zoneReads.sweep(nowMs);
+    for (const request of this.localReads.takeLate()) this.#dispatch(request);
+    const leader = this.#target;
+    if (this.#stalled) this.#tryAgain();
+    else if (this.#pending.size > 0 && leader !== null && !this.replicaReads.holdsOldest)
+      this.#search.onSilence(leader, this.#pending.first?.command ?? null, () => this.#askBeside(leader));
+  }
+
+  /** One that was never sent because others filled the link has not missed a leader. */
+  #lateError(request: PendingRequest): CremaError {
+    return this.#lacksRoom && request.uncertain === 0 ? busyError(this.shard) : deadlineError(request);
+  }
+
+  onReply(request: PendingRequest, reply: Reply, index: number): void {
+    if (request.finished) return;
+    this.#search.onReply();
+    this.replicaReads.noteReply(index);
+    if (request === this.#opening) {
+      this.#opened(reply);
+    } else if (reply instanceof ErrorReply && reply.code === "session-expired") {
+      this.#sessionForgotten(request);
+    } else if (reply instanceof ErrorReply && reply.code === "denied") {
+      this.#finish(request, null, deniedError(reply.text, request));
+    } else if (reply instanceof ErrorReply && reply.code === "already-acknowledged") {
+      this.#finish(request, null, resentError());
+    } else if (request.kind === "local-read" && !this.localReads.admits(request, index)) {
+      this.#askLeader(request);
+    } else {
+      if (request.kind === "write") this.localReads.floor.acknowledged(index);
+      this.#finish(request, reply, null);
+    }
+  }
+
+  /** The replica that answered lacks what callers of this node were told. A leader with a majority behind it does not. */
+  #askLeader(request: PendingRequest): void {
+    this.#node.counters.retries++;
+    if (request.inFlight > 0) {
+      // Another replica may yet answer, and that must not be taken for such a leader.
+      this.#stall();
+      return;
+    }
+    request.confirmedFrom = this.localReads.floor.moment;
+    this.#dispatch(request);
+  }
+
+  onAttemptFailed(request: PendingRequest, failure: AttemptFailure, by = this.#node.self): void {
+    if (request.finished) return;
+    const why = failure === "not-leader" ? (request.refusal ?? failure) : failure;
+    if (why === "too-large") {
+      this.#finish(request, null, replySizeError(request.kind === "write"));
+      return;
+    }
+    if (request.inFlight > 0) {
+      if (by === this.#target && failure !== "unknown") request.refusal = failure;
+      return;
+    }
+    if (why === "quarantined" && this.#pending.size > 0) {
+      const refused = request === this.#opening ? this.unanswered() : [request];
+      for (const each of refused)
+        this.#finish(each, null, quarantinedError(this.shard, each.kind === "write" && each.uncertain > 0));
+      return;
+    }
+    if (request === this.#opening && this.#pending.size === 0) {
+      // Nobody waits for it: the first write will ask again.
+      request.finished = true;
+      this.#opening = null;
+      return;
+    }
+    if (why === "busy" && request.uncertain === 0 && request !== this.#opening) {
+      this.#node.counters.busy++;
+      this.#finish(request, null, busyError(this.shard));
+      return;
+    }
+    if (why === "disk-full" && request.uncertain === 0) {
+      this.#refused(request);
+      return;
+    }
+    // An attempt before this one may have been applied: that must be found out, room or not.
+    if (why === "capacity" && request.uncertain === 0 && request !== this.#opening) {
+      this.#finish(request, null, capacityError(this.shard));
+      return;
+    }
+    this.#node.counters.retries++;
+    this.#stall();
+  }
+
+  /** The leader takes no writes. Without a session all those that wait for one are refused. */
+  #refused(request: PendingRequest): void {
+    const error = diskFullError(this.shard);
+    if (request !== this.#opening) {
+      this.#finish(request, null, error);
+      return;
+    }
+    request.finished = true;
+    this.#opening = null;
+    for (const waiting of this.unanswered())
+      if (waiting.kind === "write" && waiting.session === 0) this.#finish(waiting, null, error);
+    this.#resume();
+  }
+
+  /** Nobody to send to, and nobody can be elected: whoever asked is better told now than at the deadline. */
+  #tryAgain(): void {
+    const loss = this.#search.route() === null ? this.#node.quorumLoss(this.shard) : null;
+    if (loss === null) this.#resume();
+    else this.#refuseWithoutQuorum(noQuorumError(this.shard, loss));
+  }
+
+  #refuseWithoutQuorum(error: CremaError): void {
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+    // Each is judged when its turn comes: what those before it are told may make somebody send it.
+    for (const request of this.unanswered())
+      if (failsWithoutQuorum(request, this.#node.shards.canReadLocally(this.shard)))
+        this.#finish(request, null, error);
+    if (this.#pending.size > 0) this.#resume();
+  }
+
+  /** Fails everything with what `errorFor` says. */
+  close(errorFor: (request: PendingRequest) => CremaError): void {
+    for (const request of this.unanswered()) this.#finish(request, null, errorFor(request));
+  }
+
+  /** Ends `request` with `error`, or else as if the shard had answered `reply`. */
+  withdraw(request: PendingRequest, reply: Reply, error: CremaError | null = null): void {
+    if (!request.finished) this.#finish(request, reply, error);
+  }
+
+  #stall(): void {
+    this.#stalled = true;
+    this.#lacksRoom = false;
+  }
+
+  #stallForRoom(): void {
+    this.#stalled = true;
+    this.#lacksRoom = true;
+  }
+
+  /**
+   * Sends everything unanswered again, in order, to the leader, or the rest of it, if only the link was full; or asks one replica after the
+   * other who leads.
+   */
+  #resume(): void {
+    this.#batches.dissolve();
+    this.#hasUnsent = false;
+    const target = this.#search.route();
+    if (target === null) {
+      this.#stall();
+      this.#probe();
+      return;
+    }
+    if (!this.#lacksRoom || target !== this.#target) this.#round++;
+    this.#stalled = false;
+    this.#lacksRoom = false;
+    this.#target = target;
+    if (this.#opening !== null) {
+      if (!this.#send(this.#opening, target)) this.#stall();
+      return;
+    }
+    const round = this.#round;
+    const wasSending = this.#isSending;
+    this.#isSending = true;
+    for (const request of this.#pending.select(
+      ({ inFlight, round: sent }) => inFlight === 0 || sent !== round,
+    )) {
+      if (this.#stalled) break;
+      if (!request.finished && !this.#send(request, target)) this.#stallForRoom();
+    }
+    this.#isSending = wasSending;
+    this.sendUnsent();
+  }
+
+  /**
+   * No leader is known: the oldest request goes to some replica, whose refusal tells who leads. Without a majority nobody
+   * does, and a write sent to a replica that does not answer would be uncertain for nothing.
+   */
+  #probe(): void {
+    const isLost = this.#node.quorumLoss(this.shard) !== null;
+    const request = isLost ? LocalReads.oldestUnsent(this.#pending) : (this.#opening ?? this.#pending.first);
+    if (request === null || request.inFlight > 0) return;
+    // No majority can confirm anything: some replica may be new enough by itself.
+    if (isLost) request.confirmedFrom = 0;
+    const target = this.#search.nextReplica(null);
+    // The replica may have fenced this round when it refused an earlier probe.
+    this.#round++;
+    if (target !== undefined) this.#send(request, target);
+  }
+
+  /** The oldest request goes to another replica as well: it tells who leads, or does so itself. Where the others went stays what it is. */
+  #askBeside(leader: NodeId): void {
+    this.#batches.dissolve();
+    const request = this.#opening ?? this.#pending.first;
+    const asked = this.#search.nextReplica(leader);
+    // A request that the leader has refused is judged when its last attempt ends. On slow links further attempts would prevent that.
+    if (request === null || asked === undefined || request.refusal !== null) return;
+    // Outside the round, which the replica fences with its first refusal. The oldest request overtakes nothing.
+    this.#send(request, asked, { encode: (each, to) => this.encode(each, to) });
+    this.#target = leader;
+  }
+
+  /** One attempt. False when the way is closed now. */
+  #send(request: PendingRequest, target: NodeId, encoder: RequestEncoder = this): boolean {
+    if (request.kind === "write" && request !== this.#opening && request.session === 0) this.#number(request);
+    if (target === this.#node.self) {
+      this.#begin(request, target);
+      attemptLocally(this.#node.shards, this.shard, request, this);
+      return true;
+    }
+    const channel = this.#node.channel(target);
+    if (channel === null || !this.#node.forwarding.send(channel, request, encoder)) return false;
+    this.#begin(request, target);
+    return true;
+  }
+
+  #begin(request: PendingRequest, target: NodeId): void {
+    this.#target = target;
+    request.beginAttempt(this.#round);
+    request.span?.sent(target, target !== this.#node.self);
+  }
+
+  #number(request: PendingRequest): void {
+    request.session = this.#session.id;
+    request.sequence = this.#session.take();
+  }
+
+  encode(request: PendingRequest, to: ByteWriter): void {
+    request.encode(to, this.#session.lowWater);
+  }
+
+  /** Opening twice by a retry leaves an idle session behind, which does no harm. */
+  #openSession(): void {
+    if (this.#opening !== null) return;
+    this.#opening = sessionRequest(this, this.#node);
+    this.#resume();
+  }
+
+  #opened(reply: Reply): void {
+    if (typeof reply !== "number")
+      throw new CremaError("CREMA_INTERNAL", "the reply to open-session is not a session id");
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+    this.#node.counters.sessionsOpened++;
+    this.#session.open(reply);
+    this.#resume();
+  }
+
+  #sessionForgotten(request: PendingRequest): void {
+    if (request.session === this.#session.id) this.#session.close();
+    if (request.uncertain > 1) {
+      this.#finish(request, null, deadlineError(request));
+      return;
+    }
+    if (request.isNumbered) {
+      this.#finish(request, FAULTS["session-expired"], null);
+      return;
+    }
+    request.uncertain = 0;
+    request.session = 0;
+    request.sequence = 0;
+    if (!this.#session.isOpen) this.#openSession();
+    else this.#resume();
+  }
+
+  #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
+    this.#pending.remove(request);
+    if (request.session !== 0) this.#session.answered(request.session, request.sequence);
+    this.#afterRemoval();
+    this.#node.finish(request, reply, error);
+  }
+
+  /** If nothing is unanswered any more, what comes next begins a new round. */
+  #afterRemoval(): void {
+    this.replicaReads.advance();
+    if (this.#pending.size > 0) return;
+    this.#round++;
+    this.#stalled = false;
+    this.#hasUnsent = false;
+    this.#target = null;
+    if (this.#opening !== null) this.#opening.finished = true;
+    this.#opening = null;
+  }
+
+  /** Everything unanswered, as single requests. */
+  unanswered(): readonly PendingRequest[] {
+    this.#batches.dissolve();
+    return this.#pending.select(() => true);
+  }
+}

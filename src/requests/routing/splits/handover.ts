@@ -1,0 +1,409 @@
+/**
+ * Carries the requests of a router over a split or a merge. A write that may have reached its shard waits for that shard's reply, which is its
+ * result or a refusal that is final. Everything else is addressed again at once.
+ *
+ * Invariants:
+ * - Ordered requests to a shard and its descendants are decided in the order in which they were made.
+ * - A transaction that a split has interrupted begins again only behind the requests that are held here.
+ * - A routed request is sent to a shard only when that shard has confirmed the layout by which it was addressed. Otherwise a
+ *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
+ * @see docs/decisions/0062-splits-and-merges.md
+ */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
+import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
+import {
+  isMisplaced,
+  isShardSplit,
+  OUT_OF_TURN,
+  type Reply,
+  SHARD_SPLIT,
+} from "../../../storage/shard/reply.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { isRouted } from "../../../storage/shard/split/split-routing.ts";
+import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
+import type { ShardLane } from "../shard-lane.ts";
+import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
+import type { RoutingLayout } from "./routing-layout.ts";
+import { gathered, spreadJob } from "./spread-requests.ts";
+
+const CONFIRMATION_TIMEOUT_MS = 5_000;
+/** Between two questions to a shard that has not split or merged yet. */
+const PAUSE_MS = Object.freeze({ first: 2, max: 100 });
+
+export interface HandoverDeps {
+  readonly clock: Clock;
+  readonly layout: RoutingLayout;
+  readonly commands: ShardCommands;
+  lane(shard: ShardId): ShardLane;
+  lanes(): Iterable<ShardLane>;
+  /** Puts `request` into its lane. */
+  submit(request: RoutedRequest): void;
+  /** A request is held, and its deadline has to be checked. */
+  onHeld(): void;
+  /** Starts a transaction. `isExclusive`: earlier writes have ended and later requests wait for it, so it must not be held here again. */
+  transact(job: Job, formerCount: number, deadlineMs: number, sink: ReplySink, isExclusive: boolean): void;
+}
+
+/** A transaction that waits for earlier requests. */
+interface HeldJob {
+  readonly job: Job;
+  readonly deadlineMs: number;
+  readonly sink: ReplySink;
+}
+
+interface Held {
+  request: RoutedRequest | HeldJob;
+  /** The number of shards by which it was addressed; 0: by an unknown one. */
+  readonly count: number;
+  /** `sent`: its shard may have it. `running`: it has become a transaction. */
+  state: "sent" | "waiting" | "running" | "done";
+}
+
+export class Handover {
+  readonly #deps: HandoverDeps;
+  #held: Held[] = [];
+  readonly #sent = new Map<PendingRequest, Held>();
+  /** Shards that are equal modulo this number are one family: all held requests were addressed by at least so many shards. */
+  #familyCount = 1;
+  /** Families with a held request that later ones must not overtake. */
+  #blocked = new Set<number>();
+  /** By shard, the pause before the next question; null while one is in flight. */
+  readonly #confirming = new Map<ShardId, Timer | null>();
+  #isDraining = false;
+  #isDrainDue = false;
+  /** A held request waits for writes that are in their lanes. */
+  #awaitsLanes = false;
+
+  constructor(deps: HandoverDeps) {
+    this.#deps = deps;
+  }
+
+  /** Requests that are in no lane. */
+  get size(): number {
+    return this.#held.length - this.#sent.size;
+  }
+
+  /** Whether an ordered request may enter `lane` now. */
+  admits(lane: ShardLane): boolean {
+    if (lane.routedBy !== this.#deps.layout.version) return false;
+    return (
+      this.#held.length === 0 || (!this.#isDraining && !this.#blocked.has(lane.shard % this.#familyCount))
+    );
+  }
+
+  /** Takes `request` if it has to wait, and returns whether it did. */
+  holds(lane: ShardLane, request: RoutedRequest): boolean {
+    if (this.admits(lane) || !this.#needsLayout(request)) return false;
+    if (!request.isOrdered && lane.routedBy === this.#deps.layout.version) return false;
+    this.#hold(request, this.#deps.layout.isMerged(lane.shard) ? 0 : this.#deps.layout.map.count);
+    return true;
+  }
+
+  /** As {@link holds} for a transaction on several shards. One on a single shard is held as a write. */
+  holdsJob(job: Job, deadlineMs: number, sink: ReplySink): boolean {
+    if (this.#held.length === 0) return false;
+    const shards = new Set([...job.steps, ...job.conditions].map(({ shard }) => shard));
+    if (shards.size === 1 && !shards.has(ANY_SHARD)) return false;
+    const held = { job, deadlineMs, sink };
+    if (!this.#isDraining && !this.#familiesOf(held).some((family) => this.#blocked.has(family)))
+      return false;
+    this.#hold(held, this.#deps.layout.map.count);
+    return true;
+  }
+
+  /** Takes a request that was addressed by `count` shards, which may no longer be their number. */
+  readdress(request: RoutedRequest | HeldJob, count: number): void {
+    this.#hold(request, count);
+  }
+
+  /** The layout has changed from `formerCount` shards. Takes over the routed requests of the lanes, which are older than all held ones. */
+  begin(formerCount: number): void {
+    const taken: Held[] = [];
+    const unsent: (readonly [ShardLane, PendingRequest])[] = [];
+    for (const lane of this.#deps.lanes())
+      for (const pending of lane.unanswered()) {
+        if (this.#sent.has(pending) || (pending.command !== null && !this.#isRouted(pending.command)))
+          continue;
+        const held: Held = { request: pending.asRouted(), count: formerCount, state: "sent" };
+        taken.push(held);
+        this.#sent.set(pending, held);
+        if (pending.kind !== "write" || pending.uncertain === 0) unsent.push([lane, pending]);
+      }
+    const formerFamilies = this.#held.length === 0 ? formerCount : this.#familyCount;
+    this.#familyCount = Math.min(formerFamilies, this.#deps.layout.map.count);
+    this.#held = [...taken, ...this.#held];
+    for (const held of this.#held) this.#block(held);
+    for (const [lane, pending] of unsent) lane.withdraw(pending, SHARD_SPLIT);
+    this.#drainSoon();
+  }
+
+  /** Whether `pending` was addressed by an earlier layout, and is sent again unless its shard has applied it. */
+  awaits(pending: PendingRequest): boolean {
+    return this.#sent.has(pending);
+  }
+
+  /** `pending` has left its lane with `reply`. Returns whether it will be sent again, so that its caller must not be answered. */
+  retries(pending: PendingRequest, reply: Reply): boolean {
+    if (this.#awaitsLanes) this.#drainSoon();
+    const held = this.#sent.size === 0 ? undefined : this.#sent.get(pending);
+    if (held === undefined) return isMisplaced(reply) && this.#followsKeys(pending);
+    this.#sent.delete(pending);
+    this.#drainSoon();
+    const isRefused = isShardSplit(reply) || isMisplaced(reply);
+    // A persistent request may have lost its deadline meanwhile. The lane has given its number back.
+    held.request = pending.asRouted();
+    held.state = isRefused ? "waiting" : "done";
+    return isRefused;
+  }
+
+  /** Fails the requests whose deadline has passed. */
+  sweep(nowMs: number): void {
+    const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
+    if (this.#held.length > 0) this.#fail(late, unsplitError());
+  }
+
+  /** Fails all requests that are in no lane. */
+  close(error: CremaError): void {
+    for (const timer of this.#confirming.values()) timer?.cancel();
+    this.#confirming.clear();
+    this.#fail(() => true, error);
+  }
+
+  /** A caller may keep the shard of a key over a split. */
+  #followsKeys(pending: PendingRequest): boolean {
+    const { layout, commands } = this.#deps;
+    const request = pending.asRouted();
+    if (layout.version === 0 || !request.isOrdered) return false;
+    if (ownerOf(request, layout.map, commands) === request.shard) return false;
+    this.#hold(request, 0);
+    return true;
+  }
+
+  #hold(request: RoutedRequest | HeldJob, count: number): void {
+    const { map } = this.#deps.layout;
+    if (this.#held.length === 0)
+      this.#familyCount = map.layout.foundingShards === undefined ? map.count : map.count / 2;
+    const held: Held = { request, count, state: "waiting" };
+    this.#held.push(held);
+    this.#block(held);
+    this.#deps.onHeld();
+    this.#drainSoon();
+  }
+
+  #block({ request }: Held): void {
+    if (isOrdered(request)) for (const family of this.#familiesOf(request)) this.#blocked.add(family);
+  }
+
+  #familiesOf(request: RoutedRequest | HeldJob): readonly number[] {
+    const shards = "job" in request ? [...request.job.steps, ...request.job.conditions] : [request];
+    if (shards.some(({ shard }) => shard === ANY_SHARD))
+      return Array.from({ length: this.#familyCount }, (_, at) => at);
+    return shards.map(({ shard }) => shard % this.#familyCount);
+  }
+
+  #drainSoon(): void {
+    if (this.#isDrainDue) return;
+    this.#isDrainDue = true;
+    this.#deps.clock.defer(() => this.#drain());
+  }
+
+  /** Passes on whatever waits for nothing earlier. Requests that callers make meanwhile join at the end. */
+  #drain(): void {
+    this.#isDrainDue = false;
+    this.#isDraining = true;
+    this.#awaitsLanes = false;
+    this.#blocked = new Set();
+    const kept: Held[] = [];
+    const busyShards = new Set([...this.#sent.keys()].map(({ shard }) => shard));
+    for (const held of this.#held) this.#pass(held, kept, busyShards);
+    this.#held = kept;
+    this.#isDraining = false;
+  }
+
+  /** Adds to `kept` what has to wait. `busyShards` have writes in flight that were addressed by an earlier layout. */
+  #pass(held: Held, kept: Held[], busyShards: ReadonlySet<ShardId>): void {
+    const { layout } = this.#deps;
+    const { request, count } = held;
+    let parts: readonly RoutedRequest[] = [];
+    if (held.state === "waiting" && !this.#isBehind(request)) {
+      held.state = "done";
+      if ("job" in request) this.#deps.transact(request.job, count, request.deadlineMs, request.sink, false);
+      else if (count !== layout.map.count || layout.isMerged(request.shard))
+        parts = this.#replan(held, request);
+      else this.#sendIfConfirmed(held, request, busyShards);
+    }
+    if (held.state !== "done") {
+      kept.push(held);
+      this.#block(held);
+    }
+    for (const part of parts)
+      this.#pass({ request: part, count: layout.map.count, state: "waiting" }, kept, busyShards);
+  }
+
+  #isBehind(request: RoutedRequest | HeldJob): boolean {
+    return isOrdered(request) && this.#familiesOf(request).some((family) => this.#blocked.has(family));
+  }
+
+  #sendIfConfirmed(held: Held, request: RoutedRequest, busyShards: ReadonlySet<ShardId>): void {
+    const lane = this.#deps.lane(request.shard);
+    if (lane.routedBy === this.#deps.layout.version || !this.#needsLayout(request)) {
+      this.#deps.submit(request);
+      return;
+    }
+    held.state = "waiting";
+    if (!busyShards.has(request.shard)) this.#confirm(lane);
+  }
+
+  /** Returns the requests that take the place of `request`, unless it is refused or becomes a transaction. */
+  #replan(held: Held, request: RoutedRequest): readonly RoutedRequest[] {
+    const { layout, commands } = this.#deps;
+    // These are steps of something larger, which begins again.
+    if (!request.isOrdered || request.query?.type.startsWith("marked-")) {
+      this.#refuse(request, misplacedError(request.shard));
+      return [];
+    }
+    const { requests, merge } = replan(request, held.count, layout.map, commands);
+    const { command } = request;
+    const script = command !== null && "order" in command ? command.order : null;
+    // Only its former shard knows the predecessor.
+    if (script?.after !== undefined) {
+      request.sink.reply(OUT_OF_TURN);
+      return [];
+    }
+    // The sender of a script for the only shard has relied on it to stay there.
+    const mayLeave = held.count === 1 && script !== null;
+    if (requests[0]?.shard !== ANY_SHARD && command?.type !== "transaction" && !mayLeave)
+      return this.#withSinks(requests, merge, request.sink);
+    // A blocking command cannot be a step. Its owner begins it again across shards.
+    if (command?.type === "wait") request.sink.reply(SHARD_SPLIT);
+    else this.#runSpread(held, request);
+    return [];
+  }
+
+  #withSinks(requests: readonly RoutedRequest[], merge: Merge, sink: ReplySink): readonly RoutedRequest[] {
+    if (requests.length === 1) return requests;
+    const sinks = gathered(requests, merge, sink);
+    return requests.map((request, at) => ({ ...request, sink: sinks[at] as ReplySink }));
+  }
+
+  /** Runs `request` alone in its family. A further split could otherwise send an earlier write again after it. */
+  #runSpread(held: Held, request: RoutedRequest): void {
+    if (this.#hasWritesInLanes(request.shard % this.#familyCount)) {
+      held.state = "waiting";
+      this.#awaitsLanes = true;
+      return;
+    }
+    held.state = "running";
+    const { job, sink } = spreadJob(request, () => {
+      held.state = "done";
+      this.#drainSoon();
+    });
+    this.#deps.transact(job, held.count, request.deadlineMs, sink, true);
+  }
+
+  #hasWritesInLanes(family: number): boolean {
+    const isWrite = ({ isOrdered, command }: PendingRequest): boolean =>
+      isOrdered && command !== null && isRouted(command);
+    return [...this.#deps.lanes()].some(
+      (lane) => lane.shard % this.#familyCount === family && lane.unanswered().some(isWrite),
+    );
+  }
+
+  /**
+   * A local read of keys has no order among writes in flight, but a parent lacks the keys of its child until they have merged. One of a
+   * whole shard must count those keys once.
+   */
+  #needsLayout(request: RoutedRequest): boolean {
+    const { layout } = this.#deps;
+    if (request.kind !== "local-read") return request.command === null || this.#isRouted(request.command);
+    return (
+      mergeOf(request) !== undefined ||
+      (layout.map.layout.halvings !== undefined && !layout.hasArrived(request.shard))
+    );
+  }
+
+  /** A split leaves an answer for each blocked call that it moves. A merge moves them all, so their ends have to follow. */
+  #isRouted(command: LogOp): boolean {
+    return (
+      isRouted(command) ||
+      (command.type === "end-waits" && this.#deps.layout.map.layout.halvings !== undefined)
+    );
+  }
+
+  /** Tells the shard of `lane` the layout, until it has reached it. */
+  #confirm(lane: ShardLane, pauseMs: number = PAUSE_MS.first): void {
+    const { clock, layout } = this.#deps;
+    const { shard } = lane;
+    if (this.#confirming.has(shard)) return;
+    this.#confirming.set(shard, null);
+    const layoutVersion = layout.version;
+    const again = (): void => {
+      const ask = (): void => {
+        this.#confirming.delete(shard);
+        if (layoutVersion !== layout.version) this.#drainSoon();
+        else if (this.#held.length > 0) this.#confirm(lane, Math.min(2 * pauseMs, PAUSE_MS.max));
+      };
+      if (this.#confirming.has(shard)) this.#confirming.set(shard, clock.setTimer(pauseMs, ask));
+    };
+    const sink: ReplySink = {
+      reply: (reply) => {
+        if (typeof reply !== "number" || reply < layoutVersion) {
+          again();
+          return;
+        }
+        this.#confirming.delete(shard);
+        lane.routedBy = layoutVersion;
+        this.#drainSoon();
+      },
+      fail: (error) => {
+        const waitsHere = ({ request }: Held): boolean =>
+          "shard" in request && request.shard === shard && request.deadlineMs !== Number.POSITIVE_INFINITY;
+        if (!error.ambiguous) this.#fail(waitsHere, error);
+        again();
+      },
+    };
+    const deadlineMs = clock.nowMs() + CONFIRMATION_TIMEOUT_MS;
+    const command = { type: "follow-split", layoutVersion } as const;
+    this.#deps.submit({
+      shard,
+      kind: "write",
+      command,
+      query: null,
+      deadlineMs,
+      sink,
+      number: null,
+      isOrdered: false,
+    });
+  }
+
+  #fail(concerns: (held: Held) => boolean, error: CremaError): void {
+    const failed = this.#held.filter((held) => held.state === "waiting" && concerns(held));
+    for (const held of failed) held.state = "done";
+    for (const { request } of failed) this.#refuse(request, error);
+    if (failed.length > 0) this.#drainSoon();
+  }
+
+  #refuse(request: RoutedRequest | HeldJob, error: CremaError): void {
+    if ("number" in request && request.number !== null)
+      this.#deps.lane(request.shard).giveBack(request.number);
+    request.sink.fail(error);
+  }
+}
+
+function isOrdered(request: RoutedRequest | HeldJob): boolean {
+  return "job" in request || request.isOrdered;
+}
+
+function unsplitError(): CremaError {
+  return new CremaError(
+    "CREMA_NO_LEADER",
+    "no leader could be reached within the deadline; nothing was changed",
+    {
+      retryable: true,
+    },
+  );
+}

@@ -1,0 +1,112 @@
+/**
+ * Finishes what others have left: the node that ran a transaction may die at any moment, and its keys must not stay held. The leader of a
+ * shard that is prepared asks the deciding one, which decides "no" if it had decided nothing; the leader of a deciding shard has the others end.
+ */
+
+import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
+import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
+import { shardOfGroup } from "../../../foundation/base/ids.ts";
+import { ShardMachine } from "../../../storage/replica/shard-machine.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { discardOp } from "../../../storage/shard/transactions/stage-op.ts";
+import { nameOfTransaction } from "../../../storage/shard/transactions/transaction-id.ts";
+import type { DecisionRecord } from "../../../storage/shard/transactions/transaction-records.ts";
+import type { PrepareOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
+import type { ShardWrites } from "./shard-writes.ts";
+
+/** A transaction that holds keys for so long is looked after. Longer than one takes that waits for others. */
+const LEFT_AFTER_MS = 2_000;
+/** Longer than one takes mostly: it is time to see which processes have ended. All that they have left may stand in one line. */
+const SLOW_AFTER_MS = 200;
+/** For one command. What fails is begun again. */
+const PATIENCE_MS = 5_000;
+
+export class OrphanedTransactions {
+  readonly #groups: MultiRaft;
+  readonly #writes: ShardWrites;
+  readonly #isDead: (node: NodeId) => boolean;
+  /** What is being looked after, by name. */
+  readonly #underWay = new Set<string>();
+
+  /** `isDead`: what this node knows of another. */
+  constructor(groups: MultiRaft, writes: ShardWrites, isDead: (node: NodeId) => boolean) {
+    this.#groups = groups;
+    this.#writes = writes;
+    this.#isDead = isDead;
+  }
+
+  /** Called ten times a second; cheap when there is nothing. */
+  look(): void {
+    for (const group of this.#groups.groups()) {
+      if (!group.isReadyLeader || !(group.machine instanceof ShardMachine)) continue;
+      const { cache } = group.machine;
+      if (!cache.hasTransactions) continue;
+      const nowMs = group.machineClock.nowMs();
+      const beforeMs = nowMs - LEFT_AFTER_MS;
+      const shard = shardOfGroup(group.id);
+      for (const prepared of cache.transactions.heldSince(beforeMs, true))
+        this.#ask(shard, prepared, () => cache.transactions.queuedWith(prepared));
+      if (cache.transactions.heldSince(nowMs - SLOW_AFTER_MS).length > 0)
+        for (const prepared of cache.transactions.leftBehind(this.#isDead)) this.#ask(shard, prepared);
+      for (const decision of cache.transactions.decidedSince(beforeMs)) this.#spread(shard, decision);
+      for (const { id } of cache.transactions.abandonedPieces(nowMs)) this.#discard(shard, id);
+    }
+  }
+
+  /**
+   * What is prepared on `shard` ends as the deciding shard says. If its process has not ended it by then, the `queued` parts of that process are
+   * resolved at once: gossip knows nothing of a dead client, and each of its parts would hold the keys for the full time in turn.
+   */
+  #ask(shard: ShardId, { id }: PrepareOp, queued: () => readonly PrepareOp[] = () => []): void {
+    const name = `${shard}<${nameOfTransaction(id)}`;
+    if (!this.#begin(name)) return;
+    const { session, sequence } = id;
+    const others = queued();
+    this.#send(id.shard, { type: "decide", session, sequence }, name, (outcome) => {
+      if (outcome === null) this.#underWay.delete(name);
+      else
+        this.#send(shard, { type: "end", id, commits: outcome === 1 }, name, (ended) => {
+          this.#underWay.delete(name);
+          if (Array.isArray(ended)) for (const other of others) this.#ask(shard, other);
+        });
+    });
+  }
+
+  /** All participants of what was committed on `shard` do their parts, and then it is forgotten. */
+  #spread(shard: ShardId, { session, sequence, participants }: DecisionRecord): void {
+    const id = { shard, session, sequence };
+    const name = nameOfTransaction(id);
+    if (!this.#begin(name)) return;
+    let left = participants.length;
+    for (const participant of participants)
+      this.#send(participant, { type: "end", id, commits: true }, name, () => {
+        if (--left > 0) return;
+        this.#send(shard, { type: "forget", session, sequences: [sequence] }, name, () =>
+          this.#underWay.delete(name),
+        );
+      });
+  }
+
+  #discard(shard: ShardId, id: number): void {
+    const name = `${shard} staged ${id}`;
+    if (this.#begin(name)) this.#send(shard, discardOp(id), name, () => this.#underWay.delete(name));
+  }
+
+  #begin(name: string): boolean {
+    if (this.#underWay.has(name)) return false;
+    this.#underWay.add(name);
+    return true;
+  }
+
+  #send(
+    shard: ShardId,
+    command: Parameters<ShardWrites["send"]>[1],
+    name: string,
+    reply: ReplySink["reply"],
+  ): void {
+    const fail = (): void => {
+      this.#underWay.delete(name);
+    };
+    this.#writes.send(shard, command, this.#writes.nowMs + PATIENCE_MS, { reply, fail });
+  }
+}

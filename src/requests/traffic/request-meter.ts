@@ -1,0 +1,196 @@
+/**
+ * The one place where a process counts the requests of its users. Metrics, the dashboard, the slow log and the hot keys all read from it.
+ *
+ * Invariant: a request is recorded once, at the entrance that it came through. Routing, forwarding, retries and the parts of a cross-shard
+ * request record nothing, and neither does a node's own work.
+ * @see docs/decisions/0074-request-meter.md
+ */
+import type { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import { NO_REQUEST_NOTES, type RequestNotes } from "../../foundation/logging/request-log.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { HotKeys, KeySampler } from "./hot-keys.ts";
+import { HttpCallers } from "./http-callers.ts";
+import { LatencyBuckets } from "./latency-buckets.ts";
+import { SlowLog } from "./slow-log.ts";
+
+/** `embedded`: the typed API of a node or read replica. `client`: a `CremaClient`. */
+export const ENTRANCES = Object.freeze(["redis", "http", "embedded", "client"] as const);
+export type Entrance = (typeof ENTRANCES)[number];
+
+/** What the logs say about a request. It contains no values. */
+export interface RequestSummary {
+  readonly name: string;
+  /** Binary strings. */
+  readonly keys: readonly string[];
+  /** null: there is none, or several. */
+  readonly shard: ShardId | null;
+}
+
+/** Receives the requests of the typed API. On a node that is the meter; a client collects them for a report. */
+export interface RequestRecorder {
+  readonly sampler: KeySampler;
+  /** A request that takes this long is passed to {@link recordSlow}. */
+  readonly slowMs: number;
+  record(isWrite: boolean, tookMs: number): void;
+  recordSlow(request: RequestSummary, tookMs: number): void;
+  /** In addition to {@link record}, for an error that passes {@link isFailure}. */
+  recordFailure(name: string, error: CremaError, tookMs: number): void;
+}
+
+/** Who sends the requests of one recorder. */
+export interface RequestOrigin {
+  /** In the words of the log: "this process". */
+  readonly description: string;
+  /** The client address and name in SLOWLOG. */
+  readonly address: string;
+  readonly name: string;
+}
+
+export const OWN_PROGRAM: RequestOrigin = Object.freeze({
+  description: "this process",
+  address: "",
+  name: "embedded",
+});
+
+/** The requests of one entrance. Failed ones are among the reads and writes. */
+export class RequestCounts {
+  readonly reads = new LatencyBuckets();
+  readonly writes = new LatencyBuckets();
+  failures = 0;
+
+  record(isWrite: boolean, tookMs: number, count = 1): void {
+    (isWrite ? this.writes : this.reads).observe(tookMs, count);
+  }
+}
+
+export interface RequestMeterOptions {
+  /** Default 0: no request is slow. */
+  readonly slowRequestMs?: number;
+  /** Default 128. */
+  readonly slowRequestsKept?: number;
+}
+
+export class RequestMeter {
+  readonly counts: Readonly<Record<Entrance, RequestCounts>> = {
+    redis: new RequestCounts(),
+    http: new RequestCounts(),
+    embedded: new RequestCounts(),
+    client: new RequestCounts(),
+  };
+  readonly slowLog: SlowLog;
+  readonly hotKeys: HotKeys;
+  readonly httpCallers: HttpCallers;
+  readonly sampler: KeySampler;
+  /** Writes the log lines about slow and failed requests. */
+  readonly notes: RequestNotes;
+  readonly #clock: Pick<Clock, "nowMs" | "wallMs">;
+
+  constructor(
+    clock: Pick<Clock, "nowMs" | "wallMs">,
+    options: RequestMeterOptions = {},
+    notes = NO_REQUEST_NOTES,
+  ) {
+    this.#clock = clock;
+    this.notes = notes;
+    this.slowLog = new SlowLog(options.slowRequestMs, options.slowRequestsKept);
+    this.httpCallers = new HttpCallers(clock);
+    this.hotKeys = new HotKeys(clock);
+    this.sampler = new KeySampler(clock, this.hotKeys);
+  }
+
+  /** The sums of all entrances, by the names of their metrics. */
+  counters(): Record<"writes_total" | "reads_total" | "request_failures_total", number> {
+    const sum = (of: (counts: RequestCounts) => number): number =>
+      Object.values(this.counts).reduce((total, counts) => total + of(counts), 0);
+    return {
+      writes_total: sum(({ writes }) => writes.total),
+      reads_total: sum(({ reads }) => reads.total),
+      request_failures_total: sum(({ failures }) => failures),
+    };
+  }
+
+  /** The durations of all requests. */
+  durations(): LatencyBuckets {
+    const all = new LatencyBuckets();
+    for (const { reads, writes } of Object.values(this.counts))
+      for (const { counts, totalMs } of [reads, writes]) all.merge(counts, totalMs);
+    return all;
+  }
+
+  /** Adds a slow request to SLOWLOG and to the log. */
+  keepSlow({ name, keys, shard }: RequestSummary, tookMs: number, origin: RequestOrigin): void {
+    this.notes.slow(
+      tookMs,
+      () => `${name} from ${origin.description}`,
+      () => shard,
+    );
+    const { address, name: clientName } = origin;
+    this.slowLog.keep({
+      atMs: this.#clock.wallMs(),
+      tookMs,
+      args: [name, ...keys],
+      address,
+      name: clientName,
+    });
+  }
+
+  /** Logs a failure without counting it. */
+  logFailure(name: string, error: CremaError, tookMs: number, origin: RequestOrigin): void {
+    this.notes.failed(error, this.#clock.nowMs() - tookMs, () => `${name} from ${origin.description}`);
+  }
+
+  recorder(entrance: Entrance, origin: RequestOrigin): RequestRecorder {
+    return new OriginRecorder(this, this.counts[entrance], origin);
+  }
+}
+
+class OriginRecorder implements RequestRecorder {
+  readonly sampler: KeySampler;
+  readonly #meter: RequestMeter;
+  readonly #counts: RequestCounts;
+  readonly #origin: RequestOrigin;
+
+  constructor(meter: RequestMeter, counts: RequestCounts, origin: RequestOrigin) {
+    this.sampler = meter.sampler;
+    this.#meter = meter;
+    this.#counts = counts;
+    this.#origin = origin;
+  }
+
+  get slowMs(): number {
+    return this.#meter.slowLog.slowMs;
+  }
+
+  record(isWrite: boolean, tookMs: number): void {
+    this.#counts.record(isWrite, tookMs);
+  }
+
+  recordSlow(request: RequestSummary, tookMs: number): void {
+    this.#meter.keepSlow(request, tookMs, this.#origin);
+  }
+
+  recordFailure(name: string, error: CremaError, tookMs: number): void {
+    this.#counts.failures++;
+    this.#meter.logFailure(name, error, tookMs, this.#origin);
+  }
+}
+
+/** Whether a request that ends with `error` counts as failed. An error about the stored value is an ordinary result. */
+export function isFailure({ code }: CremaError): boolean {
+  return code !== "CREMA_WRONG_TYPE";
+}
+
+/** Records a request that has ended, with `error` or with a result (null). A request that its user may not make is not counted. */
+export function recordOutcome(
+  recorder: RequestRecorder,
+  request: { readonly isWrite: boolean; summary(): RequestSummary },
+  tookMs: number,
+  error: CremaError | null,
+): void {
+  if (error?.code === "CREMA_NOT_ALLOWED") return;
+  recorder.record(request.isWrite, tookMs);
+  if (recorder.sampler.isDue()) recorder.sampler.sample(request.summary().keys, request.isWrite);
+  if (tookMs >= recorder.slowMs) recorder.recordSlow(request.summary(), tookMs);
+  if (error !== null && isFailure(error)) recorder.recordFailure(request.summary().name, error, tookMs);
+}

@@ -1,4 +1,0 @@
-/** Where a node's lines go. */
-import type { LogLevel } from "../contracts/node-events.ts";
-
-export type NodeLog = (level: LogLevel, message: string) => void;

@@ -1,0 +1,108 @@
+/**
+ * `/metrics` in Prometheus' text form: what the process, the node, the Redis door and this door count. Figures of the process
+ * are only gathered from the first question on: a node that nobody watches neither loads the library for them nor measures its
+ * event loop a hundred times a second.
+ */
+
+import type { AdminApi } from "../../requests/contracts/admin-api.ts";
+import type { OtherWorkers } from "../../requests/contracts/other-workers.ts";
+import { LatencyBuckets } from "../../requests/traffic/latency-buckets.ts";
+import { ENTRANCES, type RequestMeter } from "../../requests/traffic/request-meter.ts";
+import type { LoginCounters } from "../server/client-logins.ts";
+import type { RespStats } from "../server/resp-stats.ts";
+import { machineMetricsText, workerCountsText } from "./machine-metrics.ts";
+import type { NodeMetrics } from "./node-metrics.ts";
+import { problemMetricsText } from "./problem-metrics.ts";
+import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
+
+const PREFIX = "crema_";
+
+/** Gathers all metrics of one node when somebody asks. */
+export class MetricsPage {
+  readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
+  readonly #admin: AdminApi;
+  readonly #meter: RequestMeter;
+  readonly #resp: RespStats | null;
+  readonly #logins: LoginCounters | null;
+  readonly #workers: OtherWorkers | null;
+  /** By labels. */
+  readonly #httpDurations = new Map<string, LatencyBuckets>();
+  #httpStrangers = 0;
+  #node: Promise<NodeMetrics> | null = null;
+
+  /** `resp` is null when the Redis door is closed. */
+  constructor(
+    admin: AdminApi,
+    meter: RequestMeter,
+    resp: RespStats | null,
+    logins: LoginCounters | null = null,
+    workers: OtherWorkers | null = null,
+  ) {
+    this.#workers = workers;
+    workers?.handle("metrics", () => this.#ownText());
+    this.#logins = logins;
+    this.#admin = admin;
+    this.#meter = meter;
+    this.#resp = resp;
+  }
+
+  /** Counts one answered HTTP request; `route` is the pattern, never the path: paths have no end. */
+  httpAnswered(route: string, method: string, status: number, seconds: number): void {
+    const labels = `route="${route}",method="${method}",status="${status}"`;
+    let durations = this.#httpDurations.get(labels);
+    if (durations === undefined) {
+      durations = new LatencyBuckets();
+      this.#httpDurations.set(labels, durations);
+    }
+    durations.observe(seconds * 1_000);
+  }
+
+  /** Counts one wrong password. */
+  httpStranger(): void {
+    this.#httpStrangers++;
+  }
+
+  async text(): Promise<string> {
+    const workers = this.#workers;
+    const problems = problemMetricsText(await this.#admin.clusterProblems(), this.#admin.members(), PREFIX);
+    const page =
+      workers === null
+        ? await this.#ownText()
+        : machineMetricsText(await workers.ask("metrics", null, "all"));
+    return `${page}\n${problems}\n${workerCountsText(workers?.counts ?? { wanted: 1, running: 1 }, PREFIX)}`;
+  }
+
+  async #ownText(): Promise<string> {
+    this.#node ??= import("./node-metrics.ts").then(({ openNodeMetrics }) => openNodeMetrics(PREFIX));
+    const node = await this.#node;
+    const own = `${await node.text(this.#admin.metrics())}\n${this.#durationsText()}\n${this.#httpText()}`;
+    return this.#resp === null ? own : `${own}\n${respMetricsText(this.#resp, PREFIX)}`;
+  }
+
+  #durationsText(): string {
+    const name = `${PREFIX}request_duration_seconds`;
+    return [
+      ...metricHeader(PREFIX, "request_duration_seconds", "histogram"),
+      ...ENTRANCES.flatMap((via) => [
+        ...latencyLines(name, `via="${via}",kind="read"`, this.#meter.counts[via].reads),
+        ...latencyLines(name, `via="${via}",kind="write"`, this.#meter.counts[via].writes),
+      ]),
+      "",
+    ].join("\n");
+  }
+
+  #httpText(): string {
+    const durations = `${PREFIX}http_request_duration_seconds`;
+    return [
+      ...metricHeader(PREFIX, "http_request_duration_seconds", "histogram"),
+      ...[...this.#httpDurations].flatMap(([labels, latency]) => latencyLines(durations, labels, latency)),
+      ...metricHeader(PREFIX, "http_authentications_failed_total", "counter"),
+      `${PREFIX}http_authentications_failed_total ${this.#httpStrangers}`,
+      ...metricHeader(PREFIX, "client_authentications_failed_total", "counter"),
+      `${PREFIX}client_authentications_failed_total ${this.#logins?.failed ?? 0}`,
+      ...metricHeader(PREFIX, "client_requests_denied_total", "counter"),
+      `${PREFIX}client_requests_denied_total ${this.#logins?.denied ?? 0}`,
+      "",
+    ].join("\n");
+  }
+}

@@ -1,0 +1,324 @@
+/**
+ * Keeps this process's users and configuration equal to the cluster's, over all instances of its node, and changes the cluster's.
+ * They are applied in the turn in which the map arrives, so a node never serves data without them.
+ */
+
+import { changedRules, hasAdministrator, readUser } from "../../execution/access/cluster-users.ts";
+import { hashPassword } from "../../execution/access/passwords.ts";
+import { needsUtf8Rules } from "../../execution/access/stored-rules.ts";
+import { DEFAULT_USER } from "../../execution/access/user.ts";
+import type { Users } from "../../execution/access/users.ts";
+import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
+import { awaitsRestoredSettings, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
+import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
+import {
+  NO_SHARED_SETTINGS,
+  type SettingChange,
+  type SharedSettings,
+} from "../../fleet/cluster/settings/shared-settings.ts";
+import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import type { OwnSettings } from "../../fleet/status/setting-differences.ts";
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
+import { textFromBinary } from "../../network/wire/binary-text.ts";
+import type { RuntimeConfig } from "../../requests/contracts/admin-api.ts";
+import type { RestoredSettings, SettingsRestoreOptions } from "../../requests/contracts/backup-api.ts";
+import {
+  BY_PROGRAM,
+  type ClusterUser,
+  type ConfigValue,
+  type SettingsApi,
+  type SettingsChange,
+  type UserDeletion,
+} from "../../requests/contracts/settings-api.ts";
+import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
+import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
+import type { GivenFlag } from "./flag-overrides.ts";
+import type { NodeLog } from "./node-log.ts";
+import type { OrderLog } from "./order-log.ts";
+
+/** The parameters that have an effect without a Redis port. */
+const NODE_PARAMETERS: readonly string[] = [
+  "max-entries",
+  "maxmemory",
+  "maxmemory-policy",
+  "notify-keyspace-events",
+  "slowlog-log-slower-than",
+  "slowlog-max-len",
+];
+
+/** These depend on the size of a machine, so a Sentinel port does not make them the cluster's. */
+const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
+
+/** The cluster version from which all members obey a parameter. */
+const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
+  [SCRIPT_STEPS, SINCE.largerScripts],
+  [READ_LEASES, SINCE.readLeases],
+  ["cluster-enabled", SINCE.clusterEnabled],
+]);
+
+/** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
+const HOLD_MS = 2_000;
+
+export interface ClusterSettingsDeps {
+  readonly current: () => ClusterNode;
+  readonly tuning: RuntimeConfig;
+  readonly keyspaceEvents: SettingOwners["keyspaceEvents"];
+  readonly slowLog: SettingOwners["slowLog"];
+  /** By parameter, the flags that the node was started with. Default: none. */
+  readonly flags?: ReadonlyMap<string, GivenFlag>;
+  readonly orders: OrderLog;
+  readonly log: NodeLog;
+}
+
+export class ClusterSettings implements SettingsApi {
+  /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
+  readonly known: Promise<void>;
+  #becomeKnown = (): void => {};
+  readonly #deps: ClusterSettingsDeps;
+  #config: ClusterConfig;
+  #hasRedisServer = false;
+  /** null: no port checks users. */
+  #users: Users | null = null;
+  /** What is in effect; null before the node has joined. */
+  #applied: SharedSettings | null = null;
+  /** The cluster that those settings belong to. */
+  #clusterId: ClusterId | null = null;
+  /** The rules that this node has proposed for the default user, until the next change of users arrives. */
+  #proposedDefault: string | null = null;
+
+  constructor(deps: ClusterSettingsDeps) {
+    const { tuning, keyspaceEvents, slowLog, flags, log } = deps;
+    const owners = { ...unusedOwners(), tuning, keyspaceEvents, slowLog };
+    this.#deps = deps;
+    this.known = new Promise((resolve) => {
+      this.#becomeKnown = resolve;
+    });
+    this.#config = new ClusterConfig(
+      new ServerSettings({ durable: false }, DEFAULT_RESP_LIMITS.clientsMax, undefined, owners),
+      log,
+      flags,
+    );
+  }
+
+  /** Call before the node starts. */
+  attach(users: Users | null, redisSettings: ServerSettings | null): void {
+    this.#users = users;
+    this.#hasRedisServer = redisSettings !== null;
+    if (redisSettings !== null)
+      this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags);
+  }
+
+  /** Call when the node starts. Returns a function that ends the wait for {@link known}, for a node that closes. */
+  limitWait(): () => void {
+    const timer = this.#deps.current().clock.setTimer(HOLD_MS, this.#becomeKnown);
+    return () => {
+      timer.cancel();
+      this.#becomeKnown();
+    };
+  }
+
+  /** A map that does not list this node comes without settings, so a removed node keeps the ones it has. */
+  mapChanged(): void {
+    const { map, isListed } = this.#deps.current().control;
+    if (map === null || !isListed) return;
+    const { shared = NO_SHARED_SETTINGS } = map;
+    if (awaitsRestoredSettings(shared)) return;
+    const before = map.clusterId === this.#clusterId ? this.#applied : null;
+    this.#clusterId = map.clusterId;
+    this.#applied = shared;
+    this.#becomeKnown();
+    this.#config.apply(shared.config);
+    if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
+    const users = this.#users;
+    const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
+    this.#proposedDefault = null;
+    users.setClusterUsers(
+      [...shared.user].map(([name, rules]) => {
+        const unchanged = before?.user.get(name) === rules ? users.clusterDefinition(name) : undefined;
+        if (unchanged !== undefined) return unchanged;
+        const { user, refusal } = readUser(name, rules, users.rights);
+        if (refusal !== null)
+          this.#deps.log(
+            "error",
+            textFromBinary(
+              `cluster user ${name} is disabled on this node: rule '${refusal.rule}': ${refusal.error}`,
+            ),
+          );
+        return user;
+      }),
+      before === null ? "new-cluster" : isOwn ? "own-change" : "other-change",
+    );
+  }
+
+  /** For the comparison between members. */
+  own(): OwnSettings {
+    const users = this.#users;
+    return {
+      values: this.config()
+        .filter(({ name }) => this.#hasRedisServer || NODE_PARAMETERS.includes(name))
+        .map(({ name, value }) => [name, value]),
+      localUsers:
+        users?.local
+          .filter(({ name }) => !users.isClusterUser(name))
+          .map((user) => [user.name, hashPassword(String(user))]) ?? null,
+    };
+  }
+
+  get sharesCommands(): boolean {
+    return this.#config.sharesCommands;
+  }
+
+  sharesParameter(name: string): boolean {
+    const { options, version, control } = this.#deps.current();
+    const since = ALWAYS_SHARED.get(name);
+    // A node without a cluster must refuse the change, because it could not keep its promise after joining.
+    if (since !== undefined) return control.map === null || version.allows(since);
+    const isOneServer = options.sentinelPort !== null && version.allows(SINCE.sharedSettings);
+    return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
+  }
+
+  users(): readonly ClusterUser[] {
+    const users = [...(this.#applied?.user ?? [])].map(([name, rules]) => ({ name, rules }));
+    return users.sort((left, right) => (left.name < right.name ? -1 : 1));
+  }
+
+  config(): readonly ConfigValue[] {
+    return this.#config.list();
+  }
+
+  /** One sentence for each flag of this node that is not in force. */
+  overrides(): readonly string[] {
+    return this.#config.overrides();
+  }
+
+  async setUser(name: string, rules: readonly string[], by: string): Promise<SettingsChange> {
+    const unconfirmed = await this.#changeUsers(
+      by,
+      `set cluster user ${JSON.stringify(textFromBinary(name))}`,
+      (users, { user }) => [{ kind: "user", name, value: changedRules(users, user, name, rules) }],
+    );
+    return { unconfirmed };
+  }
+
+  async deleteUsers(names: readonly string[], by: string): Promise<UserDeletion> {
+    let deleted: readonly string[] = [];
+    const unconfirmed = await this.#changeUsers(
+      by,
+      `delete cluster users ${JSON.stringify(names.map(textFromBinary))}`,
+      (_, { user }) => {
+        deleted = [...new Set(names)].filter((name) => user.has(name));
+        return deleted.map((name) => ({ kind: "user", name, value: null }));
+      },
+    );
+    const stillLocalOn = [...(await this.#deps.current().settings.gather())]
+      .filter(([, { localUsers }]) => localUsers?.some(([name]) => names.includes(name)) === true)
+      .map(([node]) => node);
+    return { unconfirmed, deleted, stillLocalOn };
+  }
+
+  async setConfig(values: ReadonlyMap<string, string | null>, by: string): Promise<SettingsChange> {
+    const changes = [...values].map((given): SettingChange => {
+      const [name, value] = this.#config.normalize(...given);
+      const since = PARAMETER_VERSIONS.get(name);
+      const { version, control } = this.#deps.current();
+      if (since !== undefined && value !== null && control.map !== null && !version.allows(since))
+        throw new CremaError(
+          "CREMA_PROTOCOL",
+          `${name} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
+        );
+      return { kind: "config", name, value };
+    });
+    const text = changes.map(({ name, value }) => (value === null ? `unset ${name}` : `${name}=${value}`));
+    const unconfirmed = await this.#change(by, `change cluster settings: ${text.join(", ")}`, () => changes);
+    await this.#deps.tuning.limitKnown;
+    return { unconfirmed };
+  }
+
+  /** Adds the users and configuration values of a backup in one change. */
+  async restore(
+    entries: readonly SettingChange[],
+    { overwrites, keptUser }: SettingsRestoreOptions,
+    by: string,
+  ): Promise<RestoredSettings> {
+    const isKept = ({ kind, name }: SettingChange): boolean => kind === "user" && name === keptUser;
+    let different: readonly SettingChange[] = [];
+    let existing = NO_SHARED_SETTINGS.user;
+    await this.#changeUsers(by, "restore cluster users and settings", (_, settings) => {
+      existing = settings.user;
+      different = entries.filter(({ kind, name, value }) => {
+        const present = settings[kind].get(name);
+        return (
+          (kind === "user" || kind === "config") && present !== value && (overwrites || present === undefined)
+        );
+      });
+      return different.filter((entry) => !isKept(entry));
+    });
+    const names = different.filter((each) => each.kind === "user" && !isKept(each)).map(({ name }) => name);
+    const kept = different.find(isKept);
+    return {
+      users: names.length,
+      createdUsers: names.filter((name) => !existing.has(name)).map(textFromBinary),
+      replacedUsers: names.filter((name) => existing.has(name)).map(textFromBinary),
+      settings: different.filter(({ kind }) => kind === "config").length,
+      keptUser: kept === undefined ? null : textFromBinary(kept.name),
+    };
+  }
+
+  async #changeUsers(
+    by: string,
+    order: string,
+    compute: (users: Users, settings: SharedSettings) => readonly SettingChange[],
+  ): Promise<readonly NodeId[]> {
+    const users = this.#users ?? (await import("./access.ts")).unconfiguredUsers();
+    return this.#change(by, order, (settings) => {
+      const changes = compute(users, settings);
+      const changed = new Map(
+        changes.filter(({ kind }) => kind === "user").map(({ name, value }) => [name, value]),
+      );
+      refuseNewerRules(changed.values(), this.#deps.current().router);
+      if (by !== BY_PROGRAM && !hasAdministrator(users, changed))
+        throw new RangeError(
+          "no user could manage users after this change: first create one with a password and +acl|setuser",
+        );
+      this.#proposedDefault = changed.get(DEFAULT_USER) ?? this.#proposedDefault;
+      return changes;
+    });
+  }
+
+  #change(
+    by: string,
+    order: string,
+    compute: (settings: SharedSettings) => readonly SettingChange[],
+  ): Promise<readonly NodeId[]> {
+    const { control, options } = this.#deps.current();
+    return this.#deps.orders.follow(by, order, () =>
+      control.settings.change((settings) => {
+        // The backup's users decide who may make this change, and the restore would keep its result.
+        if (awaitsRestoredSettings(settings))
+          throw new CremaError("CREMA_NOT_READY", RESTORING, { retryable: true });
+        return compute(settings);
+      }, options.requestTimeoutMs),
+    );
+  }
+}
+
+/** An older member would disable a user with such a rule. */
+function refuseNewerRules(ofUsers: Iterable<string | null>, gate: VersionGate): void {
+  const check = (what: string, since: number): void => {
+    if (gate.allows(since)) return;
+    throw new RangeError(
+      `${what} needs cluster version ${since}: upgrade all nodes and run 'crema upgrade' or node.upgrade()`,
+    );
+  };
+  for (const rule of [...ofUsers].flatMap((rules) => rules?.split(" ") ?? [])) {
+    if (rule.startsWith("(")) check("a selector", SINCE.aclSelectors);
+    if (needsUtf8Rules(rule)) check(`the rule '${rule}'`, SINCE.utf8Rules);
+  }
+}
+
+function sameEntries(left: ReadonlyMap<string, string>, right: ReadonlyMap<string, string>): boolean {
+  return left.size === right.size && [...left].every(([name, value]) => right.get(name) === value);
+}

@@ -1,0 +1,61 @@
+/** The feed of `redis-cli --rdb`. No changes follow its file, so the file itself has to be one consistent cut. */
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { assert } from "../../foundation/base/assert.ts";
+import type { Feed, FeedOptions } from "../../requests/contracts/feed.ts";
+import { type BackupNode, HEARTBEAT_MS, readUntilConsistent } from "../../streams/backup/cut.ts";
+import { encodeItem } from "../../streams/backup/history/history-item.ts";
+import { rdbState } from "../../streams/backup/history/rdb-state.ts";
+import { findRestorePoint } from "../../streams/backup/history/restore-point.ts";
+
+export class CutFeed implements Feed {
+  readonly isResumable = false;
+  isOpen = true;
+  readonly #node: BackupNode;
+  readonly #options: FeedOptions;
+
+  constructor(node: BackupNode, options: FeedOptions) {
+    this.#node = node;
+    this.#options = options;
+  }
+
+  async *file(): AsyncGenerator<string, void> {
+    try {
+      for await (const text of this.#pieces()) {
+        // A file that lacks something must not get its end.
+        if (!this.isOpen) return;
+        if (text !== "") yield await nextTurn(text);
+      }
+    } catch (error) {
+      if (!this.isOpen) return;
+      this.close();
+      this.#options.onFailed(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
+  effects(): readonly AsyncIterable<Uint8Array>[] {
+    return [];
+  }
+
+  close(): void {
+    this.isOpen = false;
+  }
+
+  async *#pieces(): AsyncGenerator<string, void> {
+    const node = this.#node;
+    const spool = new (await import("../../streams/buckets/history-spool.ts")).HistorySpool();
+    const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS });
+    try {
+      for await (const item of readUntilConsistent(node, stream)) {
+        await spool.add(encodeItem(item));
+        yield "";
+      }
+      stream.close();
+      const { point } = await findRestorePoint(() => spool.read());
+      assert(point !== null, "a cut ends with a consistent batch");
+      yield* rdbState(() => spool.read(), point, node.changes.hashModulo);
+    } finally {
+      stream.close();
+      await spool.close();
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Finds the options of a node that are not in force, because a cluster setting or `CONFIG SET` has replaced their values. A cluster setting
+ * outlasts restarts and arrives with a restored backup, so the operator who wrote the flag may not know of it.
+ */
+
+import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
+import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
+import { keyspaceFlags } from "../config/keyspace-flags.ts";
+import { NODE_OPTIONS } from "../config/option-table.ts";
+import type { NodeOptions } from "../config/options.ts";
+import { POLICY_NAMES } from "../server/server-settings.ts";
+
+/** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
+export interface GivenFlag {
+  /** The flag with its value, as on a command line. */
+  readonly text: string;
+  /** The value of the parameter that means the same. */
+  readonly value: string;
+}
+
+/** By parameter, the flags among `given`. An option that was left at its default is nobody's choice, and is not included. */
+export function givenFlags(given: Partial<Omit<NodeOptions, "seeds">>): ReadonlyMap<string, GivenFlag> {
+  const flags = new Map<string, GivenFlag>();
+  const add = <Name extends keyof typeof given>(
+    parameter: string,
+    option: Name,
+    convert: (value: NonNullable<(typeof given)[Name]>) => string = String,
+  ): void => {
+    const value = given[option];
+    if (value != null)
+      flags.set(parameter, { text: `--${NODE_OPTIONS[option].flag} ${value}`, value: convert(value) });
+  };
+  add("maxmemory", "maxMemoryBytes");
+  add("max-entries", "maxEntries");
+  add("maxmemory-policy", "evictionPolicy", (policy) => POLICY_NAMES[policy]);
+  add("notify-keyspace-events", "keyspaceEvents", (classes) => keyspaceFlags(classes) ?? "");
+  add("slowlog-log-slower-than", "slowRequestMs", (ms) => String(ms === 0 ? -1 : ms * 1_000));
+  add("slowlog-max-len", "slowRequestsKept");
+  if (given.respPort != null) add("cluster-enabled", "clusterEnabled");
+  if (given.readLeases === true) flags.set(READ_LEASES, { text: "--read-leases", value: "yes" });
+  return flags;
+}
+
+/** Adds `overriddenFlag` to those of `values` that differ from their flag. */
+export function markOverrides(
+  values: readonly ConfigValue[],
+  flags: ReadonlyMap<string, GivenFlag>,
+): readonly ConfigValue[] {
+  const isLimited = values.some(({ name, value }) => isLimit(name) && value !== "0");
+  return values.map((each) => {
+    const flag = flags.get(each.name);
+    // A node without a limit reports this policy whatever its flag says, and has nothing to evict for.
+    const isIdlePolicy = !isLimited && each.value === POLICY_NAMES.none && each.clusterValue === null;
+    return flag === undefined || flag.value === each.value || isIdlePolicy
+      ? each
+      : { ...each, overriddenFlag: flag.text };
+  });
+}
+
+/** One sentence for each overridden flag among the results of {@link markOverrides}. */
+export function overrideTexts(
+  values: readonly ConfigValue[],
+  flags: ReadonlyMap<string, GivenFlag>,
+): readonly string[] {
+  return values.flatMap(({ name, value, clusterValue, overriddenFlag }) => {
+    if (overriddenFlag === undefined) return [];
+    const source = value === clusterValue ? "the cluster setting" : "the node's parameter";
+    const risk = riskOf(name, flags.get(name)?.value ?? "", value);
+    return `${overriddenFlag} is not in force: ${source} ${name} is ${value || "empty"}${risk}`;
+  });
+}
+
+function riskOf(name: string, own: string, value: string): string {
+  if (own === POLICY_NAMES.none) return ", so keys are evicted at the limit";
+  const isRaised = isLimit(name) && own !== "0" && (value === "0" || Number(value) > Number(own));
+  return isRaised ? ", which raises the limit, so the machine may run out of memory" : "";
+}
+
+function isLimit(name: string): boolean {
+  return name === "maxmemory" || name === "max-entries";
+}

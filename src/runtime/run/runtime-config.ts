@@ -1,0 +1,65 @@
+/** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
+
+import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import { asVolatile } from "../../foundation/base/eviction-policy.ts";
+import type { RuntimeConfig } from "../../requests/contracts/admin-api.ts";
+
+type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
+
+export class NodeRuntimeConfig implements RuntimeConfig {
+  #node: ClusterNode;
+  #limits: Limits;
+  #isChanged = false;
+  limitKnown: Promise<void> = Promise.resolve();
+
+  constructor(node: ClusterNode) {
+    this.#node = node;
+    const { isLimited, policy } = node.capacity.limits;
+    // Who gave no limit has not asked for eviction, and does not by giving one later.
+    this.#limits = {
+      maxMemoryBytes: node.options.maxMemoryBytes,
+      maxEntries: node.options.maxEntries,
+      evictionPolicy: isLimited ? policy : (asVolatile(policy) ?? "none"),
+    };
+  }
+
+  get maxMemoryBytes(): number {
+    return this.#limits.maxMemoryBytes;
+  }
+
+  set maxMemoryBytes(maxMemoryBytes: number) {
+    this.#change({ maxMemoryBytes });
+  }
+
+  get maxEntries(): number {
+    return this.#limits.maxEntries;
+  }
+
+  set maxEntries(maxEntries: number) {
+    this.#change({ maxEntries });
+  }
+
+  get evictionPolicy(): Limits["evictionPolicy"] {
+    return this.#limits.evictionPolicy;
+  }
+
+  set evictionPolicy(evictionPolicy: Limits["evictionPolicy"]) {
+    this.#change({ evictionPolicy });
+  }
+
+  get isFull(): boolean {
+    return this.#node.capacity.isFull;
+  }
+
+  /** `node` is the next life. */
+  adopt(node: ClusterNode): void {
+    this.#node = node;
+    if (this.#isChanged) this.#change({});
+  }
+
+  #change(changed: Partial<Limits>): void {
+    this.#isChanged = true;
+    this.#limits = { ...this.#limits, ...changed };
+    this.limitKnown = this.#node.capacity.changeLimits(this.#limits);
+  }
+}

@@ -1,0 +1,274 @@
+/**
+ * The parent process of `crema-node --workers`: starts the workers, restarts those that die, and ends them together. It holds no data
+ * and is no member. The first worker starts alone, because it takes the directory's lock and the machine's part in a founding.
+ * @see docs/decisions/0063-workers.md
+ */
+import { randomBytes } from "node:crypto";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
+import { removeWorkerFolder } from "../../../storage/disk/worker-folders.ts";
+import type { NodeOptions } from "../../config/options.ts";
+import type { AcceptedFiles } from "../accepted-files.ts";
+import type { NodeLog } from "../node-log.ts";
+import { CallRelay } from "./call-relay.ts";
+import type { Launch, MachineState, ToParent, WorkerState } from "./messages.ts";
+import { workerOptions } from "./worker-options.ts";
+import { type Exit, type StartProcess, WorkerSlot } from "./worker-slot.ts";
+
+/** Other workers that a worker is given as seeds. */
+const SEEDS_MAX = 3;
+const LOST_KEPT_MAX = 256;
+const WATCH_EVERY_MS = 1_000;
+
+export interface SupervisorDeps {
+  readonly options: Partial<NodeOptions>;
+  readonly count: number;
+  /** The further workers that have a folder in the data directory. */
+  readonly stored: readonly number[];
+  readonly start: StartProcess;
+  readonly log: NodeLog;
+  /** Called once, when all `workers` that can run are ready. */
+  readonly onReady: (first: WorkerState, workers: number) => void;
+}
+
+export class Supervisor {
+  /** Resolves with the exit code when no worker is left. */
+  readonly ended: Promise<number>;
+  readonly #deps: SupervisorDeps;
+  readonly #dataDir: string | null;
+  readonly #relay = new CallRelay();
+  readonly #watch = setInterval(() => this.#checkSilence(), WATCH_EVERY_MS);
+  /** By ascending number. */
+  #slots: readonly WorkerSlot[];
+  #phase: "starting" | "running" | "leaving" | "stopping" = "starting";
+  #files: AcceptedFiles = {};
+  readonly #runId = randomBytes(20).toString("hex");
+  #machine: NodeId | null = null;
+  #lost: readonly NodeId[] = [];
+  /** The worker that is told of the lost ones. */
+  #recovering: WorkerSlot | undefined;
+  #exitCode = 0;
+  #isUpgradeLogged = false;
+  /** Folders that are being removed. */
+  #removals: Promise<unknown> = Promise.resolve();
+  #end: (code: number) => void = () => {};
+
+  constructor(deps: SupervisorDeps) {
+    const numbers = new Set([...Array.from({ length: deps.count }, (_, at) => at + 1), ...deps.stored]);
+    this.#deps = deps;
+    this.#dataDir = deps.options.dataDir ?? null;
+    this.#slots = [...numbers].map((number) => new WorkerSlot(number, deps.stored.includes(number)));
+    this.ended = new Promise((resolve) => {
+      this.#end = resolve;
+    });
+    this.#reconcile();
+  }
+
+  /** As SIGTERM to a node without workers. */
+  stop(): void {
+    this.#phase = "stopping";
+    this.#reconcile();
+  }
+
+  /** Ends all workers at once. */
+  kill(): void {
+    this.#phase = "stopping";
+    for (const slot of this.#slots) slot.kill();
+  }
+
+  get #running(): readonly WorkerSlot[] {
+    return this.#slots.filter((slot) => slot.isRunning);
+  }
+
+  /** Those that are to serve. Before `crema upgrade` that is only the first. */
+  get #staying(): readonly WorkerSlot[] {
+    return this.#slots.slice(0, this.#needsUpgrade ? 1 : this.#deps.count);
+  }
+
+  get #needsUpgrade(): boolean {
+    return this.#slots[0]?.lastState?.membership === "needs-upgrade";
+  }
+
+  get #isEnding(): boolean {
+    return this.#phase === "leaving" || this.#phase === "stopping";
+  }
+
+  /** Does whatever follows from the present state. Called after every event. */
+  #reconcile(): void {
+    if (this.#isEnding) this.#endWorkers();
+    else for (const slot of this.#slots) if (this.#mayStart(slot)) this.#start(slot);
+    const staying = this.#staying;
+    const isComplete = staying.every(
+      ({ state }) => state?.isListening === true && state.notReadyReason === null,
+    );
+    const first = staying[0]?.state ?? null;
+    const becomesReady = this.#phase === "starting" && isComplete && first !== null;
+    if (becomesReady) this.#phase = "running";
+    this.#publish();
+    if (becomesReady) this.#deps.onReady(first, staying.length);
+    if (this.#phase === "running" && isComplete)
+      for (const slot of this.#slots)
+        if (slot.number > this.#deps.count && slot.isMember) slot.order("retire");
+  }
+
+  #mayStart(slot: WorkerSlot): boolean {
+    if (slot.isRunning || slot.isPausing) return false;
+    if (slot.number === 1) return true;
+    // The others may need a stored worker for their majority. A new one must find its machine in the map, or it would count as another.
+    if (slot.hasData) return this.#machine !== null;
+    return this.#slots.some(({ state }) => state?.membership === "named");
+  }
+
+  #start(slot: WorkerSlot): void {
+    const { options, count, start, log } = this.#deps;
+    const { number } = slot;
+    // A first worker with a disk knows its cluster. Without one it must not found another while the others hold this one.
+    const others = this.#slots.filter(
+      (other) =>
+        other !== slot && other.number <= count && (this.#dataDir === null ? other.isMember : number > 1),
+    );
+    const siblings = others.flatMap(({ lastState }) => lastState?.address ?? []).slice(0, SEEDS_MAX);
+    const isServed = this.#slots.some(({ state }) => state?.isListening === true);
+    const launch: Launch = {
+      number,
+      count,
+      restarts: slot.starts,
+      runId: this.#runId,
+      machine: this.#machine,
+      options: workerOptions(options, {
+        number,
+        count,
+        siblings,
+        boundPort: slot.lastState?.boundPort ?? null,
+      }),
+      ...(slot.starts > 0 && { files: this.#files }),
+      hasSeeds: (options.seeds ?? []).length > 0,
+      listens: number > count ? "never" : isServed ? "when-ready" : "at-once",
+    };
+    if (number > count) log("info", `starting worker ${number} to hand over its data`);
+    slot.start(start, launch, {
+      onMessage: (message) => this.#received(slot, message),
+      onExit: (exit, state) => this.#exited(slot, exit, state),
+    });
+  }
+
+  #received(slot: WorkerSlot, message: ToParent): void {
+    if (message.type === "files") {
+      this.#files = { ...this.#files, ...message.files };
+      return;
+    }
+    if (message.type === "ask") {
+      this.#relay.ask(slot, message, this.#running);
+      return;
+    }
+    if (message.type === "answer") {
+      this.#relay.answered(slot, message.id, message.result);
+      return;
+    }
+    if (message.type === "state") this.#machine ??= message.state.machine;
+    const isSurplus = slot.number > this.#deps.count;
+    if (message.type === "leaving" && !isSurplus && !this.#isEnding) this.#phase = "leaving";
+    if (message.type === "reached" && !this.#isEnding) slot.send({ type: "proceed", step: message.step });
+    this.#reconcile();
+  }
+
+  #exited(slot: WorkerSlot, exit: Exit, state: WorkerState | null): void {
+    const { log, count } = this.#deps;
+    const how = exit.signal === null ? `exit code ${exit.code}` : `signal ${exit.signal}`;
+    this.#relay.exited(slot);
+    if (this.#isEnding) {
+      if (exit.code !== 0) log("error", `worker ${slot.number} ended with ${how}`);
+      if (exit.code !== 0) this.#exitCode ||= 1;
+    } else if (slot.number > count && slot.hasLeft && exit.code === 0) {
+      this.#retired(slot);
+    } else if (this.#phase === "starting" && exit.code !== null && exit.code !== 0) {
+      // It has logged why it cannot run, and another attempt would end the same way.
+      log("error", `worker ${slot.number} failed to start (${how}): stopping`);
+      this.#exitCode = exit.code;
+      this.#phase = "stopping";
+    } else {
+      const pauseMs = slot.pause(() => this.#reconcile());
+      log("error", `worker ${slot.number} ended with ${how}; restarting it in ${pauseMs} ms`);
+      if (this.#dataDir === null) this.#lostWithoutDisk(state);
+    }
+    this.#reconcile();
+  }
+
+  #lostWithoutDisk(state: WorkerState | null): void {
+    if (state !== null) this.#lost = [...this.#lost, state.nodeId].slice(-LOST_KEPT_MAX);
+    if (this.#slots.some(({ isMember }) => isMember)) return;
+    // No worker knows the cluster any more, so the machine starts again from its seeds.
+    for (const slot of this.#running) if (slot.number > 1 || slot.joinsSiblings) slot.kill();
+  }
+
+  #retired(slot: WorkerSlot): void {
+    const { log } = this.#deps;
+    this.#slots = this.#slots.filter((other) => other !== slot);
+    if (this.#dataDir === null) return;
+    const removal = removeWorkerFolder(this.#dataDir, slot.number).then(
+      () => log("info", `worker ${slot.number} has handed over its data, and its folder was removed`),
+      (error: unknown) =>
+        log("warn", `failed to remove the folder of worker ${slot.number}: ${String(error)}`),
+    );
+    this.#removals = Promise.all([this.#removals, removal]);
+  }
+
+  #endWorkers(): void {
+    const running = this.#running;
+    for (const slot of this.#slots) slot.cancelPause();
+    for (const slot of running)
+      slot.order(this.#phase === "leaving" && (slot.isMember || slot.isLeaving) ? "leave" : "stop");
+    for (const step of ["clients-released", "backup-flushed"] satisfies ShutdownStep[])
+      if (running.every((slot) => slot.hasReached(step))) for (const slot of running) slot.proceed(step);
+    if (running.length > 0) return;
+    clearInterval(this.#watch);
+    void this.#removals.then(() => this.#end(this.#exitCode));
+  }
+
+  #publish(): void {
+    const { count, log } = this.#deps;
+    const staying = this.#staying;
+    const serving = staying.filter(({ state }) => state?.isListening === true);
+    const unready = serving.find(({ state }) => state?.notReadyReason !== null);
+    const missing = staying.filter((slot) => !serving.includes(slot));
+    const problems = [
+      ...missing.map(
+        ({ number, isRunning }) => `worker ${number} is ${isRunning ? "starting" : "not running"}`,
+      ),
+      ...this.#slots
+        .filter(({ number }) => number > count)
+        .map(({ number }) => `worker ${number} is handing over its data`),
+    ];
+    if (this.#needsUpgrade && count > 1) {
+      const problem = `only 1 of ${count} workers runs: the others start after 'crema upgrade'`;
+      if (!this.#isUpgradeLogged) log("warn", problem);
+      this.#isUpgradeLogged = true;
+      problems.push(problem);
+    }
+    const starting = this.#phase === "starting" ? (problems[0] ?? "the workers are starting") : null;
+    const state: MachineState = {
+      notReadyReason:
+        unready === undefined ? starting : `worker ${unready.number}: ${unready.state?.notReadyReason}`,
+      problems,
+      running: serving.length,
+      gaveWay: this.#slots[0]?.state?.gaveWay ?? null,
+      lost: [],
+    };
+    // Two workers that recover at once could each start a lost shard.
+    if (this.#recovering?.isMember !== true) this.#recovering = this.#slots.find(({ isMember }) => isMember);
+    const recovering = this.#recovering;
+    for (const slot of this.#running) slot.tell(slot === recovering ? { ...state, lost: this.#lost } : state);
+  }
+
+  #checkSilence(): void {
+    for (const slot of this.#running) {
+      const silentMs = slot.silence(WATCH_EVERY_MS);
+      if (silentMs === null) continue;
+      this.#deps.log(
+        "error",
+        `worker ${slot.number} has not responded for ${silentMs / 1_000} s: killing it`,
+      );
+      slot.kill();
+    }
+  }
+}

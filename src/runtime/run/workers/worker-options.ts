@@ -1,0 +1,69 @@
+/** The options of one worker, from those of its machine. */
+import { formatAddress, parseAddress } from "../../../foundation/base/address.ts";
+import { workerFolder } from "../../../storage/disk/worker-folders.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../config/options.ts";
+
+const PORT_MAX = 65_535;
+/** The least that the two divided options accept. */
+const BYTES_MIN = 65_536;
+
+export interface WorkerSituation {
+  readonly number: number;
+  readonly count: number;
+  /** The cluster port of an earlier process with this number; null: there was none. */
+  readonly boundPort: number | null;
+  /** Addresses of other workers. With any, the worker only joins. */
+  readonly siblings: readonly string[];
+}
+
+/**
+ * Only the first worker has the machine's seeds, and so its one vote in a founding. Memory limits stay those of the machine.
+ * @see replica/capacity/worker-share.ts
+ */
+export function workerOptions(
+  given: Partial<NodeOptions>,
+  { number, count, boundPort, siblings }: WorkerSituation,
+): Partial<NodeOptions> {
+  const { port, advertise, dataDir, seeds, changeBacklogBytes, snapshotBytesPerSecondMax } = {
+    ...DEFAULT_NODE_OPTIONS,
+    ...given,
+  };
+  const part = (bytes: number): number => (bytes === 0 ? 0 : Math.max(BYTES_MIN, Math.floor(bytes / count)));
+  const advertised = advertisedPort(given);
+  const ownAdvertise = advertised && formatAddress({ ...advertised, port: advertised.port + number - 1 });
+  return {
+    ...given,
+    port: port === 0 ? (boundPort ?? 0) : port + number - 1,
+    advertise: ownAdvertise ?? advertise,
+    dataDir: dataDir === null ? null : workerFolder(dataDir, number),
+    changeBacklogBytes: part(changeBacklogBytes),
+    snapshotBytesPerSecondMax: part(snapshotBytesPerSecondMax),
+    ...(siblings.length === 0
+      ? {}
+      : { seeds: [...siblings, ...(number === 1 ? seeds : [])], bootstrap: "never" }),
+  };
+}
+
+/** Why `count` workers cannot have consecutive cluster ports; null if they can. */
+export function portConflict(given: Partial<NodeOptions>, count: number): string | null {
+  const { port, respPort, httpPort, changesPort, sentinelPort } = { ...DEFAULT_NODE_OPTIONS, ...given };
+  for (const first of [port, advertisedPort(given)?.port ?? 0])
+    if (first + count - 1 > PORT_MAX)
+      return `${count} workers need ${count} ports from ${first}: choose a lower one`;
+  const last = port + count - 1;
+  const others = {
+    "--resp-port": respPort,
+    "--http-port": httpPort,
+    "--changes-port": changesPort,
+    "--sentinel-port": sentinelPort,
+  };
+  for (const [flag, other] of Object.entries(others))
+    if (port !== 0 && other !== null && other >= port && other <= last)
+      return `${count} workers use the cluster ports ${port} to ${last}, which include ${flag} ${other}`;
+  return null;
+}
+
+/** null unless `--advertise` names a port. */
+function advertisedPort({ advertise = null }: Partial<NodeOptions>) {
+  return advertise === null ? null : parseAddress(advertise);
+}

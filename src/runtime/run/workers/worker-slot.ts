@@ -1,0 +1,192 @@
+/** In the parent: one worker number, through the processes that have it one after the other. */
+import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
+import type { Launch, MachineState, ToParent, ToWorker, WorkerState } from "./messages.ts";
+
+const PAUSE_MS_MIN = 100;
+const PAUSE_MS_MAX = 30_000;
+/** After a process has run this long, the next pause is the shortest again. */
+const STABLE_MS = 60_000;
+/** Far above any garbage collection. A worker that hangs keeps its connections and its shards' only copies from being served. */
+const SILENCE_MS_MAX = 60_000;
+
+export interface Exit {
+  readonly code: number | null;
+  readonly signal: string | null;
+}
+
+export interface WorkerProcess {
+  /** Does nothing once the process has ended. */
+  send(message: ToWorker): void;
+  kill(): void;
+}
+
+export type StartProcess = (
+  launch: Launch,
+  listener: { onMessage(message: ToParent): void; onExit(exit: Exit): void },
+) => WorkerProcess;
+
+export interface SlotListener {
+  onMessage(message: ToParent): void;
+  /** `state`: the last that this process reported. */
+  onExit(exit: Exit, state: WorkerState | null): void;
+}
+
+/** What is known of one process. */
+interface Run {
+  readonly process: WorkerProcess;
+  readonly launch: Launch;
+  readonly reached: Set<ShutdownStep>;
+  /** Orders and steps that it was sent. */
+  readonly sent: Set<string>;
+  state: WorkerState | null;
+  wasMember: boolean;
+  told: string;
+  /** Both are counted by the parent's timer, so that a suspended machine does not look like a hanging worker. */
+  silentMs: number;
+  ageMs: number;
+}
+
+export class WorkerSlot {
+  readonly number: number;
+  /** Its folder may hold a member. */
+  hasData: boolean;
+  starts = 0;
+  /** Of this process or an earlier one. */
+  lastState: WorkerState | null = null;
+  /** The cluster has everything that it held. */
+  hasLeft = false;
+  #run: Run | null = null;
+  #pause: NodeJS.Timeout | null = null;
+  #nextPauseMs = PAUSE_MS_MIN;
+
+  constructor(number: number, hasData: boolean) {
+    this.number = number;
+    this.hasData = hasData;
+  }
+
+  get isRunning(): boolean {
+    return this.#run !== null;
+  }
+
+  get isPausing(): boolean {
+    return this.#pause !== null;
+  }
+
+  get state(): WorkerState | null {
+    return this.#run?.state ?? null;
+  }
+
+  get isMember(): boolean {
+    return this.state !== null && this.state.membership !== "none";
+  }
+
+  get isLeaving(): boolean {
+    return this.#run?.sent.has("leave") === true;
+  }
+
+  /** It was started to join other workers, and founds no cluster. */
+  get joinsSiblings(): boolean {
+    return this.#run?.launch.options.bootstrap === "never";
+  }
+
+  start(startProcess: StartProcess, launch: Launch, listener: SlotListener): void {
+    const process = startProcess(launch, {
+      onMessage: (message) => {
+        if (this.#run !== run) return;
+        this.#note(run, message);
+        listener.onMessage(message);
+      },
+      onExit: (exit) => {
+        this.#run = null;
+        if (run.ageMs >= STABLE_MS) this.#nextPauseMs = PAUSE_MS_MIN;
+        listener.onExit(exit, run.state);
+      },
+    });
+    const run: Run = {
+      process,
+      launch,
+      reached: new Set(),
+      sent: new Set(),
+      state: null,
+      wasMember: false,
+      told: "",
+      silentMs: 0,
+      ageMs: 0,
+    };
+    this.#run = run;
+    this.hasLeft = false;
+    this.starts++;
+  }
+
+  /** Calls `then` after a pause that doubles with each early exit. Returns its length. */
+  pause(then: () => void): number {
+    const pauseMs = this.#nextPauseMs;
+    this.#nextPauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2);
+    this.#pause = setTimeout(() => {
+      this.#pause = null;
+      then();
+    }, pauseMs);
+    return pauseMs;
+  }
+
+  cancelPause(): void {
+    if (this.#pause !== null) clearTimeout(this.#pause);
+    this.#pause = null;
+  }
+
+  send(message: ToWorker): void {
+    this.#run?.process.send(message);
+  }
+
+  /** Sent once to each process. */
+  order(type: "stop" | "leave" | "retire"): void {
+    this.#sendOnce(type, { type });
+  }
+
+  proceed(step: ShutdownStep): void {
+    this.#sendOnce(step, { type: "proceed", step });
+  }
+
+  hasReached(step: ShutdownStep): boolean {
+    return this.#run?.reached.has(step) === true;
+  }
+
+  /** Sent if it is news to this process. */
+  tell(state: MachineState): void {
+    const text = JSON.stringify(state);
+    if (this.#run === null || this.#run.told === text) return;
+    this.#run.told = text;
+    this.send({ type: "machine", state });
+  }
+
+  /** Counts `elapsedMs`. Returns how long the process has been silent if that is too long, otherwise null. */
+  silence(elapsedMs: number): number | null {
+    const run = this.#run;
+    if (run === null) return null;
+    run.ageMs += elapsedMs;
+    // Loading a large data directory may take any time.
+    if (run.wasMember) run.silentMs += elapsedMs;
+    return run.silentMs >= SILENCE_MS_MAX ? run.silentMs : null;
+  }
+
+  kill(): void {
+    this.#run?.process.kill();
+  }
+
+  #note(run: Run, message: ToParent): void {
+    run.silentMs = 0;
+    if (message.type === "reached") run.reached.add(message.step);
+    if (message.type === "left") this.hasLeft = true;
+    if (message.type !== "state") return;
+    run.state = message.state;
+    this.lastState = message.state;
+    run.wasMember ||= this.isMember;
+    this.hasData ||= run.wasMember && run.launch.options.dataDir != null;
+  }
+
+  #sendOnce(name: string, message: ToWorker): void {
+    if (this.#run === null || this.#run.sent.has(name)) return;
+    this.#run.sent.add(name);
+    this.send(message);
+  }
+}

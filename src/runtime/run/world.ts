@@ -1,0 +1,254 @@
+/**
+ * What a machine gives to a node, and what stays when the node comes back under a new id: clocks, names, listeners, the data directory.
+ */
+
+import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
+import { type KeyHash, loadKeyHash } from "../../fleet/placement/key-hash.ts";
+import { describeEvent } from "../../fleet/status/events/event-text.ts";
+import { isLoopbackHost } from "../../foundation/base/address.ts";
+import type { CloseStack } from "../../foundation/base/close-stack.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
+import { RequestLog } from "../../foundation/logging/request-log.ts";
+import type { DataBounds } from "../../foundation/ports/machine.ts";
+import { type NoteFile, VolatileNoteFile } from "../../foundation/ports/note-file.ts";
+import type { BackupStores } from "../../foundation/ports/object-store.ts";
+import { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
+import type { Replica } from "../../keyspaces/eventual/replica.ts";
+import type { EventualStorage } from "../../keyspaces/eventual/storage.ts";
+import { ServiceRegistry } from "../../library/services/service-registry.ts";
+import { openProviders } from "../../network/discovery/open-providers.ts";
+import { addressFamilyWarning } from "../../network/net/advertised-host.ts";
+import { refuseInsecureHost } from "../../network/net/cluster-address.ts";
+import { boundsOfData, boundsUnlessLimited } from "../../network/net/data-memory.ts";
+import { type ConnectionShares, sharesOfProcess } from "../../network/net/descriptors.ts";
+import { DnsResolver } from "../../network/net/dns-resolver.ts";
+import { GarbagePauses } from "../../network/net/garbage-pauses.ts";
+import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
+import { MachineWhereabouts } from "../../network/net/machine-whereabouts.ts";
+import { SystemClock } from "../../network/net/system-clock.ts";
+import type { LogEntry, LogLevel, NodeEvent } from "../../requests/contracts/node-events.ts";
+import { NodeEvents } from "../../requests/contracts/node-events.ts";
+import { Listeners } from "../../requests/pubsub/listeners.ts";
+import { RequestMeter } from "../../requests/traffic/request-meter.ts";
+import type { DataDirectory } from "../../storage/disk/data-directory.ts";
+import {
+  DEFAULT_CLUSTER_PORT,
+  fixedSeeds,
+  type GivenNodeOptions,
+  type NodeOptions,
+} from "../config/options.ts";
+import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import type { CertificateFiles } from "./certificate-files.ts";
+import type { FollowedSecret } from "./followed-secret.ts";
+import { MemberNames } from "./member-names.ts";
+import type { NodeLog } from "./node-log.ts";
+import { openBackupStores } from "./open-backup-stores.ts";
+import { openReplica } from "./open-replica.ts";
+import type { Promotion } from "./promotion.ts";
+import { RecentPast } from "./recent-past.ts";
+import type { WorkerLink } from "./workers/worker-link.ts";
+
+/** Who is told about the node, beside its listeners. */
+export interface WorldHooks {
+  readonly onEvent?: (event: NodeEvent) => void;
+  readonly onLog?: (level: LogLevel, message: string) => void;
+  readonly onLogEntry?: (entry: LogEntry) => void;
+  readonly onFatal?: (error: CremaError) => void;
+  /** Where this node keeps eventual keyspaces whose `storage` is `disk`. Default: in `dataDir`, if there is one. */
+  readonly eventualStorage?: EventualStorage;
+  /** Set if the node takes over from a read replica. */
+  readonly promotion?: Promotion;
+  /** Set if the node is a worker of `crema-node --workers`. */
+  readonly worker?: WorkerLink;
+}
+
+/** What a node keeps when it comes back under a new id. */
+export interface World {
+  readonly clock: SystemClock;
+  readonly turns: WatchedTurns;
+  readonly meter: RequestMeter;
+  readonly resolver: DnsResolver;
+  readonly seedProviders: readonly SeedProvider[];
+  /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
+  readonly providedPort: number;
+  readonly backupStores: BackupStores;
+  /** null: others dial what the user has said. */
+  readonly whereabouts: MachineWhereabouts | null;
+  readonly keyHash: KeyHash;
+  readonly events: NodeEvents;
+  readonly listeners: Listeners;
+  /** Of the eventual keyspaces. */
+  readonly replica: Replica;
+  /** What the program serves to others. */
+  readonly services: ServiceRegistry;
+  readonly log: NodeLog;
+  readonly names: MemberNames;
+  readonly recent: RecentPast;
+  readonly onFatal: (error: CremaError) => void;
+  readonly connections: ConnectionShares;
+  /** null: the user has set a limit of memory, or wants none. */
+  readonly memory: DataBounds | null;
+  /** What the process can hold. null: the user wants no limit. */
+  readonly processMemory: DataBounds | null;
+  /** Held from `open` to `close`; null in memory mode. */
+  readonly directory: DataDirectory | null;
+  readonly notes: NoteFile;
+  /** null: the cluster has none. */
+  readonly secret: FollowedSecret | null;
+  /** undefined: the node is alone on its machine. */
+  readonly worker: WorkerLink | undefined;
+  /** For HTTPS and user logins; null: both are off. */
+  readonly serverCertificate: CertificateFiles | null;
+}
+
+/** Who notices what keeps requests waiting. */
+export interface WatchedTurns {
+  readonly watch: TurnWatch;
+  close(): void;
+}
+
+/** Registers what it opens in `resources`. Rejects when `options`, resolved from `given`, do not fit this machine. */
+export async function openWorld(
+  options: NodeOptions,
+  given: GivenNodeOptions,
+  hooks: WorldHooks,
+  resources: CloseStack,
+): Promise<World> {
+  const whereabouts = options.advertise === null ? new MachineWhereabouts(options.host) : null;
+  const recent = new RecentPast();
+  const names = new MemberNames();
+  const log = (level: LogLevel, message: string): void => {
+    recent.line(level, message);
+    if (hooks.onLog === undefined && hooks.onLogEntry === undefined) return;
+    const named = names.within(message);
+    hooks.onLog?.(level, named.message);
+    hooks.onLogEntry?.({ level, ...named });
+  };
+  const resolver = new DnsResolver({
+    onFailure: (host, error) => log("debug", `cannot resolve ${host}: ${error.message}`),
+  });
+  const warning = await refuseLoopbackHost(options, fixedSeeds(options), resolver);
+  if (warning !== null) log("warn", warning);
+  const mismatch = addressFamilyWarning(options.host, options.advertise);
+  if (mismatch !== null) log("warn", mismatch);
+  const seedProviders = await openProviders(given.seeds ?? [], resources);
+  const remote = seedProviders.find(({ name }) => /^(aws|k8s|mdns):/.test(name));
+  if (remote !== undefined && options.advertise === null && isLoopbackHost(options.host))
+    log(
+      "warn",
+      `the machines that ${remote.name} lists cannot reach this node at ${options.host}: set --host`,
+    );
+  const clock = new SystemClock();
+  const events = new NodeEvents((error) => log("error", `event listener failed: ${String(error)}`));
+  resources.defer(() => events.clear());
+  const turns = resources.add(watchTurns(clock, options.longTurnMs, log));
+  const requestLog = resources.add(new RequestLog(clock, (line) => log("warn", line)));
+  const secret = await openSecret(options, log, resources);
+  const serverCertificate = resources.add(await openServerCertificate(options, log));
+  const directory = hooks.promotion?.directory ?? (await openDirectory(options.dataDir));
+  // Until a promotion is committed, the directory belongs to the replica.
+  resources.defer(() => (directory?.role === "member" ? directory.close() : undefined));
+  const { worker } = hooks;
+  if (worker !== undefined) await worker.identifyMachine(directory?.path ?? null);
+  else if (directory !== null) await refuseStoredWorkers(directory.path);
+  const bounds = boundsOfData(undefined, worker?.count);
+  const replica = await openReplica(clock, directory, hooks.eventualStorage ?? null, log);
+  resources.defer(() => replica.keeping?.close());
+  const world: World = {
+    clock,
+    resolver,
+    seedProviders,
+    backupStores: await openBackupStores(options, log, resources),
+    providedPort: options.port === 0 ? DEFAULT_CLUSTER_PORT : options.port,
+    whereabouts,
+    keyHash: await loadKeyHash(),
+    events,
+    listeners: new Listeners(),
+    replica,
+    services: new ServiceRegistry(clock),
+    log,
+    names,
+    recent,
+    onFatal: hooks.onFatal ?? (() => {}),
+    connections: sharesOfProcess(DEFAULT_RESP_LIMITS.clientsMax, (message) => log("warn", message)),
+    memory: boundsUnlessLimited(given.maxMemoryBytes, (message) => log("warn", message), bounds),
+    processMemory: given.maxMemoryBytes === 0 ? null : bounds,
+    worker,
+    directory,
+    notes: directory?.notes ?? new VolatileNoteFile(),
+    secret,
+    serverCertificate,
+    turns,
+    meter: new RequestMeter(clock, options, requestLog),
+  };
+  world.events.add((event) => recent.event(event));
+  const { onLogEntry } = hooks;
+  if (onLogEntry !== undefined)
+    world.events.add((event) => onLogEntry({ event, ...names.within(describeEvent(event)) }));
+  if (hooks.onEvent !== undefined) world.events.add(hooks.onEvent);
+  return world;
+}
+
+async function openSecret(
+  options: NodeOptions,
+  log: World["log"],
+  resources: CloseStack,
+): Promise<FollowedSecret | null> {
+  if (options.secret === "" && options.secretFile === null) {
+    refuseInsecureHost(options, null);
+    return null;
+  }
+  const { FollowedSecret } = await import("./followed-secret.ts");
+  const followed = resources.add(await FollowedSecret.open(options, log));
+  const { secret } = followed.security;
+  // Adding `plain` to the file of a running node would open its ports just as starting with it does.
+  secret.checkChange = (ring) => refuseInsecureHost(options, ring);
+  secret.checkChange(secret.ring);
+  return followed;
+}
+
+async function openServerCertificate(
+  { serverCert: cert, serverKey: key }: NodeOptions,
+  log: World["log"],
+): Promise<CertificateFiles | null> {
+  if (cert === null) return null;
+  const { CertificateFiles } = await import("./certificate-files.ts");
+  return CertificateFiles.open({ cert, key, ca: null }, log);
+}
+
+/** LevelDB is loaded where there is a disk: a bundled program in memory mode has no use for it. */
+async function openDirectory(path: string | null): Promise<DataDirectory | null> {
+  if (path === null) return null;
+  const { DataDirectory } = await import("../../storage/disk/data-directory.ts");
+  return DataDirectory.open(path);
+}
+
+/** Without the further workers, a part of the machine's replicas would be missing. */
+async function refuseStoredWorkers(path: string): Promise<void> {
+  const { storedWorkers } = await import("../../storage/disk/worker-folders.ts");
+  if ((await storedWorkers(path)).length === 0) return;
+  throw new CremaError(
+    "CREMA_STORE_FORMAT",
+    `${path} holds the data of several workers: run 'crema-node --workers 1' on it until they have handed it over`,
+  );
+}
+
+function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): WatchedTurns {
+  const garbage = limitMs === 0 ? null : new GarbagePauses();
+  const lines = new LongTurnLog({
+    clock,
+    garbageMs: (fromMs, toMs) => {
+      const suspendedMs = clock.nowMs() - performance.now();
+      return garbage?.msWithin(fromMs - suspendedMs, toMs - suspendedMs) ?? 0;
+    },
+    write: (line) => log("warn", line),
+  });
+  return {
+    watch: new TurnWatch(clock, limitMs, (turn) => lines.note(turn), process.nextTick),
+    close: () => {
+      lines.close();
+      garbage?.close();
+    },
+  };
+}

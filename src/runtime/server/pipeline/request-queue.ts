@@ -1,0 +1,330 @@
+/**
+ * The requests of one connection, in order of arrival. They start in this order, as soon as their footprints allow, and their replies are
+ * written in this order. @see footprint.ts
+ */
+import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import type { Request, RequestOwner } from "../request.ts";
+import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
+import { CopyWindow } from "./copy-window.ts";
+import type { Footprint, Path } from "./footprint.ts";
+import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
+import { commandFootprint, footprintOf } from "./request-footprint.ts";
+import { RunningFootprints } from "./running-footprints.ts";
+
+/** What the connection does for its queue. */
+export interface RequestHandler {
+  /** Begins `request`; it may settle before this returns. Never throws. */
+  start(request: Request): void;
+  /** Whether CLIENT PAUSE keeps `request` from starting. If so, the handler advances the queue when the pause has ended. */
+  holdsBack?(request: Request): boolean;
+  /** Writes the answer of `request`. */
+  deliver(request: Request): void;
+  /** Whether answers must wait: for the socket to drain, or for the rest of a long one. */
+  readonly outputFull: boolean;
+  /** A long answer is written only in part. */
+  readonly writesInPart: boolean;
+  /** Calls {@link RequestQueue.beginTurn} in the next turn of the event loop: this one has done its share. */
+  advanceLater(): void;
+  /** The answers that wait are more than the connection may hold. Closes it. */
+  overflow(): void;
+}
+
+export interface RequestQueueLimits {
+  /** Requests running at once. */
+  readonly runningRequestsMax: number;
+  /** Bytes that the connection takes before answers wait. */
+  readonly outputHighWaterBytes: number;
+  /** Bytes of answers that wait to be written. */
+  readonly outputBytesMax: number;
+}
+
+/** What a new connection is taken to ask for, until it has asked for something. */
+const ANSWER_BYTES_PRESUMED = 1024 * 1024;
+/** Every replica computes and stores the reply to a read in the log. After a larger reply, writes wait for reads instead. */
+export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
+
+/**
+ * The queue has no bound of its own: the connection stops reading at its limits.
+ *
+ * Recent reply sizes limit how many requests run at once. Replies of the latest size must fit the output buffer, because more requests would
+ * be answered no sooner and delay other clients. Replies of the peak size must fit half of `outputBytesMax`.
+ */
+export class RequestQueue implements RequestOwner {
+  readonly #handler: RequestHandler;
+  readonly #limits: RequestQueueLimits;
+  readonly #allowance: TurnAllowance;
+  /** The oldest request whose answer is not written. */
+  #head: Request | null = null;
+  #tail: Request | null = null;
+  /** The oldest request that has not started. */
+  #cursor: Request | null = null;
+  #size = 0;
+  /** Started and not yet written. */
+  #running = 0;
+  /** The reads among them that have their reply. */
+  #settledReads = 0;
+  readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
+  readonly #copies = new CopyWindow(() => this.turnTimeMs());
+  #isExclusiveRunning = false;
+  /** The request at the cursor has had to wait for a conflict. */
+  #hasWaited = false;
+  /** The youngest script on the path `script`; null: there is none. */
+  #chainEnd: Request | null = null;
+  readonly #resends = new Map<Request, () => void>();
+  /** Of the latest reply to a read. */
+  #readBytes = 0;
+  #advancing = false;
+  /** What this connection has taken of the allowance in this turn. */
+  #steps = 0;
+  /** Bytes of answers that are there and not written. */
+  #answerBytes = 0;
+  /** The largest recent answer; every smaller one lowers it by 1/128. */
+  #answerBytesPeak = VALUE_BYTES_MAX;
+  /** The same, but every smaller answer lowers it by 1/4. */
+  #answerBytesLately = ANSWER_BYTES_PRESUMED;
+
+  /** `allowance`: that of all connections. */
+  constructor(handler: RequestHandler, limits: RequestQueueLimits, allowance = new TurnAllowance()) {
+    this.#handler = handler;
+    this.#limits = limits;
+    this.#allowance = allowance;
+  }
+
+  /** Requests whose answers are not written yet. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** The oldest request whose answer is not written, if it has started. */
+  get oldestRunning(): Request | null {
+    return this.#running === 0 ? null : this.#head;
+  }
+
+  /** The writes that have started, and have no result yet. */
+  runningWrites(): readonly Request[] {
+    return this.#started().filter(({ writes, settled }) => writes && !settled);
+  }
+
+  /** Times the requests that have not started from `nowMs` on, so that a pause does not count as their latency. */
+  restartTiming(nowMs: number): void {
+    for (let at = this.#cursor; at !== null; at = at.next) at.startedMs = nowMs;
+  }
+
+  /** Takes the next request, and starts it if it may start. */
+  push(request: Request): void {
+    this.#append(request);
+    this.#cursor ??= request;
+    this.advance();
+  }
+
+  /** Takes a request on one key that the byte path has started. The queue holds no request that has not started. */
+  adopt(request: Request): void {
+    request.footprint = commandFootprint(request.client, request.entry, request.sent, request.writes);
+    this.#append(request);
+    this.#running++;
+    this.#footprints.add(request.footprint);
+  }
+
+  /** Whether a request may start outside the queue, beside `running` others. If so, the turn is charged for it. */
+  admitsBeside(running: number, argumentCount: number): boolean {
+    if (!this.#hasRoom(running) || !this.#allowance.allows(this.#steps)) return false;
+    this.#steps += requestSteps(argumentCount);
+    this.#allowance.spend(requestSteps(argumentCount));
+    return true;
+  }
+
+  /** @see TurnAllowance.turnTimeMs */
+  turnTimeMs(): number {
+    return this.#allowance.turnTimeMs();
+  }
+
+  /** Updates the estimates that limit how many requests run at once. */
+  noteAnswerSize(bytes: number): void {
+    this.#answerBytesPeak = Math.max(bytes, this.#answerBytesPeak - this.#answerBytesPeak / 128);
+    this.#answerBytesLately = Math.max(bytes, this.#answerBytesLately * 0.75);
+  }
+
+  settled(request: Request): void {
+    this.#copies.settled(request);
+    const bytes = request.answerBytes;
+    this.noteAnswerSize(bytes);
+    this.#answerBytes += bytes;
+    if (this.#answerBytes > this.#limits.outputBytesMax) this.#handler.overflow();
+    if (request.footprint.path === "read") {
+      this.#readBytes = bytes;
+      if (this.#settledReads > 0 && request.footprint.keys?.length !== 1)
+        request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
+    }
+    if (!request.writes) this.#settledReads++;
+    if (request === this.#head) this.advance();
+    else request.answeredMs = this.turnTimeMs();
+  }
+
+  reroute(request: Request, path: Path): void {
+    this.#footprints.delete(request.footprint);
+    request.footprint = { ...request.footprint, path };
+    this.#footprints.add(request.footprint);
+  }
+
+  resendInTurn(request: Request, resend: () => void): void {
+    this.#resends.set(request, resend);
+    this.advance();
+  }
+
+  /** A new turn of the event loop has time for as much again, if its allowance was renewed. */
+  beginTurn(): void {
+    this.#steps = 0;
+    this.advance();
+  }
+
+  /** Writes what can be written and starts what may start. Called again when the output has drained. */
+  advance(): void {
+    if (this.#advancing) return;
+    this.#advancing = true;
+    do this.#deliverSettled();
+    while (this.#resendOldest() || this.#startNext());
+    this.#advancing = false;
+  }
+
+  /** Forgets the requests that have not started. */
+  dropWaiting(): void {
+    const from = this.#cursor;
+    if (from === null) return;
+    let last = this.#head === from ? null : this.#head;
+    let kept = 0;
+    for (let at = last; at !== null && at !== from; at = at.next) {
+      last = at;
+      kept++;
+    }
+    if (last === null) this.#head = null;
+    else last.next = null;
+    this.#tail = last;
+    this.#cursor = null;
+    this.#hasWaited = false;
+    this.#size = kept;
+  }
+
+  #append(request: Request): void {
+    this.#size++;
+    if (this.#tail === null) this.#head = request;
+    else this.#tail.next = request;
+    this.#tail = request;
+  }
+
+  #started(from = this.#head): readonly Request[] {
+    const started: Request[] = [];
+    for (let at = from; at !== null && at !== this.#cursor; at = at.next) started.push(at);
+    return started;
+  }
+
+  #deliverSettled(): void {
+    while (this.#head?.settled && this.#head !== this.#cursor) {
+      const request = this.#head;
+      if (this.#handler.outputFull) {
+        // The time that a client takes to read does not count as latency.
+        if (request.answeredMs === 0) request.answeredMs = this.turnTimeMs();
+        return;
+      }
+      if (!this.#turnHasTime()) return;
+      this.#spendOn(request);
+      this.#answerBytes -= request.answerBytes;
+      if (!request.writes) this.#settledReads--;
+      if (request.isOutdated && request.outcome === "ok") {
+        request.repeat();
+        continue;
+      }
+      if (request.hasReadLate) this.#repeatReadsBehind(request);
+      this.#head = request.next;
+      // A request that the garbage collector has promoted would keep all later ones alive.
+      request.next = null;
+      if (this.#head === null) {
+        this.#tail = null;
+        this.#copies.reset();
+      }
+      this.#size--;
+      this.#running--;
+      this.#isExclusiveRunning = false;
+      if (request === this.#chainEnd) this.#chainEnd = null;
+      this.#footprints.delete(request.footprint);
+      this.#handler.deliver(request);
+    }
+  }
+
+  /** Each runs again when it is the oldest request, and until then nothing else may start on its keys. */
+  #repeatReadsBehind(late: Request): void {
+    for (const read of outdatedBy(late, this.#started(late.next))) {
+      read.isOutdated = true;
+      this.reroute(read, "unordered");
+    }
+  }
+
+  #resendOldest(): boolean {
+    const oldest = this.#head;
+    const resend = oldest === null || this.#resends.size === 0 ? undefined : this.#resends.get(oldest);
+    if (oldest === null || resend === undefined) return false;
+    this.#resends.delete(oldest);
+    oldest.attempt(resend);
+    return true;
+  }
+
+  /** Starts the next request if it may start, and returns whether it did. */
+  #startNext(): boolean {
+    const request = this.#cursor;
+    if (request === null || this.#isExclusiveRunning || !this.#copies.admits(request)) return false;
+    if (!this.#hasRoom(this.#running) || !this.#turnHasTime() || this.#mustWait(request)) return false;
+    if (this.#handler.holdsBack?.(request) === true) return false;
+    const { footprint } = request;
+    this.#isExclusiveRunning = footprint.path === "exclusive";
+    if (footprint.path === "script") {
+      request.chainNumber = this.#chainEnd?.chainNumber ?? null;
+      this.#chainEnd = request;
+    }
+    this.#cursor = request.next;
+    this.#running++;
+    this.#footprints.add(footprint);
+    this.#spendOn(request);
+    this.#copies.started(request);
+    this.#handler.start(request);
+    return true;
+  }
+
+  #mustWait(request: Request): boolean {
+    const hasWaited = this.#hasWaited;
+    if (hasWaited && this.#isBlocked(request.footprint)) return true;
+    // After a wait it is computed again, because the shards may have changed.
+    request.footprint = footprintOf(request);
+    this.#hasWaited = this.#isBlocked(request.footprint);
+    if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
+    return this.#hasWaited;
+  }
+
+  #isBlocked(footprint: Footprint): boolean {
+    // An exclusive request may change how replies are written.
+    return (
+      this.#footprints.conflictsWith(footprint) ||
+      (footprint.path === "exclusive" && this.#handler.writesInPart)
+    );
+  }
+
+  #turnHasTime(): boolean {
+    if (this.#allowance.allows(this.#steps)) return true;
+    this.#handler.advanceLater();
+    return false;
+  }
+
+  #spendOn(request: Request): void {
+    const steps = requestSteps(request.args.length);
+    this.#steps += steps;
+    this.#allowance.spend(steps);
+  }
+
+  #hasRoom(running: number): boolean {
+    if (running === 0) return true;
+    const { runningRequestsMax, outputHighWaterBytes, outputBytesMax } = this.#limits;
+    return (
+      running < runningRequestsMax &&
+      running * this.#answerBytesLately < outputHighWaterBytes &&
+      running * this.#answerBytesPeak * 2 < outputBytesMax
+    );
+  }
+}

@@ -1,0 +1,246 @@
+/** What EVAL and FCALL have in common: how a script is ordered, and what becomes of its answer. */
+
+import type { CommandSpec } from "../../../execution/commands/command-spec.ts";
+import { defineCommand } from "../../../execution/commands/define-command.ts";
+import { newsOf, type ScriptNews, scriptForm } from "../../../execution/commands/replies/script-reply.ts";
+import { parseInteger } from "../../../execution/commands/shared/number-arguments.ts";
+import { commonShard, targetShard } from "../../../execution/commands/shared/scatter-gather.ts";
+import { withDebug } from "../../../execution/scripts/script-rights.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { ANY_SHARD, NO_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import { someRules } from "../../../foundation/base/selectors.ts";
+import type { LogOp } from "../../../storage/shard/log-op.ts";
+import { ErrorReply, isOutOfTurn, needsOtherShards, type Reply } from "../../../storage/shard/reply.ts";
+import type { CommandNumber } from "../../../storage/shard/shard-api.ts";
+import { inPublishingOrder } from "../messages/publishing-order.ts";
+import type { Request } from "../request.ts";
+import { keysReadBy } from "../tracking/script-reads.ts";
+import { inspectorFor } from "./script-inspection.ts";
+import { rightsInScripts } from "./script-rights.ts";
+
+type Order = Extract<LogOp, { readonly type: "call-function" }>["order"];
+type PlacedOrder = Order & { readonly shard: ShardId };
+
+/** Behind the script or function, and the number of keys. */
+const KEYS_AT = 3;
+
+/** Of most scripts. Not frozen: V8 walks frozen lists slowly. */
+const ONE_KEY: readonly number[] = [KEYS_AT];
+
+/** Where the keys stand; none when their number is wrong, which the command itself will say. */
+function scriptKeyPositions(args: readonly string[]): readonly number[] {
+  const count = parseInteger(args[2] ?? "");
+  if (count === null || count < 1 || count > args.length - KEYS_AT) return [];
+  if (count === 1) return ONE_KEY;
+  return Array.from({ length: Number(count) }, (_, at) => KEYS_AT + at);
+}
+
+/** What is wrong with the number of keys, in Redis' words; null: nothing. */
+export function refusalOfKeyCount({ args }: Request, notANumber: string): string | null {
+  const count = parseInteger(args[2] ?? "");
+  if (count === null) return notANumber;
+  if (count > args.length - KEYS_AT) return "ERR Number of keys can't be greater than number of args";
+  return count < 0 ? "ERR Number of keys can't be negative" : null;
+}
+
+/**
+ * An order to run what is called `name`, on the shard of its first key; without keys on that of the name. null: its keys are on several shards,
+ * and the cluster cannot run it. `args`: in the form of EVAL.
+ */
+export function orderOf(
+  request: Request,
+  name: string,
+  isReadOnly: boolean,
+  args = request.args,
+): PlacedOrder | null {
+  const { database, shardApi, client } = request;
+  const keys = args.slice(KEYS_AT, KEYS_AT + Number(args[2]));
+  // A name is no key: whatever the shardApi says of keys that begin like it does not concern it.
+  const target =
+    keys.length === 0 ? shardApi.shardMap.shardOfKeylessScript(name) : targetShard(shardApi, keys);
+  if (target === null) return null;
+  const shard = target === ANY_SHARD ? shardApi.shardOf(keys[0] as string) : target;
+  const rights = rightsInScripts(client.user, shardApi);
+  return {
+    name,
+    keys,
+    args: args.slice(KEYS_AT + keys.length),
+    database,
+    isReadOnly,
+    seed: shardApi.randomU32(),
+    atMs: Math.floor(shardApi.wallMs()),
+    shard,
+    ...shardApi.shardMap.layout,
+    rights:
+      client.services.scripts.mayDebug && someRules(client.user, (rules) => rules.mayRun("debug"))
+        ? withDebug(rights)
+        : rights,
+    inspect: inspectorFor(client),
+    isShortOfMemory: client.services.tuning.isFull ? true : undefined,
+    tells: client.services.monitors.size > 0 || client.tracking?.follows(request) ? "calls" : "counts",
+  };
+}
+
+export interface ScriptSending {
+  readonly order: PlacedOrder;
+  /** What is sent to `shard`, which is that of the order or `ANY_SHARD`. */
+  readonly commandOf: (order: PlacedOrder, shard: ShardId) => LogOp;
+  /** Hears what each shard has answered. */
+  readonly heard?: (shard: ShardId, value: Reply) => void;
+}
+
+/**
+ * Has the script run, and answers. One that declares no key follows the first that it uses to its shard, once. One that needs a further shard is
+ * undone there and runs again across shards.
+ */
+export function sendScript(request: Request, sending: ScriptSending): void {
+  const { order } = sending;
+  // The cluster may have been upgraded since the route was chosen.
+  const areApart = order.keys.length > 1 && commonShard(request.shardApi, order.keys) === null;
+  const { path } = request.footprint;
+  const isSpread = order.shard !== NO_SHARD && (areApart || path === "executor");
+  const number = send(
+    request,
+    sending,
+    isSpread ? ANY_SHARD : order.shard,
+    true,
+    request.chainNumber ?? undefined,
+  );
+  if (number !== null && request.shardApi.allows(SINCE.chainedScripts)) request.chainNumber = number;
+  else leaveChain(request);
+}
+
+/**
+ * No further script may run on condition that this one has: it is not on its way to the shard, or the shard has responded and may forget the
+ * outcome. @see docs/decisions/0033-transactions.md
+ */
+function leaveChain(request: Request): void {
+  if (request.footprint.path === "script" && !request.settled) request.owner.reroute?.(request, "unordered");
+}
+
+/** Returns the number of the command if it is on its way to the shard now. `mayMove`: it may follow its first key to another shard. */
+function send(
+  request: Request,
+  sending: ScriptSending,
+  shard: ShardId,
+  mayMove: boolean,
+  after?: CommandNumber,
+): CommandNumber | null {
+  const { order, commandOf } = sending;
+  let inFlight: CommandNumber | null = null;
+  const onAttempt = (number: CommandNumber): void => {
+    inFlight = number;
+  };
+  const command = commandOf(after === undefined ? order : { ...order, after }, shard);
+  request.shardApi.write(shard, command, request.timeoutMs, {
+    onAttempt: request.footprint.path === "log" ? undefined : onAttempt,
+    reply(value) {
+      inFlight = null;
+      leaveChain(request);
+      if (after !== undefined && isOutOfTurn(value)) retry(request, () => sendAgain(request, sending));
+      else request.attempt(() => onReply(request, sending, shard, mayMove, value));
+    },
+    fail(error) {
+      inFlight = null;
+      leaveChain(request);
+      request.fail(error);
+    },
+  });
+  return inFlight;
+}
+
+function onReply(
+  request: Request,
+  sending: ScriptSending,
+  shard: ShardId,
+  mayMove: boolean,
+  value: Reply,
+): void {
+  const { shardApi, client } = request;
+  const news = newsOf(value);
+  const hasLeft = needsOtherShards(value);
+  // A transaction is over when its steps are answered, and may have run elsewhere.
+  const isOver = shardApi.transact === null || shard === ANY_SHARD;
+  if (shard !== ANY_SHARD) sending.heard?.(shard, value);
+  if (!isOver && (hasLeft || !(value instanceof ErrorReply)))
+    client.services.scripts.routes.note(request.args, hasLeft);
+  if (!isOver && hasLeft) retry(request, () => send(request, sending, ANY_SHARD, false));
+  else if (isOver || news.movesTo === null) answerScript(request, value, news);
+  else if (mayMove) {
+    const order = { ...sending.order, ...shardApi.shardMap.layout, shard: shardId(news.movesTo) };
+    send(request, { ...sending, order }, order.shard, false);
+    // Otherwise a split has moved its first key on.
+  } else if (shardApi.allows(SINCE.crossShardExecution)) send(request, sending, ANY_SHARD, false);
+  else answerScript(request, value, news);
+}
+
+/** Sends a script with declared keys to where these are now. */
+function sendAgain(request: Request, sending: ScriptSending): void {
+  const { shardApi } = request;
+  const { keys } = sending.order;
+  const order = { ...sending.order, ...shardApi.shardMap.layout, shard: shardApi.shardOf(keys[0] as string) };
+  send(request, { ...sending, order }, commonShard(shardApi, keys) ?? ANY_SHARD, false);
+}
+
+/** Calls `resend` when it can overtake no earlier request of the connection. */
+function retry(request: Request, resend: () => void): void {
+  if (request.owner.resendInTurn === undefined) request.attempt(resend);
+  else request.owner.resendInTurn(request, resend);
+}
+
+/** Answers what the shard has said, when the script has slept as long as it wanted. */
+function answerScript(request: Request, value: Reply, news: ScriptNews): void {
+  noteCommands(request, news);
+  const { tracking } = request.client;
+  if (tracking?.follows(request)) tracking.scriptHasRead(keysReadBy(news.calls, request.database));
+  if (news.waitMs === 0) tell(request, value, news);
+  else setTimeout(() => tell(request, value, news), news.waitMs);
+}
+
+/** Its commands were carried out by all replicas, and count at the node that was asked. */
+function noteCommands({ client, database }: Request, { counts, errors, calls }: ScriptNews): void {
+  const { commands, stats, monitors, scripts, shardApi } = client.services;
+  for (const count of scripts.countsIn(counts)) {
+    const entry = commands.find(count.name);
+    if (entry !== undefined) stats.recordScripted(entry, count);
+  }
+  for (const word of errors) stats.recordError(word);
+  for (const args of calls) monitors.tellScripted(args, database, shardApi.wallMs());
+}
+
+/** Replies when the script's logged messages are delivered. Publishes its messages if no shard has logged them. */
+function tell(request: Request, value: Reply, { messages, error }: ScriptNews): void {
+  const { client } = request;
+  const answer = (): void => (error === null ? request.answer(scriptForm, value) : request.refuse(error));
+  const loggedOn = messages[0]?.loggedOn ?? null;
+  if (loggedOn !== null) {
+    client.services.messages.whenDelivered(shardId(loggedOn), messages, answer);
+    return;
+  }
+  const line = messages.length === 0 ? undefined : client.subscriber?.line;
+  line?.hold();
+  for (const message of messages) client.publish(message);
+  answer();
+  line?.releaseBehindAnswer();
+}
+
+type ScriptFacts = Required<Pick<CommandSpec<Request>, "name" | "syntax" | "summary" | "since" | "run">>;
+
+/** A command that runs a script or a function on the shard of the keys that it counts. */
+export function scriptSpec({
+  isReadOnly,
+  ...facts
+}: ScriptFacts & { readonly isReadOnly: boolean }): CommandSpec<Request> {
+  return defineCommand<Request>({
+    ...facts,
+    run: (request) => inPublishingOrder(request, () => facts.run(request)),
+    arity: -3,
+    executes: "node",
+    flags: isReadOnly ? ["noscript", "readonly"] : ["noscript"],
+    keys: { find: scriptKeyPositions, flags: isReadOnly ? "RO access" : "RW access update" },
+    family: "write",
+    differences: facts.name.startsWith("fcall") ? "See [functions](#functions)." : "See [scripts](#scripts).",
+    order: "cross-shard",
+    group: "scripting",
+  });
+}

@@ -1,0 +1,93 @@
+/**
+ * Slows a fast load while automatic splits bring in more memory, so that the split and the moves finish before this node evicts keys or
+ * refuses writes. A load that takes minutes to fill the node is not affected.
+ *
+ * Pacing begins when the node passes the fill at which the cluster splits. The allowed fill then rises towards the limit, ever more slowly,
+ * and reaches it after a time in which the data can be divided and moved. So pacing ends by itself if no split comes.
+ */
+
+import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
+import { holdersIn } from "../../../fleet/cluster/holders.ts";
+import { machineCount, workersWith } from "../../../fleet/cluster/machine-members.ts";
+import { mayReshard } from "../../../fleet/cluster/rebalancing/placement-plan.ts";
+import { isRestoring } from "../../../fleet/cluster/settings/restore-state.ts";
+import { GAIN_MIN, SPLIT_FILL } from "../../../fleet/placement/planner.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Holding } from "./capacity-limits.ts";
+
+/** A node that is this full is a cache at its limit, which evicts rather than waits. */
+const FULL = 0.9;
+/** A node that has shrunk to this fill is paced again when it next grows. */
+const RESET_FILL = 0.4;
+/** The share of the remaining memory that a burst may take at once. */
+const BURST_SHARE = 0.25;
+/** Paced writes do not exceed the allowed fill by this much. Only a replica that has arrived does. */
+const OVERSHOOT_MAX = 0.02;
+const DURATION_MS_MIN = 30_000;
+/** Cautious rates for dividing keys and for copying shards. */
+const KEYS_PER_MS = 25;
+const BYTES_PER_MS = 20_000;
+
+/** The prospect that automatic splits free memory on one node, judged from the cluster map. */
+export interface Relief {
+  /** Whether the node's machine holds more of the shards than an even spread would give it. */
+  readonly hasSpareMachines: boolean;
+  /** Changes with the number of shards and of machines. */
+  readonly layout: string;
+}
+
+/** `replicas`: of shards on `self`, also those that are moving away. null: the cluster does not split by itself now. */
+export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
+  if (map === null || !mayReshard(map) || isRestoring(map)) return null;
+  const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
+  const assignedTo = (nodes: readonly NodeId[], count = map.shardCount): number =>
+    map.shards.slice(0, count).filter(({ wanted }) => nodes.some((node) => wanted.includes(node))).length;
+  const movingAway = Math.max(0, replicas - assignedTo([self]));
+  const workers = workersWith(map, self);
+  // In a merge, the parents take over all data several seconds before their children leave the map.
+  const parents = map.split?.mergePhase === undefined ? map.shardCount : map.shardCount / 2;
+  const share = Math.max(
+    (assignedTo(workers) + movingAway) / map.shardCount,
+    assignedTo(workers, parents) / parents,
+  );
+  return {
+    hasSpareMachines: share * machines >= GAIN_MIN * map.replicationFactor,
+    layout: `${map.shardCount} ${machines}`,
+  };
+}
+
+interface Episode {
+  readonly layout: string;
+  /** The share of the limit that is withheld at the beginning. */
+  withheld: number;
+  readonly fromMs: number;
+  readonly durationMs: number;
+}
+
+export class GrowthPace {
+  #episode: Episode | null = null;
+
+  /**
+   * The factor by which the node's shards may exceed their present size; null: growth is not paced. `fill`: of the nearest limit that a
+   * split would relieve. `layout` names the shards and machines of the cluster, whose change is a new chance of relief.
+   */
+  allowedGrowth(fill: number, held: Holding, layout: string, nowMs: number): number | null {
+    if (fill < RESET_FILL) this.#episode = null;
+    if (fill < SPLIT_FILL) return null;
+    if (this.#episode === null || (this.#episode.layout !== layout && this.#progress(nowMs) >= 1)) {
+      if (fill >= FULL) return null;
+      const durationMs = DURATION_MS_MIN + held.entries / KEYS_PER_MS + held.bytes / BYTES_PER_MS;
+      this.#episode = { layout, withheld: (1 - fill) * (1 - BURST_SHARE), fromMs: nowMs, durationMs };
+    }
+    const left = 1 - this.#progress(nowMs);
+    if (left <= 0) return null;
+    const episode = this.#episode;
+    // Writers must not wait until the allowed fill has caught up with data that they have not written.
+    if (fill > 1 - episode.withheld * left ** 2 + OVERSHOOT_MAX) episode.withheld = (1 - fill) / left ** 2;
+    return episode.withheld <= 0 ? null : (1 - episode.withheld * left ** 2) / fill;
+  }
+
+  #progress(nowMs: number): number {
+    return this.#episode === null ? 1 : (nowMs - this.#episode.fromMs) / this.#episode.durationMs;
+  }
+}

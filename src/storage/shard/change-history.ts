@@ -1,0 +1,186 @@
+/**
+ * The last changes of a shard, kept so that a watcher that lost its connection can continue. Limited in
+ * number and bytes. One flat array instead of objects, so that recording a change allocates nothing and
+ * touches one place in memory.
+ */
+
+import { assert } from "../../foundation/base/assert.ts";
+import { ByteQueue } from "../../foundation/base/byte-queue.ts";
+import { readLatin1 } from "../../foundation/base/latin1.ts";
+import type { StringValue } from "../store/value-table.ts";
+import type { Change } from "./change.ts";
+
+/** Where the fields of a change lie, from its first. */
+const TYPE = 0;
+const KEY = 1;
+const VALUE = 2;
+const EVENT = 3;
+/** Of key and value. With it, dropping a change does not touch its strings, which have long left the processor's cache. */
+const SIZE = 4;
+/** The bytes that the change has in the queue. They begin with its key and end with its value, and those two fields hold lengths. */
+const QUEUED = 5;
+const FIELDS = 6;
+
+export class ChangeHistory {
+  #capacity: number;
+  #bytesMax: number;
+  #scale = 1;
+  /** The change of revision r is the (r % capacity)th. */
+  #ring: (StringValue | number | null | undefined)[];
+  readonly #queue = new ByteQueue();
+  /** Revision of the last change ever recorded. */
+  #last: number;
+  /** Changes kept: revisions `#last - #count + 1` .. `#last`. */
+  #count = 0;
+  #bytes = 0;
+  /** The changes before a jump of the revisions, until the first one after it is forgotten. */
+  #earlier: ChangeHistory | null;
+
+  /** `revision` is that of the last change before this history begins. No change lies between the end of `earlier` and it. */
+  constructor(capacity: number, bytesMax: number, revision: number, earlier: ChangeHistory | null = null) {
+    this.#earlier = earlier;
+    if (earlier !== null) earlier.#earlier = null;
+    this.#capacity = capacity;
+    this.#bytesMax = bytesMax;
+    this.#ring = new Array(capacity * FIELDS).fill(undefined);
+    this.#last = revision;
+  }
+
+  get lastRevision(): number {
+    return this.#last;
+  }
+
+  /** Keeps `scale` times as much as it was created for. @see limit-scale.ts */
+  scaleTo(scale: number): void {
+    if (scale === this.#scale) return;
+    const capacity = (this.#capacity / this.#scale) * scale;
+    this.#bytesMax = (this.#bytesMax / this.#scale) * scale;
+    this.#scale = scale;
+    while (this.#count > capacity || this.#bytes > this.#bytesMax) this.#forgetOldest();
+    const ring = new Array(capacity * FIELDS).fill(undefined);
+    for (let revision = this.#last - this.#count + 1; revision <= this.#last; revision++)
+      for (let field = 0; field < FIELDS; field++)
+        ring[(revision % capacity) * FIELDS + field] = this.#ring[this.#placeOf(revision) + field];
+    this.#ring = ring;
+    this.#capacity = capacity;
+  }
+
+  /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
+  record(type: Change["type"], key: string, value: StringValue | null, event?: string): number {
+    return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length), 0);
+  }
+
+  /** Records a `put` whose key is followed by its value in `entry`. Both are copied, so that the history does not retain the entry. */
+  recordPut(
+    entry: DataView,
+    keyStart: number,
+    keyBytes: number,
+    valueStart: number,
+    valueBytes: number,
+  ): void {
+    const queuedBytes = valueStart + valueBytes - keyStart;
+    this.#queue.push(entry, keyStart, queuedBytes);
+    this.#add("put", keyBytes, valueBytes, undefined, keyBytes + valueBytes, queuedBytes);
+  }
+
+  /** Replaces the change of the same revision, if that is still kept. */
+  overwrite({ revision, type, key, value, event }: Change): void {
+    if (revision <= this.#last - this.#count) return;
+    const at = this.#placeOf(revision);
+    this.#bytes -= this.#ring[at + SIZE] as number;
+    this.#ring.splice(at, QUEUED, type, key, value, event, 0);
+  }
+
+  #add(
+    type: Change["type"],
+    key: string | number,
+    value: StringValue | number | null,
+    event: string | undefined,
+    size: number,
+    queuedBytes: number,
+  ): number {
+    const ring = this.#ring;
+    const at = this.#placeOf(++this.#last);
+    if (this.#count === this.#capacity) this.#release(at);
+    else this.#count++;
+    ring[at + TYPE] = type;
+    ring[at + KEY] = key;
+    ring[at + VALUE] = value;
+    ring[at + EVENT] = event;
+    ring[at + SIZE] = size;
+    ring[at + QUEUED] = queuedBytes;
+    this.#bytes += size;
+    while (this.#bytes > this.#bytesMax) this.#forgetOldest();
+    return this.#last;
+  }
+
+  /**
+   * Every change after `revision`, oldest first; "compacted" if the first of them is no longer kept. A
+   * revision that is ahead, because the watcher comes from a newer replica, has no changes yet.
+   */
+  since(revision: number): readonly Change[] | "compacted" {
+    if (revision >= this.#last) return [];
+    const start = this.#last - this.#count;
+    const earlier = revision < start ? (this.#earlier?.since(revision) ?? "compacted") : [];
+    if (earlier === "compacted") return earlier;
+    const changes = [...earlier];
+    const first = Math.max(revision, start) + 1;
+    let position = this.#queue.end;
+    for (let at = first; at <= this.#last; at++) position -= this.#queuedBytesOf(at);
+    for (let at = first; at <= this.#last; at++) {
+      changes.push(this.#changeOf(at, position));
+      position += this.#queuedBytesOf(at);
+    }
+    return changes;
+  }
+
+  #queuedBytesOf(revision: number): number {
+    return this.#ring[this.#placeOf(revision) + QUEUED] as number;
+  }
+
+  /** `position` is where the bytes of the change begin in the queue, if it has any. */
+  #changeOf(revision: number, position: number): Change {
+    const ring = this.#ring;
+    const at = this.#placeOf(revision);
+    const type = ring[at + TYPE];
+    assert(type !== undefined, "a kept revision has its change", { revision });
+    const keyBytes = ring[at + KEY];
+    if (typeof keyBytes === "number") {
+      const bytes = this.#queue.read(position, ring[at + QUEUED] as number);
+      const valueBytes = ring[at + VALUE] as number;
+      return {
+        revision,
+        type: "put",
+        key: readLatin1(bytes, 0, keyBytes),
+        value: readLatin1(bytes, bytes.length - valueBytes, valueBytes),
+        event: undefined,
+      };
+    }
+    return {
+      revision,
+      type,
+      key: ring[at + KEY],
+      value: ring[at + VALUE],
+      event: ring[at + EVENT],
+    } as Change;
+  }
+
+  #forgetOldest(): void {
+    const at = this.#placeOf(this.#last - this.#count + 1);
+    this.#release(at);
+    for (let field = 0; field < FIELDS; field++) this.#ring[at + field] = undefined;
+    this.#count--;
+  }
+
+  /** Releases the bytes of the oldest change, whose fields begin at `at`. */
+  #release(at: number): void {
+    this.#bytes -= this.#ring[at + SIZE] as number;
+    const queuedBytes = this.#ring[at + QUEUED] as number;
+    if (queuedBytes > 0) this.#queue.dropBefore(this.#queue.start + queuedBytes);
+    this.#earlier = null;
+  }
+
+  #placeOf(revision: number): number {
+    return (revision % this.#capacity) * FIELDS;
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * The cluster version and the limits of the log entry that a shard is applying.
+ *
+ * Replicas learn of an upgrade at different times, so the state machine must never use the version of its node. The leader writes its version
+ * into each entry, and code whose result differs between versions asks `shard.entry.allows(SINCE.feature)`.
+ * @see docs/decisions/0028-cluster-version.md
+ */
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
+
+/** What the leader allows the shard to hold after an entry. Each limit may be infinite. */
+export interface EntryLimits {
+  /** Accounted bytes. */
+  readonly bytesMax: number;
+  readonly keysMax: number;
+  /** Memory that the unacknowledged replies of one session may take before its next command is refused. */
+  readonly replyBytesMax: number;
+  /** How much of the reserve above the limits is in use; absent if none is. Needs `SINCE.removalsAtLimit`. @see metering/reserve.ts */
+  readonly excess?: { readonly bytes: number; readonly entries: number } | undefined;
+}
+
+/** The rules by which all replicas apply one entry. */
+export interface EntryRules extends EntryLimits {
+  /** The leader's cluster version when it proposed the entry. */
+  readonly version: number;
+  /** Steps of one script. Applies from `SINCE.largerScripts`. */
+  readonly scriptSteps: number;
+  /** 1 before `SINCE.scaledLimits`. @see limit-scale.ts */
+  readonly limitScale: number;
+}
+
+/** The rules of cluster version `version` for a shard that may grow without limit. */
+export function unlimitedRules(version: number, scriptSteps: number = SCRIPT_STEPS_MAX): EntryRules {
+  const none = Number.POSITIVE_INFINITY;
+  return { version, scriptSteps, limitScale: 1, bytesMax: none, keysMax: none, replyBytesMax: none };
+}
+
+/** The rules of an entry that carries none. Cluster versions 1 and 2 write such entries, and apply them alike. */
+export const UNVERSIONED_RULES: EntryRules = unlimitedRules(SINCE.meteredEntries - 1);
+
+export class CurrentEntry implements VersionGate {
+  /** The running step repeats an operation of a cross-shard trial, and must have the same effect. */
+  isReplaying = false;
+  /** The highest version among the entries that this replica has applied. Replicas differ in it. */
+  highestVersion = 0;
+  #rules = UNVERSIONED_RULES;
+  #isApplying = false;
+
+  /** {@link UNVERSIONED_RULES} between entries. */
+  get rules(): EntryRules {
+    return this.#rules;
+  }
+
+  /** False while a query or the leader's background work uses the shard. */
+  get isApplying(): boolean {
+    return this.#isApplying;
+  }
+
+  /** Whether the entry has cluster version `needed`. The next entry may have a lower one, if a new leader has not seen the upgrade yet. */
+  allows(needed: number): boolean {
+    return needed <= this.#rules.version;
+  }
+
+  /**
+   * Whether an option of cluster version `needed` may be used. Outside the log any may, because only one replica runs the command. So may a
+   * replayed step, whose trial has seen the version before this leader.
+   */
+  allowsOption(needed: number): boolean {
+    return (
+      !this.#isApplying || this.allows(needed) || (this.isReplaying && this.allows(SINCE.crossShardExecution))
+    );
+  }
+
+  begin(rules: EntryRules): void {
+    this.#rules = rules;
+    this.highestVersion = Math.max(this.highestVersion, rules.version);
+    this.#isApplying = true;
+  }
+
+  end(): void {
+    this.#rules = UNVERSIONED_RULES;
+    this.#isApplying = false;
+  }
+}

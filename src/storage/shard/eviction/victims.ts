@@ -1,0 +1,257 @@
+/**
+ * Which keys a leader proposes to remove: the least used ones if memory is short, and those that were not
+ * used for the idle time. Choosing changes no state that replicas share.
+ *
+ * `lru` is CLOCK. The main hand walks over the keys. If a key was used since the last pass, its counter is lowered and it stays; otherwise
+ * it is a victim. That hand never takes a recently used key, whatever its counter says.
+ *
+ * `lfu` is S3-FIFO with an adaptive small queue. The probation hand comes first, and takes new keys that were not used again. The main hand
+ * supplies the remaining victims, with a counter of three bits.
+ * @see Yang et al., "FIFO queues are all you need for cache eviction", SOSP 2023
+ * @see docs/decisions/0012-eviction.md for the measurements
+ */
+
+import { guardedKeyOf, LOADING } from "../../../foundation/base/computed-keys.ts";
+import type { VolatilePolicy } from "../../../foundation/base/eviction-policy.ts";
+import { isCheckpointKey } from "../../../foundation/base/import-keys.ts";
+import { isTagRecord } from "../../store/computed-index.ts";
+import { cooled, USES_MAX, usesOf, withoutUses } from "../../store/heat.ts";
+import type { Entry } from "../../store/keyspace.ts";
+import { entryBytes } from "../../store/memory-cost.ts";
+import { isKeyLease } from "../locks/key-leases.ts";
+import type { EvictItem } from "../ops/evict.ts";
+import type { ShardState } from "../shard-state.ts";
+import { ClockHand } from "./clock-hand.ts";
+import { ExpiringHand } from "./expiring-hand.ts";
+import { MAIN_HAND, PROBATION_HAND } from "./ghosts.ts";
+import { RECENT_EPOCHS } from "./key-usage.ts";
+import { ProbationHand } from "./probation-hand.ts";
+
+/** Keys that a volatile policy compares for one victim. */
+const SAMPLE_KEYS_MAX = 32;
+/** Laps over a small shard for one proposal: enough to age and cool any key. */
+const LAPS_MAX = 32;
+/** What a hand walks for one victim on average, rounded up. */
+const STEPS_PER_VICTIM = 2;
+/** Keys other than victims that the hands pass for one proposal, which bounds the pause. */
+const SKIPS_MAX = 20_000;
+/** Spared keys are evicted like others when they hold more than this many times the bytes of those. */
+const SPARED_RATIO_MAX = 8;
+/** Bytes of keys in one proposal: keys can be long. */
+const ITEM_BYTES_MAX = 256 * 1024;
+
+/** What is to be freed: accounted bytes and keys. */
+export interface Wanted {
+  readonly bytes: number;
+  readonly entries: number;
+}
+
+export class Victims {
+  readonly #shard: ShardState;
+  readonly #hand: ClockHand;
+  readonly #idleHand: ClockHand;
+  readonly #expiringHand: ExpiringHand;
+  readonly #probationHand = new ProbationHand();
+  /** Victims that were chosen here and are not known to be removed yet. */
+  #chosenHere = 0;
+  #skipsLeft = 0;
+  /** Keys that the main hand has passed since the last evictable one that was not recent. */
+  #stepsWithoutOldKey = 0;
+  /** The current choice has passed keys that a later one need not pass again, or may take. */
+  #hasAdvanced = false;
+  /** What the hand has passed since it last decided on `#evictsSpared`, which it does once per lap. */
+  #passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+  #evictsSpared = false;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+    this.#hand = new ClockHand(shard);
+    this.#idleHand = new ClockHand(shard);
+    this.#expiringHand = new ExpiringHand(shard);
+  }
+
+  /** Keys whose removal frees what is `wanted`, up to `keysMax` of them. Fewer if {@link Victims.wasInterrupted}. With a `volatile` policy, only keys that expire. */
+  coldest(wanted: Wanted, keysMax: number, volatile: VolatilePolicy | null = null): EvictItem[] {
+    const { keyspace, meter, usage, costs } = this.#shard;
+    const countsUses = volatile !== "volatile-ttl" && volatile !== "volatile-random";
+    const hasProbation = countsUses && meter?.countsUses === true;
+    if (hasProbation) this.#probationHand.begin(keyspace, usage.ghosts.probationShare);
+    else this.#forgetProbation();
+    this.#expiringHand.begin(volatile === "volatile-ttl");
+    const chosen = new Map<string, number>();
+    this.#skipsLeft = Math.min(SKIPS_MAX, keyspace.size * LAPS_MAX);
+    this.#hasAdvanced = false;
+    let bytes = 0;
+    let itemBytes = 0;
+    while (bytes < wanted.bytes || chosen.size < wanted.entries) {
+      if (chosen.size >= keysMax || itemBytes >= ITEM_BYTES_MAX) break;
+      const unproven = this.#nextUnproven(volatile !== null);
+      const key =
+        unproven ?? (volatile === null ? this.#nextUnused(chosen) : this.#nextExpiring(countsUses, chosen));
+      const entry = key === null ? undefined : keyspace.get(key);
+      if (key === null || entry === undefined) break;
+      chosen.set(key, entry.version);
+      if (hasProbation) usage.ghosts.add(key, unproven === null ? MAIN_HAND : PROBATION_HAND, keyspace.size);
+      bytes += entryBytes(costs, key, entry.valueBytes, entry.hasExpiry);
+      itemBytes += key.length;
+    }
+    this.#expiringHand.end();
+    this.#probationHand.end();
+    this.#chosenHere += chosen.size;
+    return [...chosen].map(([key, version]) => ({ key, version }));
+  }
+
+  /** Whether the last {@link Victims.coldest} stopped at its bound on the pause, and another call will get further. */
+  get wasInterrupted(): boolean {
+    return this.#skipsLeft <= 0 && this.#hasAdvanced;
+  }
+
+  /**
+   * Keys that were not used for at least `idleMs`, among the next `stepsMax` of a hand of its own; up to
+   * `keysMax`. Costs O(steps).
+   */
+  idle(idleMs: number, stepsMax: number, keysMax: number): EvictItem[] {
+    const { meter } = this.#shard;
+    if (meter === null) return [];
+    const items: EvictItem[] = [];
+    let itemBytes = 0;
+    const steps = Math.min(stepsMax, this.#shard.keyspace.size);
+    for (let step = 0; step < steps && items.length < keysMax && itemBytes < ITEM_BYTES_MAX; step++) {
+      const hand = this.#idleHand;
+      if (!hand.next() || hand.entry === undefined) break;
+      if (meter.idleMs(hand.entry.heat) < idleMs) continue;
+      if (retentionOf(hand.key, hand.entry) !== "evictable") continue;
+      items.push({ key: hand.key, version: hand.entry.version });
+      itemBytes += hand.key.length;
+    }
+    return items;
+  }
+
+  /**
+   * This many victims were removed. If another replica chose them, this replica's hand walks as far as the
+   * other's must have. So uses fade here as well, and if this replica leads one day, it knows which keys were
+   * used recently.
+   */
+  keepPace(victims: number): void {
+    const own = Math.min(this.#chosenHere, victims);
+    this.#chosenHere -= own;
+    if (own < victims) this.#forgetProbation();
+    if (this.#shard.meter?.isNeeded !== true) return;
+    const hand = this.#hand;
+    for (let step = (victims - own) * STEPS_PER_VICTIM; step > 0 && hand.next(); step--) {
+      const { entry } = hand;
+      if (entry !== undefined && usesOf(entry.heat) > 0) entry.heat = cooled(entry.heat);
+    }
+  }
+
+  /** @see ClockHand.sweep */
+  sweep(): void {
+    this.#hand.sweep();
+    this.#idleHand.sweep();
+    this.#shard.usage.ghosts.trim(this.#shard.keyspace.size);
+  }
+
+  #forgetProbation(): void {
+    this.#probationHand.reset();
+    this.#shard.usage.ghosts.clear();
+  }
+
+  /** The next key that ends its probation unused. The others start again without uses: a burst after a write says little about later use. */
+  #nextUnproven(onlyExpiring: boolean): string | null {
+    const hand = this.#probationHand;
+    for (; this.#skipsLeft > 0 && hand.next(); this.#skipsLeft--) {
+      const { key, entry } = hand;
+      this.#hasAdvanced = true;
+      if (entry === undefined || (onlyExpiring && !entry.hasExpiry)) continue;
+      if (usesOf(entry.heat) > 0) entry.heat = withoutUses(entry.heat);
+      else if (retentionOf(key, entry) === "evictable") return key;
+    }
+    return null;
+  }
+
+  /** The next key that is neither used nor recent. Neighbours in order of creation may all be hot, so the bound on the pause forces no victim. */
+  #nextUnused(chosen: ReadonlyMap<string, number>): string | null {
+    const { usage, keyspace } = this.#shard;
+    const hand = this.#hand;
+    for (; this.#skipsLeft > 0 && hand.next(); this.#skipsLeft--) {
+      const { key, entry } = hand;
+      this.#stepsWithoutOldKey++;
+      if (entry === undefined || chosen.has(key) || !this.#mayEvict(key, entry)) continue;
+      this.#hasAdvanced = true;
+      const { heat } = entry;
+      if (usage.ageOf(heat) >= RECENT_EPOCHS) {
+        this.#stepsWithoutOldKey = 0;
+        if (usesOf(heat) === 0) return key;
+        entry.heat = cooled(heat);
+      } else if (this.#stepsWithoutOldKey > keyspace.size) {
+        // Only recent keys are left, so the least recent of them have to go.
+        this.#stepsWithoutOldKey = 0;
+        usage.endEpoch();
+      }
+    }
+    return null;
+  }
+
+  /** Likewise among the keys that expire. The hand samples them, so the coldest of a few is not among the hottest. */
+  #nextExpiring(countsUses: boolean, chosen: ReadonlyMap<string, number>): string | null {
+    const hand = this.#expiringHand;
+    let coldest: string | null = null;
+    let coldestRank = Number.POSITIVE_INFINITY;
+    for (let step = 0; step < SAMPLE_KEYS_MAX && hand.next(); step++) {
+      const { key, entry } = hand;
+      if (entry === undefined || chosen.has(key)) continue;
+      if (!this.#mayEvict(key, entry)) {
+        if (this.#skipsLeft-- > 0) step--;
+        continue;
+      }
+      const { heat } = entry;
+      const recency = Math.max(0, RECENT_EPOCHS - this.#shard.usage.ageOf(heat));
+      const rank = recency * (USES_MAX.lfu + 1) + usesOf(heat);
+      if (rank === 0 || !countsUses) return key;
+      if (recency === 0) entry.heat = cooled(heat);
+      if (rank >= coldestRank) continue;
+      coldest = key;
+      coldestRank = rank;
+    }
+    return coldest;
+  }
+
+  /** Counts a key that the hand passes, and returns whether it can be a victim. */
+  #mayEvict(key: string, entry: Entry): boolean {
+    const retention = retentionOf(key, entry);
+    const passed = this.#passed;
+    if (retention === "evictable")
+      passed.evictableBytes += entryBytes(this.#shard.costs, key, entry.valueBytes, false);
+    else if (retention === "spared")
+      passed.sparedBytes += entryBytes(this.#shard.costs, key, entry.valueBytes, false);
+    if (++passed.keys >= this.#shard.keyspace.size) {
+      this.#evictsSpared = passed.sparedBytes > passed.evictableBytes * SPARED_RATIO_MAX;
+      this.#passed = { keys: 0, evictableBytes: 0, sparedBytes: 0 };
+    }
+    return retention === "evictable" || (retention === "spared" && this.#evictsSpared);
+  }
+}
+
+/**
+ * `pinned`: never evicted. `spared`: never idle, and evicted only when little else is left in the shard; these keys all expire by themselves.
+ */
+export type Retention = "evictable" | "spared" | "pinned";
+
+/** Leases, rate limits and load guards have shorter values. */
+const SPECIAL_VALUE_BYTES_MAX = 80;
+/** What `take-tokens` stores: two or three numbers. */
+const RATE_LIMIT_STATE = /^[\d.e+]{1,24}( [\d.e+]{1,24}){1,2}$/;
+
+/**
+ * Which keys eviction must spare, because losing them costs more than a cached value. Only the leader's choice of victims depends on this, so
+ * replicas of different releases stay equal.
+ */
+export function retentionOf(key: string, entry: Entry): Retention {
+  if (!entry.isString) return isTagRecord(key, entry) ? "pinned" : "evictable";
+  if (isCheckpointKey(key)) return "pinned";
+  if (!entry.hasExpiry || entry.valueBytes > SPECIAL_VALUE_BYTES_MAX) return "evictable";
+  if (isKeyLease(key, entry)) return "pinned";
+  const value = entry.value as string;
+  if (key.startsWith("rate:") && RATE_LIMIT_STATE.test(value)) return "spared";
+  return guardedKeyOf(key) !== null && value === LOADING ? "spared" : "evictable";
+}

@@ -1,0 +1,44 @@
+/** How much work and memory a log entry may use. These figures decide results, so changing one needs a new cluster version. */
+import {
+  COMMAND_MEMORY_BYTES_MAX,
+  COMMAND_STEPS_MAX,
+  ENTRY_STEPS_MAX,
+  SCRIPT_STEPS_MAX,
+} from "../../../foundation/base/limits.ts";
+
+export interface Budget {
+  /** Weighted steps of one command or transaction. */
+  readonly commandSteps: number;
+  /** Weighted steps after which the entry starts no further work that has a price. */
+  readonly entrySteps: number;
+  readonly scriptSteps: number;
+  /** The meter cannot refuse the part of a transaction whose replies were predicted, so only parts up to this price are. */
+  readonly predictedSteps: number;
+  /** Work that cannot pause blocks the event loop, so each of its steps counts this many times. */
+  readonly blockingWeight: number;
+  /** Memory of the replies of one transaction, on a shard of `shardBytes`. */
+  replyBytes(shardBytes: number): number;
+}
+
+export const BLOCKING_WEIGHT = 4;
+
+export const BUDGET: Budget = {
+  commandSteps: COMMAND_STEPS_MAX,
+  entrySteps: ENTRY_STEPS_MAX,
+  scriptSteps: SCRIPT_STEPS_MAX,
+  predictedSteps: 1_000_000,
+  blockingWeight: BLOCKING_WEIGHT,
+  replyBytes: () => COMMAND_MEMORY_BYTES_MAX,
+};
+
+/** The budget of an entry whose scripts have `scriptSteps`. Commands and entries grow with a higher limit, so that such scripts fit. */
+export function budgetWith(scriptSteps: number): Budget {
+  if (scriptSteps === BUDGET.scriptSteps) return BUDGET;
+  const factor = Math.max(1, scriptSteps / BUDGET.scriptSteps);
+  return {
+    ...BUDGET,
+    scriptSteps,
+    commandSteps: factor * BUDGET.commandSteps,
+    entrySteps: factor * BUDGET.entrySteps,
+  };
+}

@@ -1,0 +1,123 @@
+/** Log operations that load, run and flush Lua scripts. */
+
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
+import { neverGrows } from "../growth.ts";
+import type { LogOpSpec } from "../log-op-spec.ts";
+import { compileSteps } from "../metering/prices.ts";
+import { OUT_OF_TURN, refusal } from "../reply.ts";
+import { carryOrder, growthOfOrder, readOrder, writeOrder } from "../scripts/invocation-codec.ts";
+import { isInTurn } from "../scripts/predecessor.ts";
+import { publishMessages } from "../scripts/script-messages.ts";
+import type { ScriptOrder } from "../scripts/script-runner.ts";
+
+/** Makes a script known without running it. Reply: null, or a fault when it is none. Needs `SINCE.scripts`. */
+export interface LoadScriptOp {
+  readonly type: "load-script";
+  /** SHA-1 of the source, in lower case. */
+  readonly name: string;
+  readonly source: string;
+}
+
+const LOAD_SCRIPT = 45;
+
+export const loadScriptOp: LogOpSpec<LoadScriptOp> = {
+  type: "load-script",
+  tags: [LOAD_SCRIPT],
+  applied: "once",
+  write(writer, { name, source }) {
+    writer.u8(LOAD_SCRIPT);
+    writer.latin1(name);
+    writer.latin1(source);
+  },
+  read: (reader) => ({ type: "load-script", name: reader.latin1(), source: reader.latin1(SCRIPT_BYTES_MAX) }),
+  carry: ({ source }, payload) => payload.value(source),
+  growth: neverGrows,
+  price: ({ scripts }, { name, source }) => (scripts.has(name) ? 0 : compileSteps(source)),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+  apply({ scripts, runner, entry }, { name, source }) {
+    const fault = runner.check(name, source, entry.allows(SINCE.meteredEntries));
+    if (fault === null) scripts.add(name, source, entry.rules.limitScale);
+    return fault;
+  },
+};
+
+/**
+ * Runs a script with all replicas of a shard. Reply: as the runner encodes its result. A script that fails has done what it did until then.
+ * Needs `SINCE.scripts`.
+ */
+export interface RunScriptOp {
+  readonly type: "run-script";
+  /** null: the shard should know it. */
+  readonly source: string | null;
+  readonly order: ScriptOrder;
+}
+
+const RUN_SCRIPT = 44;
+
+export const NO_SCRIPT = refusal("NOSCRIPT No matching script. Please use EVAL.");
+
+export const runScriptOp: LogOpSpec<RunScriptOp> = {
+  type: "run-script",
+  tags: [RUN_SCRIPT],
+  applied: "once",
+  write(writer, { source, order }) {
+    writer.u8(RUN_SCRIPT);
+    writer.latin1(order.name);
+    writer.bool(source !== null);
+    if (source !== null) writer.latin1(source);
+    writeOrder(writer, order);
+  },
+  read(reader) {
+    const name = reader.name();
+    const source = reader.bool() ? reader.latin1(SCRIPT_BYTES_MAX) : null;
+    return { type: "run-script", source, order: readOrder(reader, name) };
+  },
+  carry({ source, order }, payload) {
+    if (source !== null) payload.value(source);
+    carryOrder(order, payload);
+  },
+  growth: (shard, { order }) => growthOfOrder(shard, order),
+  mayGrow: ({ order }) => !order.isReadOnly,
+  price: ({ scripts }, { source, order }) =>
+    source === null || scripts.has(order.name) ? 0 : compileSteps(source),
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+  apply(shard, { source: sent, order }, index) {
+    if (!isInTurn(shard, order)) return OUT_OF_TURN;
+    const { name } = order;
+    const { scripts, runner } = shard;
+    const source = sent ?? scripts.use(name);
+    if (source === undefined) return NO_SCRIPT;
+    const fault = runner.check(name, source, shard.entry.allows(SINCE.meteredEntries));
+    if (fault !== null) return fault;
+    if (sent !== null) scripts.add(name, source, shard.limitScale);
+    return publishMessages(shard, order.shard, runner.run(shard, order, source, index));
+  },
+};
+
+/** Forgets all scripts. Reply: null. Needs `SINCE.scripts`. */
+export interface ForgetScriptsOp {
+  readonly type: "forget-scripts";
+}
+
+const FORGET_SCRIPTS = 46;
+
+export const forgetScriptsOp: LogOpSpec<ForgetScriptsOp> = {
+  type: "forget-scripts",
+  tags: [FORGET_SCRIPTS],
+  applied: "once",
+  write: (writer) => writer.u8(FORGET_SCRIPTS),
+  read: () => ({ type: "forget-scripts" }),
+  carry: () => {},
+  growth: neverGrows,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+  apply({ scripts }) {
+    scripts.clear();
+    return null;
+  },
+};

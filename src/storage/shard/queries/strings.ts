@@ -1,0 +1,186 @@
+/** Queries that read string values. */
+
+import { readKey, readKeys, writeKey, writeKeys } from "../../../foundation/base/field-codec.ts";
+import {
+  COMMAND_COPIED_BYTES_MAX,
+  COPIED_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from "../../../foundation/base/limits.ts";
+import type { Entry } from "../../store/keyspace.ts";
+import type { StringValue } from "../../store/value-table.ts";
+import { ExpiredFirst } from "../expired-first.ts";
+import { lookUp, lookUpMany, remainingMs } from "../key-lookup.ts";
+import type { QuerySpec } from "../query-spec.ts";
+import { type ErrorReply, FAULTS } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { isUnreadable, longStringReply, stringReply } from "../string-values.ts";
+
+/** Reply: the value, null, or a fault when it is no string. */
+export interface GetQuery {
+  readonly type: "get";
+  readonly key: string;
+}
+
+export const getQuery: QuerySpec<GetQuery> = {
+  type: "get",
+  tag: 1,
+  uses: true,
+  isPredictable: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "get", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    return stringReply(shard, key, entry);
+  },
+};
+
+/** Reply: an array in the order of `keys`: strings, and null for what is absent or no string. */
+export interface GetManyQuery {
+  readonly type: "get-many";
+  readonly keys: readonly string[];
+}
+
+export const getManyQuery: QuerySpec<GetManyQuery> = {
+  type: "get-many",
+  tag: 3,
+  uses: true,
+  isPredictable: true,
+  write: (writer, { keys }) => writeKeys(writer, keys),
+  read: (reader) => ({ type: "get-many", keys: readKeys(reader) }),
+  carry({ keys }, payload) {
+    for (const key of keys) payload.key(key);
+  },
+  answer({ shard }, { keys }, nowMs) {
+    const entries = lookUpMany(shard, keys, nowMs);
+    if (entries instanceof ExpiredFirst) return entries;
+    if (
+      keys.length * COPIED_BYTES_MAX > COMMAND_COPIED_BYTES_MAX &&
+      copiedBytes(entries) > COMMAND_COPIED_BYTES_MAX
+    )
+      return FAULTS["value-too-large"];
+    const values = entries.map((entry, at) =>
+      entry?.isString === true ? stringReply(shard, keys[at] as string, entry) : null,
+    );
+    return values.find(isUnreadable) ?? values;
+  },
+};
+
+function copiedBytes(entries: readonly (Entry | undefined)[]): number {
+  let bytes = 0;
+  for (const entry of entries)
+    if (entry?.isString === true && entry.valueBytes <= COPIED_BYTES_MAX) bytes += entry.valueBytes;
+  return bytes;
+}
+
+/** Reply: [value or null when it is no string, version, remaining milliseconds or -1], or null. */
+export interface GetVersionedQuery {
+  readonly type: "get-versioned";
+  readonly key: string;
+}
+
+export const getVersionedQuery: QuerySpec<GetVersionedQuery> = {
+  type: "get-versioned",
+  tag: 2,
+  uses: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "get-versioned", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    const value = entry.isString ? stringReply(shard, key, entry) : null;
+    return isUnreadable(value) ? value : [value, entry.version, remainingMs(shard, entry, nowMs)];
+  },
+};
+
+/** Reply: bytes `first` .. `last` (both included, negative from the end) as Redis GETRANGE. */
+export interface GetRangeQuery {
+  readonly type: "get-range";
+  readonly key: string;
+  readonly first: number;
+  readonly last: number;
+}
+
+export const getRangeQuery: QuerySpec<GetRangeQuery> = {
+  type: "get-range",
+  tag: 6,
+  uses: true,
+  isPredictable: true,
+  write(writer, { key, first, last }) {
+    writeKey(writer, key);
+    writer.signed(first);
+    writer.signed(last);
+  },
+  read(reader) {
+    return { type: "get-range", key: readKey(reader), first: reader.signed(), last: reader.signed() };
+  },
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, query, nowMs) {
+    const entry = lookUp(shard, query.key, nowMs);
+    if (entry === undefined) return "";
+    if (entry instanceof ExpiredFirst) return entry;
+    return entry.isString ? byteRange(shard, entry, query) : FAULTS["wrong-type"];
+  },
+};
+
+/** Reply: as that of `get-versioned`, with a range for the value, and then the length of the whole string. Needs `SINCE.wholeLongStrings`. */
+export interface GetVersionedRangeQuery extends Omit<GetRangeQuery, "type"> {
+  readonly type: "get-versioned-range";
+}
+
+export const getVersionedRangeQuery: QuerySpec<GetVersionedRangeQuery> = {
+  type: "get-versioned-range",
+  tag: 197,
+  uses: true,
+  write: (writer, query) => getRangeQuery.write(writer, { ...query, type: "get-range" }),
+  read: (reader) => ({ ...getRangeQuery.read(reader), type: "get-versioned-range" }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, query, nowMs) {
+    const entry = lookUp(shard, query.key, nowMs);
+    if (entry === undefined) return null;
+    if (entry instanceof ExpiredFirst) return entry;
+    const [value, length] = entry.isString ? [byteRange(shard, entry, query), entry.valueBytes] : [null, 0];
+    return isUnreadable(value) ? value : [value, entry.version, remainingMs(shard, entry, nowMs), length];
+  },
+};
+
+/** Redis GETRANGE: both ends included, negative ones count from the end. */
+function byteRange(
+  shard: ShardState,
+  entry: Entry,
+  { key, first, last }: Omit<GetRangeQuery, "type">,
+): string | ErrorReply {
+  const value = entry.value as StringValue;
+  if (first < 0 && last < 0 && first > last) return "";
+  const start = first < 0 ? Math.max(0, value.length + first) : first;
+  const end = last < 0 ? Math.max(0, value.length + last) : Math.min(last, value.length - 1);
+  if (end - start >= VALUE_BYTES_MAX)
+    return longStringReply(shard, { key, version: entry.version, start, length: end + 1 - start });
+  return start > end ? "" : value.slice(start, end + 1);
+}
+
+/** Reply: length in bytes, 0 when absent. */
+export interface LengthQuery {
+  readonly type: "length";
+  readonly key: string;
+}
+
+export const lengthQuery: QuerySpec<LengthQuery> = {
+  type: "length",
+  tag: 5,
+  uses: true,
+  isPredictable: true,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "length", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard }, { key }, nowMs) {
+    const entry = lookUp(shard, key, nowMs);
+    if (entry === undefined) return 0;
+    if (entry instanceof ExpiredFirst) return entry;
+    return entry.isString ? entry.valueBytes : FAULTS["wrong-type"];
+  },
+};

@@ -1,0 +1,30 @@
+import { TAG_MARK_MS } from "../../../foundation/base/computed-keys.ts";
+import { readKey, writeKey } from "../../../foundation/base/field-codec.ts";
+import { askedAtMs } from "../key-lookup.ts";
+import type { QuerySpec } from "../query-spec.ts";
+
+/**
+ * Reply: for how many whole milliseconds the tag with the mark `key` has certainly not been invalidated. Unlike the mark's time-to-live, this
+ * also holds after the mark was evicted. Needs `SINCE.loadGuards`.
+ */
+export interface TagAgeQuery {
+  readonly type: "tag-age";
+  readonly key: string;
+}
+
+export const tagAgeQuery: QuerySpec<TagAgeQuery> = {
+  type: "tag-age",
+  tag: 100,
+  uses: false,
+  write: (writer, { key }) => writeKey(writer, key),
+  read: (reader) => ({ type: "tag-age", key: readKey(reader) }),
+  carry: ({ key }, payload) => payload.key(key),
+  answer({ shard, isAlone }, { key }, nowMs) {
+    // Replicas differ in what they know of evicted marks, and a step of a transaction must be answered equally.
+    if (!isAlone) return 0;
+    const entry = shard.keyspace.get(key);
+    const setAtMs =
+      entry === undefined ? shard.marksCompleteSinceMs : shard.keyspace.expiryOf(entry) - TAG_MARK_MS;
+    return Math.max(0, Math.min(TAG_MARK_MS, Math.floor(askedAtMs(shard, nowMs) - setAtMs)));
+  },
+};

@@ -1,0 +1,157 @@
+/** Applies the commands of log entries, each exactly once: a command that its session has seen gets the stored reply instead. */
+import type { LogIndex } from "../../../foundation/base/ids.ts";
+import { applyLogOp } from "../apply-log-op.ts";
+import { SKIPPED } from "../entry-steps.ts";
+import type { Victims } from "../eviction/victims.ts";
+import type { LogOp, SessionOp } from "../log-op.ts";
+import { type AnyLogOpSpec, logOpSpec } from "../log-op-table.ts";
+import { type EncodedSet, EncodedSets } from "../ops/encoded-set.ts";
+import { FAULTS, type LateReply, MISPLACED, MISPLACED_BEFORE, type Reply, SHARD_SPLIT } from "../reply.ts";
+import type { ShardState } from "../shard-state.ts";
+import { concernsAllShards, isRefusedWhenRetired, isStale } from "../split/split-routing.ts";
+import type { TwoPhaseParticipant } from "../transactions/two-phase-participant.ts";
+import { ANY_SHARD_COUNT, type Session } from "./session.ts";
+import { followLayout } from "./session-layout.ts";
+
+export class SessionCommands {
+  commandsApplied = 0;
+  commandsReplayed = 0;
+  commandsRefused = 0;
+  sessionsOpened = 0;
+  readonly #shard: ShardState;
+  readonly #transactions: TwoPhaseParticipant;
+  readonly #victims: Victims;
+  readonly #sets: EncodedSets;
+
+  constructor(shard: ShardState, transactions: TwoPhaseParticipant, victims: Victims) {
+    this.#shard = shard;
+    this.#transactions = transactions;
+    this.#victims = victims;
+    this.#sets = new EncodedSets(shard);
+  }
+
+  /** An entry with `commands` begins. `isWatched`: a listener has to hear of every change. */
+  begin(commands: readonly SessionOp[], isWatched: boolean): void {
+    this.#sets.begin(commands, isWatched);
+  }
+
+  end(): void {
+    this.#sets.end();
+  }
+
+  /** Applies `sent`, the command at `position` of the entry at `index`. */
+  apply(index: LogIndex, sent: SessionOp, position: number): Reply | LateReply {
+    return this.#sets.takes(sent, position) ? this.#applyEncoded(index, sent) : this.#applyOne(index, sent);
+  }
+
+  /** Refuses a command instead of running it. The end of a transaction still releases its keys, without its writes. */
+  skip(index: LogIndex, sent: SessionOp): Reply | LateReply {
+    const { command, sequence } = sent;
+    const isInSession = logOpSpec(command).applied !== "idempotent" && command.type !== "ask";
+    const session = isInSession ? this.#shard.sessions.find(sent.session) : undefined;
+    const known = session === undefined ? undefined : this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    if (command.type === "end")
+      this.#transactions.take(sent.session, sequence, { ...command, commits: false }, index);
+    session?.remember(sequence, SKIPPED);
+    this.commandsApplied++;
+    return SKIPPED;
+  }
+
+  #applyOne(index: LogIndex, sent: SessionOp): Reply | LateReply {
+    const shard = this.#shard;
+    const { command } = sent;
+    const spec = logOpSpec(command);
+    if (spec.applied !== "once") return this.#applyOther(index, sent, spec);
+    const session = shard.sessions.find(sent.session);
+    if (session === undefined) return this.#refuse("session-expired");
+    const known = this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    shard.entryMeter.noteStoredReplies(session.largeReplyBytes);
+    if (command.type === "follow-split") followLayout(shard, session, command.layoutVersion);
+    const refused = shard.fence === null ? null : this.#refusalOf(session, sent.sequence, spec, command);
+    if (refused !== null) return refused;
+    const reply =
+      shard.claimed.count === 0 || spec.ignoresKeyLocks === true
+        ? applyLogOp(spec, shard, command, index)
+        : this.#transactions.take(sent.session, sent.sequence, command, index);
+    session.remember(sent.sequence, reply);
+    this.commandsApplied++;
+    return reply;
+  }
+
+  /** As `#applyOne`, which decodes the SET if it cannot be applied from its bytes. */
+  #applyEncoded(index: LogIndex, sent: EncodedSet): Reply | LateReply {
+    const session = this.#shard.sessions.find(sent.session);
+    if (session === undefined) return this.#refuse("session-expired");
+    const known = this.#knownReply(index, session, sent);
+    if (known !== undefined) return known;
+    const version = session.layoutVersion < this.#shard.layoutVersion ? 0 : this.#sets.apply(sent);
+    if (version === 0) return this.#applyOne(index, sent);
+    session.remember(sent.sequence, version);
+    this.commandsApplied++;
+    return version;
+  }
+
+  #applyOther(index: LogIndex, sent: SessionOp, spec: AnyLogOpSpec): Reply | LateReply {
+    const { session: id, sequence, command } = sent;
+    if (spec.applied !== "staged") {
+      if (this.#shard.merge.isRetired && isRefusedWhenRetired(command)) {
+        this.commandsApplied++;
+        return SHARD_SPLIT;
+      }
+      if (command.type === "open-session") this.sessionsOpened++;
+      if (command.type === "evict" && command.reason === "memory")
+        this.#victims.keepPace(command.items.length);
+      this.commandsApplied++;
+      return applyLogOp(spec, this.#shard, command, index);
+    }
+    const session = this.#shard.sessions.find(id);
+    if (command.type !== "ask") {
+      if (session === undefined) return this.#refuse("session-expired");
+      const known = this.#knownReply(index, session, sent);
+      if (known !== undefined) return known;
+    }
+    const refused = this.#refusalOf(session, sequence, spec, command);
+    if (refused !== null) return refused;
+    const reply = this.#transactions.take(id, sequence, command, index);
+    session?.remember(sequence, reply);
+    this.commandsApplied++;
+    return reply;
+  }
+
+  /** The refusal of a command that belongs to another shard, or may. The session remembers it. */
+  #refusalOf(session: Session | undefined, sequence: number, spec: AnyLogOpSpec, command: LogOp): Reply {
+    const shard = this.#shard;
+    let reply: Reply;
+    if (shard.merge.isRetired && isRefusedWhenRetired(command)) reply = SHARD_SPLIT;
+    else if (session !== undefined && isStale(shard, session, command)) reply = SHARD_SPLIT;
+    else if (shard.fence?.refuses(spec, command, shard.commands)) reply = MISPLACED;
+    else if (session !== undefined && concernsAllShards(shard, session, command)) reply = MISPLACED;
+    else return null;
+    session?.remember(sequence, session.layoutVersion === ANY_SHARD_COUNT ? MISPLACED_BEFORE : reply);
+    this.commandsApplied++;
+    return reply;
+  }
+
+  /** What a command is answered that must not be applied, or not again; undefined: it is to be applied. */
+  #knownReply(
+    index: LogIndex,
+    session: Session,
+    { sequence, lowWater }: SessionOp,
+  ): Reply | LateReply | undefined {
+    this.#shard.observers.beforeSessionChange(session);
+    session.lastUsedIndex = index;
+    session.acknowledge(lowWater);
+    if (sequence < session.lowWater) return this.#refuse("already-acknowledged");
+    if (sequence - session.lowWater >= this.#shard.sessionWindow) return this.#refuse("session-overrun");
+    const stored = session.replyTo(sequence);
+    if (stored !== undefined) this.commandsReplayed++;
+    return stored;
+  }
+
+  #refuse(code: "session-expired" | "already-acknowledged" | "session-overrun"): Reply {
+    this.commandsRefused++;
+    return FAULTS[code];
+  }
+}

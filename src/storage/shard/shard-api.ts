@@ -1,0 +1,146 @@
+/** How commands reach shards. Results go to sinks, so a request allocates no promise. */
+
+import type { ShardMap } from "../../fleet/placement/shard-map.ts";
+import type { VersionGate } from "../../foundation/base/cluster-version.ts";
+import type { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { CommandInvocation } from "./execution/shard-context.ts";
+import type { LocalStringSink } from "./key-lookup.ts";
+import type { LogOp } from "./log-op.ts";
+import type { ExistsQuery } from "./queries/key-info.ts";
+import type { GetManyQuery } from "./queries/strings.ts";
+import type { Query } from "./query.ts";
+import type { Reply } from "./reply.ts";
+import type { CommandNumber } from "./sessions/session.ts";
+import type { Step } from "./transactions/step.ts";
+import type { Condition } from "./transactions/transaction.ts";
+
+export type { CommandInvocation, CommandNumber, LocalStringSink };
+
+/** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
+export interface ReplySink {
+  /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
+  readonly mayOvertake?: boolean;
+  reply(value: Reply): void;
+  fail(error: CremaError): void;
+  /**
+   * For a write whose outcome must not get lost. If its deadline passes while it may have been applied, this is called once with the ambiguous
+   * error, and the write stays in line until `reply` or `fail` reports the outcome.
+   */
+  overdue?(error: CremaError): void;
+  /** Called for each attempt of a write. Such a write joins no batch. */
+  readonly onAttempt?: ((number: CommandNumber) => void) | undefined;
+  /** Called before the reply to a read across shards if a retry has found other values. Reads that were sent later may have older ones. */
+  onLateRead?(): void;
+  /** For a blocking call: its caller sends nothing else until the reply, so later requests of this process may overtake it. */
+  readonly runsAlone?: true;
+}
+
+/**
+ * `linearizable` reads are never stale. `local` reads use the local or nearest replica and may be stale, but are never
+ * uncommitted or older than a write acknowledged through this node.
+ */
+export type Consistency = "linearizable" | "local";
+
+/** One step of a transaction: exactly one of `command` and `query` is set. */
+export interface TransactionStep extends Step {
+  readonly shard: ShardId;
+  /** Its caller does not look at the version that `set` answers, and may be answered sooner for it. */
+  readonly ignoresVersion?: boolean;
+}
+
+/** `key` still has the version that `get-versioned` told; 0: it is absent. */
+export interface TransactionCondition extends Condition {
+  readonly shard: ShardId;
+}
+
+/**
+ * All steps in their order at one moment, or none. Answers their replies as an array, where a refused step has its fault and the others are
+ * carried out; or null when a condition does not hold. Needs `SINCE.transactions`.
+ */
+export type Transact = (
+  steps: readonly TransactionStep[],
+  conditions: readonly TransactionCondition[],
+  timeoutMs: number,
+  sink: ReplySink,
+) => void;
+
+export interface KeysQuestion {
+  readonly shard: ShardId;
+  readonly query: GetManyQuery | ExistsQuery;
+}
+
+/**
+ * The answers to `questions` in an array. Never stale, and none of them shows a transaction that another one does not show yet; single writes
+ * may come between them. Needs `SINCE.transactions`.
+ */
+export type ReadAcrossShards = (
+  questions: readonly KeysQuestion[],
+  timeoutMs: number,
+  sink: ReplySink,
+) => void;
+
+/** A call that waits until somebody writes. Its sink is answered once, whatever ends it, unless it was left. */
+export interface WaitingCall {
+  /** Its time is over: it is answered null, or what has come for it meanwhile. */
+  stop(): void;
+  /**
+   * Nobody wants its answer any more: what was taken for it is put back. Returns whether that is certain even if this process ends now;
+   * otherwise the outcome is ambiguous.
+   */
+  leave(): boolean;
+}
+
+/** `forMs` of a call that is answered null at once if it finds nothing. */
+export const NO_WAIT = -1;
+
+/**
+ * Does `call`, and waits for up to `forMs` (0: as long as it takes, or {@link NO_WAIT}) if it finds nothing. `timeoutMs`: for the shard to answer. Needs `SINCE.blocking`.
+ */
+export type Wait = (
+  shard: ShardId,
+  call: CommandInvocation,
+  forMs: number,
+  timeoutMs: number,
+  sink: ReplySink,
+) => WaitingCall;
+
+/** What commands about keys need. */
+export interface ShardApi extends VersionGate {
+  /** The shards of the cluster. Throws CREMA_NOT_READY until the cluster map is known. */
+  readonly shardMap: ShardMap;
+  /** The shard of `key` (a binary string), honouring {hash tags}. Unlike `shardMap.shardOf` it may reject a key that is not served here. */
+  shardOf(key: string): ShardId;
+  /** Applies `command` exactly once on `shard`, wherever its leader is. `timeoutMs` covers every hop and retry. */
+  write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void;
+  read(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void;
+  /**
+   * Returns the reply to a linearizable read if the replica on this node can give it at once under a lease. Otherwise it returns undefined,
+   * and the caller uses {@link read}. The read overtakes unanswered requests; with `followsWrites`, not this node's writes of its keys.
+   */
+  readLeased?(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined;
+  /** null inside a script or transaction, where all requests are atomic already. */
+  readonly transact: Transact | null;
+  /** null for the same reason. */
+  readonly readAcrossShards: ReadAcrossShards | null;
+  /** null where commands must not block. */
+  readonly wait: Wait | null;
+  /** Wall-clock milliseconds, for absolute expiry times. */
+  wallMs(): number;
+  /** An integer 0 .. 2^32-1 for RANDOMKEY and the like. */
+  randomU32(): number;
+}
+
+/** As {@link ShardApi.read} for a caller whose concurrent requests need no order, except that a read sees the earlier writes of its keys. */
+export function readUnordered(
+  api: Pick<ShardApi, "read" | "readLeased">,
+  shard: ShardId,
+  query: Query,
+  consistency: Consistency,
+  timeoutMs: number,
+  sink: ReplySink,
+): void {
+  const reply = consistency === "linearizable" ? api.readLeased?.(shard, query, true) : undefined;
+  if (reply === undefined) api.read(shard, query, consistency, timeoutMs, sink);
+  else sink.reply(reply);
+}

@@ -1,0 +1,177 @@
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
+import { readKey, readList, writeKey } from "../../../foundation/base/field-codec.ts";
+import { NO_EVENTS } from "../effects/key-events.ts";
+import { BY_VALUE } from "../effects/replication.ts";
+import type { ShardCommands } from "../execution/command-table.ts";
+import { type Growth, NO_GROWTH } from "../growth.ts";
+import { watchedExpiryOf } from "../key-lookup.ts";
+import type { LogOpSpec, Payload } from "../log-op-spec.ts";
+import { amplifies, certainGrowthOf } from "../metering/amplifiers.ts";
+import { exceededLimitIn, isLimitReply } from "../metering/limit-replies.ts";
+import { needsOtherShards, type Reply } from "../reply.ts";
+import { UndoJournal } from "../scripts/undo-journal.ts";
+import type { ShardState } from "../shard-state.ts";
+import { dryRun } from "./dry-run.ts";
+import { changesScriptCache, needsJournal, undoableCount } from "./journaling.ts";
+import {
+  carryStep,
+  growthOfStep,
+  keysOfSteps,
+  mayStepGrow,
+  readStep,
+  rewrittenByStep,
+  runSteps,
+  type Step,
+  writeStep,
+} from "./step.ts";
+
+/** `key` still has the version that `get-versioned` told; 0: it is absent. */
+export interface Condition {
+  readonly key: string;
+  readonly version: number;
+  /** It still expires at this machine time, or never (0). Absent: whenever it does. */
+  readonly expiresAtMs?: number;
+}
+
+/** What a transaction does on one shard. */
+export interface Part {
+  readonly steps: readonly Step[];
+  readonly conditions: readonly Condition[];
+}
+
+/**
+ * All steps at one moment, in their order, or none. Reply: theirs in an array, where a refused step has its fault and the others are
+ * carried out; null when a condition does not hold; the fault alone if a limit has rolled all steps back. Needs `SINCE.transactions`.
+ */
+export interface TransactionOp extends Part {
+  readonly type: "transaction";
+}
+
+const TRANSACTION = 32;
+
+export const transactionOp: LogOpSpec<TransactionOp> = {
+  type: "transaction",
+  tags: [TRANSACTION],
+  applied: "once",
+  write(writer, part) {
+    writer.u8(TRANSACTION);
+    writePart(writer, part);
+  },
+  read(reader) {
+    const { steps, conditions } = readPart(reader);
+    return { type: "transaction", steps, conditions };
+  },
+  carry: carryPart,
+  growth: growthOfPart,
+  mayGrow: mayPartGrow,
+  rewrites: rewrittenByPart,
+  notifies: NO_EVENTS,
+  replicates: BY_VALUE,
+  apply(shard, part, index) {
+    if (!conditionsHold(shard, part)) return null;
+    const meter = shard.entryMeter;
+    if (meter.busy !== null) return meter.busy;
+    // A transaction that is known not to fit is refused as a whole, instead of step by step.
+    const { bytes, entries } = shard.entry.allows(SINCE.meteredEntries)
+      ? certainGrowthOf(shard, part.steps)
+      : NO_GROWTH;
+    const refused = meter.refusalOfGrowth(bytes, entries);
+    if (refused !== null) return refused;
+    return needsJournal(shard, part.steps)
+      ? runOrUndo(shard, part, index)
+      : runSteps(shard, part.steps, index);
+  },
+};
+
+/** Undoes all steps if a script among them needs another shard, or one exceeds a limit. */
+function runOrUndo(shard: ShardState, { steps }: Part, index: number): Reply {
+  const { entry } = shard;
+  const isComplete = entry.allows(SINCE.completeRollback);
+  if (isComplete && undoableCount(shard, steps) < steps.length)
+    return dryRun(shard, steps, index) ?? runSteps(shard, steps, index);
+  const journal = new UndoJournal(shard, isComplete && steps.some(changesScriptCache));
+  const replies = runSteps(shard, steps, index);
+  const isAtomic = entry.allows(SINCE.atomicLimits);
+  const failure =
+    replies.find((reply) => needsOtherShards(reply) || (isAtomic && isLimitReply(reply, entry))) ??
+    (isComplete ? exceededLimitIn(replies, entry) : null);
+  if (failure === null) journal.commit();
+  else journal.rollBack();
+  return failure ?? replies;
+}
+
+/** Applies the part of a committed transaction. Other shards apply theirs in any case, so it may grow as much as was estimated, or checked. */
+export function runCommittedPart(shard: ShardState, part: Part, index: number, isChecked = false): Reply[] {
+  shard.entryMeter.beginAccepted(shard.mayOverfill);
+  const isComplete = shard.entry.allows(SINCE.completeRollback);
+  if (isComplete && isChecked && undoableCount(shard, part.steps) === part.steps.length)
+    shard.entryMeter.reserve(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY);
+  else if (part.steps.some(({ command }) => command !== null && amplifies(command, shard.commands))) {
+    const { bytes, entries } = growthOfPart(shard, part);
+    const hasRunDry = isChecked && keysOfSteps(part.steps, shard.commands) !== null;
+    shard.entryMeter.reserve(hasRunDry ? Number.POSITIVE_INFINITY : bytes, entries);
+  }
+  // The keys had room at the vote, and other writes may have taken it since.
+  const { mayOverfill } = shard;
+  shard.mayOverfill ||= isComplete;
+  const replies = runSteps(shard, part.steps, index);
+  shard.mayOverfill = mayOverfill;
+  return replies;
+}
+
+export function conditionsHold(shard: ShardState, { conditions }: Part): boolean {
+  return conditions.every(({ key, version, expiresAtMs }) => {
+    const entry = shard.live(key);
+    if ((entry?.version ?? 0) !== version) return false;
+    return expiresAtMs === undefined || watchedExpiryOf(shard.keyspace, entry) === expiresAtMs;
+  });
+}
+
+export function writePart(writer: FieldWriter, { steps, conditions }: Part): void {
+  writer.varint(conditions.length);
+  for (const { key, version, expiresAtMs } of conditions) {
+    writeKey(writer, key);
+    writer.varint(version);
+    writer.bool(expiresAtMs !== undefined);
+    if (expiresAtMs !== undefined) writer.f64(expiresAtMs);
+  }
+  writer.varint(steps.length);
+  for (const step of steps) writeStep(writer, step);
+}
+
+export function readPart(reader: FieldReader): Part {
+  const conditions = readList(reader, 2, readCondition);
+  return { steps: readList(reader, 2, readStep), conditions };
+}
+
+function readCondition(reader: FieldReader): Condition {
+  const key = readKey(reader);
+  const version = reader.varint();
+  return reader.bool() ? { key, version, expiresAtMs: reader.f64() } : { key, version };
+}
+
+export function carryPart({ steps, conditions }: Part, payload: Payload, commands: ShardCommands): void {
+  for (const { key } of conditions) payload.key(key);
+  for (const step of steps) carryStep(step, payload, commands);
+}
+
+/** A key that several steps name is counted for each. */
+export function growthOfPart(shard: ShardState, { steps }: Part): Growth {
+  let bytes = 0;
+  let entries = 0;
+  for (const step of steps) {
+    const growth = growthOfStep(shard, step);
+    bytes += growth.bytes;
+    entries += growth.entries;
+  }
+  return { bytes, entries };
+}
+
+export function mayPartGrow({ steps }: Part, commands: ShardCommands): boolean {
+  return steps.some((step) => mayStepGrow(step, commands));
+}
+
+export function rewrittenByPart(shard: ShardState, { steps }: Part): number {
+  return steps.reduce((bytes, step) => bytes + rewrittenByStep(shard, step), 0);
+}

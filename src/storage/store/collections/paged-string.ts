@@ -1,0 +1,213 @@
+/**
+ * A long string that is changed in place. Its bytes lie in pages outside V8's heap. Copies share the pages, and a write copies only a shared
+ * page that it touches.
+ *
+ * Whether a string is paged is not replicated state: a replica that has loaded a snapshot holds the same bytes as a flat string. No reply, price
+ * or digest may depend on it.
+ * @see docs/decisions/0047-storage-engine.md
+ */
+import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import { readLatin1, writeLatin1 } from "../../../foundation/base/latin1.ts";
+import { STRING_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { SharedItems } from "./shared-items.ts";
+
+const PAGE_SHIFT = 13;
+export const PAGE_BYTES = 1 << PAGE_SHIFT;
+const OFFSET_MASK = PAGE_BYTES - 1;
+/** A page grows in steps of this size, so that the last one wastes little. */
+const GROWTH_BYTES = 2_048;
+
+interface Page {
+  /** May be shorter than a page. The missing bytes are zero. */
+  readonly bytes: Uint8Array;
+  /** The token of the only string that may write to `bytes`. */
+  readonly owner: object | null;
+}
+
+const ZERO_PAGE: Page = { bytes: new Uint8Array(0), owner: null };
+/** Where short slices are assembled. One serves all strings. */
+const staging = new Uint8Array(PAGE_BYTES);
+
+/** `length`, `charCodeAt` and `slice` work as those of a binary string, for positions that are not negative. */
+export class PagedString {
+  #pages = new SharedItems<Page>();
+  #length = 0;
+  /** Replaced at each copy, which makes all pages read-only. */
+  #token: object = {};
+  /** The last result of {@link toString}, so that repeated reads share one copy until the garbage collector wants it. */
+  #flat: WeakRef<{ readonly text: string }> | null = null;
+
+  static from(text: string): PagedString {
+    const paged = new PagedString();
+    paged.set(0, text);
+    return paged;
+  }
+
+  get length(): number {
+    return this.#length;
+  }
+
+  /** `at` must be below the length. */
+  charCodeAt(at: number): number {
+    return (this.#pages.items[at >>> PAGE_SHIFT] as Page).bytes[at & OFFSET_MASK] ?? 0;
+  }
+
+  slice(start: number, end: number): string {
+    const length = Math.min(end, this.#length) - start;
+    if (length <= 0) return "";
+    const pages = this.#pages.items;
+    const first = (pages[start >>> PAGE_SHIFT] as Page).bytes;
+    if ((start & OFFSET_MASK) + length <= first.length) return readLatin1(first, start & OFFSET_MASK, length);
+    const joined = length <= PAGE_BYTES ? staging.fill(0, 0, length) : new Uint8Array(length);
+    for (let done = 0; done < length; ) {
+      const offset = (start + done) & OFFSET_MASK;
+      const count = Math.min(PAGE_BYTES - offset, length - done);
+      joined.set((pages[(start + done) >>> PAGE_SHIFT] as Page).bytes.subarray(offset, offset + count), done);
+      done += count;
+    }
+    return readLatin1(joined, 0, length);
+  }
+
+  /** Views on the bytes from `start` to before `end`, which leave out some that are zero. They are valid until the next change. */
+  *storedBytes(start: number, end: number): Generator<Uint8Array, void> {
+    const pages = this.#pages.items;
+    for (let first = start - (start & OFFSET_MASK); first < end; first += PAGE_BYTES) {
+      const { bytes } = pages[first >>> PAGE_SHIFT] as Page;
+      if (bytes.length > 0) yield bytes.subarray(Math.max(0, start - first), end - first);
+    }
+  }
+
+  /** The whole string in consecutive slices of `bytesMax`. */
+  *slices(bytesMax: number): Generator<string, void> {
+    for (let start = 0; start < this.#length; start += bytesMax) yield this.slice(start, start + bytesMax);
+  }
+
+  /** All bytes as a binary string. V8 has none of 512 MiB, so check the length first. */
+  toString(): string {
+    let flat = this.#flat?.deref();
+    if (flat === undefined) {
+      flat = { text: this.slice(0, this.#length) };
+      this.#flat = new WeakRef(flat);
+    }
+    return flat.text;
+  }
+
+  /** Appends zero bytes up to `length`, if the string is shorter. They take no memory until they are written. */
+  extend(length: number): void {
+    if (length <= this.#length) return;
+    for (let bytes = this.#pages.items.length * PAGE_BYTES; bytes < length; bytes += PAGE_BYTES)
+      this.#pages.push(ZERO_PAGE);
+    this.#length = length;
+    this.#flat = null;
+  }
+
+  /** Overwrites from `start` on, and extends the string as needed. */
+  set(start: number, text: string): void {
+    this.extend(start + text.length);
+    this.#flat = null;
+    for (let done = 0; done < text.length; ) {
+      const offset = (start + done) & OFFSET_MASK;
+      const count = Math.min(PAGE_BYTES - offset, text.length - done);
+      const bytes = this.#writable((start + done) >>> PAGE_SHIFT, offset + count);
+      writeLatin1(bytes, offset, text.slice(done, done + count));
+      done += count;
+    }
+  }
+
+  /** As {@link set}, for bytes. */
+  setBytes(start: number, source: Uint8Array): void {
+    this.extend(start + source.length);
+    this.#flat = null;
+    for (let done = 0; done < source.length; ) {
+      const offset = (start + done) & OFFSET_MASK;
+      const count = Math.min(PAGE_BYTES - offset, source.length - done);
+      this.#writable((start + done) >>> PAGE_SHIFT, offset + count).set(
+        source.subarray(done, done + count),
+        offset,
+      );
+      done += count;
+    }
+  }
+
+  /** As {@link set}, for another paged string. Its pages are shared if they begin where those of this string end. */
+  setPaged(start: number, source: PagedString): void {
+    if (start === this.#length) {
+      this.append(source);
+      return;
+    }
+    for (let done = 0; done < source.length; done += PAGE_BYTES)
+      this.set(start + done, source.slice(done, done + PAGE_BYTES));
+  }
+
+  /** A copy of all bytes. */
+  toBytes(): Uint8Array {
+    const all = new Uint8Array(this.#length);
+    for (const [index, { bytes }] of this.#pages.items.entries())
+      all.set(bytes.subarray(0, this.#length - index * PAGE_BYTES), index * PAGE_BYTES);
+    return all;
+  }
+
+  /** Takes constant time, amortized. */
+  copy(): PagedString {
+    const copy = new PagedString();
+    copy.#pages = this.#pages.copy();
+    copy.#length = this.#length;
+    copy.#flat = this.#flat;
+    this.#token = {};
+    return copy;
+  }
+
+  /** Parts of whole pages, each of at most `bytesMax` or one page. They share the pages of this string. */
+  *split(bytesMax: number): Generator<PagedString, void> {
+    const whole = this.copy();
+    const pagesPerPart = Math.max(1, Math.floor(bytesMax / PAGE_BYTES));
+    const pages = whole.#pages.items;
+    for (let first = 0; first < pages.length; first += pagesPerPart) {
+      const part = new PagedString();
+      for (const page of pages.slice(first, first + pagesPerPart)) part.#pages.push(page);
+      part.#length = Math.min(pagesPerPart * PAGE_BYTES, whole.#length - first * PAGE_BYTES);
+      yield part;
+    }
+  }
+
+  append(next: PagedString): void {
+    if ((this.#length & OFFSET_MASK) !== 0) {
+      for (const text of next.slices(PAGE_BYTES)) this.set(this.#length, text);
+      return;
+    }
+    for (const page of next.copy().#pages.items) this.#pages.push(page);
+    this.#length += next.#length;
+    this.#flat = null;
+  }
+
+  /** The length, and the bytes of each page without its trailing zeros. */
+  write(writer: ValueWriter): void {
+    writer.varint(this.#length);
+    for (const { bytes } of this.#pages.items) {
+      let used = bytes.length;
+      while (used > 0 && bytes[used - 1] === 0) used--;
+      writer.latin1(readLatin1(bytes, 0, used));
+    }
+  }
+
+  static read(reader: ValueReader): PagedString {
+    const length = reader.varint();
+    if (length > STRING_BYTES_MAX) reader.fail(`a string of ${length} bytes`);
+    const paged = new PagedString();
+    for (let start = 0; start < length; start += PAGE_BYTES)
+      paged.set(start, reader.latin1(Math.min(PAGE_BYTES, length - start)));
+    paged.extend(length);
+    return paged;
+  }
+
+  /** The bytes of page `index`, owned by this string and at least `bytesMin` long. */
+  #writable(index: number, bytesMin: number): Uint8Array {
+    const page = this.#pages.items[index] as Page;
+    if (page.owner === this.#token && page.bytes.length >= bytesMin) return page.bytes;
+    const capacity = Math.max(page.bytes.length, Math.ceil(bytesMin / GROWTH_BYTES) * GROWTH_BYTES);
+    const bytes = new Uint8Array(capacity);
+    bytes.set(page.bytes);
+    this.#pages.set(index, { bytes, owner: this.#token });
+    return bytes;
+  }
+}

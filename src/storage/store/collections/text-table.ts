@@ -1,0 +1,246 @@
+/**
+ * Members by name, each alone (a set) or with a value (a hash). A small table is one packed page, in the order in which
+ * members came: that takes the least memory. A larger one has many pages, and stays so.
+ */
+
+import type { ValueReader, ValueWriter } from "../../../foundation/base/field-codec.ts";
+import type { Random } from "../../../foundation/base/random.ts";
+import type { TextHash } from "../text-hash.ts";
+import { PIECE_MEMBERS, type Work } from "../work.ts";
+import {
+  collectMembers,
+  findMember,
+  type MemberPart,
+  type MemberShape,
+  memberAt,
+  withMember,
+  withoutMember,
+  withValue,
+} from "./member-page.ts";
+import { countTexts, type PackedTexts, readPacked, writePacked } from "./packed-texts.ts";
+import { type StoredNames, TablePages } from "./table-pages.ts";
+
+const PAGES_PER_PIECE = PIECE_MEMBERS / 8;
+/** What a table takes besides its page or pages. */
+const TABLE_BYTES = 88;
+
+/** What the members of a table are like. */
+export interface TableShape extends MemberShape {
+  /** A table with more members is large. */
+  readonly smallMembersMax: number;
+  /** So is one with a longer text. It must be packed with others: at most `PACKED_BYTES_MAX`. */
+  readonly smallBytesMax: number;
+}
+
+export class TextTable {
+  readonly shape: TableShape;
+  /** 31 bits, equal on all replicas. */
+  readonly seed: number;
+  /** A small table is one packed page. */
+  #members: string | TablePages = "";
+  /** Number of members of a small one. */
+  #smallSize = 0;
+
+  constructor(shape: TableShape, seed: number) {
+    this.shape = shape;
+    this.seed = seed;
+  }
+
+  /** A large table whose parts are still to be joined. */
+  static awaiting(shape: TableShape, seed: number): TextTable {
+    return new TextTable(shape, seed).#with(TablePages.awaiting(shape, seed));
+  }
+
+  /** Number of members. */
+  get size(): number {
+    return typeof this.#members === "string" ? this.#smallSize : this.#members.size;
+  }
+
+  get isSmall(): boolean {
+    return typeof this.#members === "string";
+  }
+
+  /** What it takes in memory. */
+  get bytes(): number {
+    return TABLE_BYTES + (typeof this.#members === "string" ? this.#members.length : this.#members.bytes);
+  }
+
+  /** The part of that which lies outside the heap. */
+  get sealedBytes(): number {
+    return typeof this.#members === "string" ? 0 : this.#members.sealedBytes;
+  }
+
+  has(name: string): boolean {
+    if (typeof this.#members !== "string") return this.#members.has(name);
+    return findMember(this.#members, name, this.shape.width) !== null;
+  }
+
+  /** The value of a member; undefined when there is none. */
+  get(name: string): string | undefined {
+    if (typeof this.#members !== "string") return this.#members.get(name);
+    return findMember(this.#members, name, this.shape.width)?.next();
+  }
+
+  /** Adds a member, or gives it another value. Returns whether it is new. */
+  set(name: string, value = ""): boolean {
+    if (typeof this.#members === "string") {
+      const isNew = this.#setSmall(this.#members, name, value);
+      if (isNew !== null) return isNew;
+      this.#members = TablePages.of(this.shape, this.seed, this.#members);
+    }
+    return this.#members.set(name, value);
+  }
+
+  /** Removes a member. Returns whether there was one. */
+  delete(name: string): boolean {
+    if (typeof this.#members !== "string") return this.#members.delete(name);
+    const changed = withoutMember(this.#members, name, this.shape.width);
+    if (changed === null) return false;
+    this.#members = changed as string;
+    this.#smallSize--;
+    return true;
+  }
+
+  /** Appends names, values, or both in turn, to `into`. */
+  collect(into: string[], part: MemberPart): void {
+    if (typeof this.#members !== "string") this.#members.collect(into, part);
+    else collectMembers(this.#members, into, part, this.shape.width);
+  }
+
+  /** As {@link TextTable.collect}, a piece at a time. */
+  *collecting(part: MemberPart): Work<string[]> {
+    const texts: string[] = [];
+    if (typeof this.#members === "string") {
+      this.collect(texts, part);
+      return texts;
+    }
+    for (let at = 0; at < this.#members.pageCount; at += PAGES_PER_PIECE) {
+      this.#members.collect(texts, part, at, Math.min(at + PAGES_PER_PIECE, this.#members.pageCount));
+      yield;
+    }
+    return texts;
+  }
+
+  /** All members with their values, some hundreds at a time. */
+  *inPieces(): Generator<readonly string[], void> {
+    const members = this.#members;
+    const pages = typeof members === "string" ? 1 : members.pageCount;
+    for (let at = 0; at < pages; at += PAGES_PER_PIECE) {
+      const texts: string[] = [];
+      if (typeof members === "string") this.collect(texts, "both");
+      else members.collect(texts, "both", at, Math.min(at + PAGES_PER_PIECE, pages));
+      yield texts;
+    }
+  }
+
+  /** Some member with its value, each as likely as the others. Not of an empty table. */
+  draw(random: Random): readonly string[] {
+    if (typeof this.#members !== "string") return this.#members.draw(random);
+    return memberAt(this.#members, random.nextBelow(this.#smallSize), this.shape.width) ?? [];
+  }
+
+  /**
+   * Appends members with their values to `into`: all of a small table, else about `count`. Returns the cursor to go on
+   * with, 0 after the last. Who is a member all the time is met, whatever changes between the calls.
+   */
+  scan(cursor: number, count: number, into: string[]): number {
+    if (typeof this.#members !== "string") return this.#members.scan(cursor, count, into);
+    this.collect(into, "both");
+    return 0;
+  }
+
+  /** The table as it is now. Costs a reference for thousands of pages. */
+  copy(): TextTable {
+    return this.#with(typeof this.#members === "string" ? this.#members : this.#members.copy());
+  }
+
+  /** Parts of `bytesMax` at most, or of one member, which {@link TextTable.join} puts together again. */
+  *split(bytesMax: number): Generator<TextTable, void> {
+    if (typeof this.#members === "string") yield this.copy();
+    else for (const part of this.#members.split(bytesMax)) yield this.#with(part);
+  }
+
+  /** Adds the part that follows. `stored`: if long names are in memory already. */
+  join(next: TextTable, stored: StoredNames | null = null): void {
+    if (typeof this.#members !== "string" && typeof next.#members !== "string")
+      this.#members.join(next.#members, stored);
+  }
+
+  /** Adds all members of `other`, as if one by one. */
+  *merge(other: TextTable): Work<void> {
+    const texts = yield* other.collecting("both");
+    const { width } = this.shape;
+    for (let at = 0; at < texts.length; at += width) {
+      this.set(texts[at] as string, width === 1 ? "" : (texts[at + 1] as string));
+      if (at % PIECE_MEMBERS === 0) yield;
+    }
+  }
+
+  /** Gives an empty table members, none of which comes twice. `values`: if it has some. */
+  *fill(names: readonly string[], values: readonly string[] = []): Work<void> {
+    if (names.length > this.shape.smallMembersMax)
+      this.#members = yield* TablePages.with(this.shape, this.seed, names, values);
+    else for (const [at, name] of names.entries()) this.set(name, values[at]);
+  }
+
+  /** Adds everything that must be equal on all replicas. */
+  digest(hash: TextHash): void {
+    hash.number(this.seed);
+    if (typeof this.#members === "string") hash.text(this.#members);
+    else this.#members.digest(hash);
+  }
+
+  write(writer: ValueWriter): void {
+    writer.varint(this.seed);
+    writer.bool(this.isSmall);
+    if (typeof this.#members === "string") writePacked(writer, this.#members);
+    else this.#members.write(writer);
+  }
+
+  /** Reads a table, or a part of one, that {@link TextTable.write} wrote. */
+  static read(reader: ValueReader, shape: TableShape): TextTable {
+    const table = new TextTable(shape, reader.varint());
+    table.readMembers(reader);
+    return table;
+  }
+
+  /** Gives an empty table the members that are stored behind its seed. */
+  protected readMembers(reader: ValueReader): void {
+    if (!reader.bool()) {
+      this.#members = TablePages.read(reader, this.shape, this.seed);
+      return;
+    }
+    const page: PackedTexts = readPacked(reader);
+    this.#smallSize = countTexts(page) / this.shape.width;
+    if (typeof page !== "string" || !Number.isInteger(this.#smallSize))
+      reader.fail("damaged small collection");
+    this.#members = page as string;
+  }
+
+  /** An empty table of the same class, shape and seed. */
+  protected blank(): TextTable {
+    return new TextTable(this.shape, this.seed);
+  }
+
+  #with(members: string | TablePages): TextTable {
+    const table = this.blank();
+    table.#members = members;
+    table.#smallSize = this.#smallSize;
+    return table;
+  }
+
+  /** Whether the member is new; null when the table does not stay small, and nothing was done. */
+  #setSmall(page: string, name: string, value: string): boolean | null {
+    const { width, smallMembersMax, smallBytesMax } = this.shape;
+    if (Math.max(name.length, value.length) > smallBytesMax) return null;
+    const found = findMember(page, name, width);
+    if (found !== null) {
+      if (width === 2) this.#members = withValue(page, found, value) as string;
+      return false;
+    }
+    if (this.#smallSize >= smallMembersMax) return null;
+    this.#members = withMember(page, name, value, this.shape) as string;
+    this.#smallSize++;
+    return true;
+  }
+}

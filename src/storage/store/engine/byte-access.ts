@@ -1,0 +1,107 @@
+/** Reads and overwrites short strings by the bytes of their keys, without creating a string or an object. */
+import { copyBytes } from "../../../foundation/base/argument-bytes.ts";
+import { type ByteKeyspace, NEVER_MS, type StringSink } from "../keyspace.ts";
+import type { ExpiryHeap } from "./expiry-heap.ts";
+import type { HashIndex } from "./hash-index.ts";
+import type { KeyHasher } from "./key-hasher.ts";
+import {
+  expiryPositionAt,
+  heatAt,
+  INLINE,
+  INLINE_BYTES_MAX,
+  inlineBytesAt,
+  isCollectionAt,
+  NOT_EXPIRING,
+  OBJECT,
+  placeAt,
+  recordBytesAt,
+  setHeat,
+  setPlace,
+  setVersion,
+  valueAt,
+} from "./record.ts";
+import { type RecordValues, SLACK_BYTES } from "./record-values.ts";
+import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
+
+/** The parts of a keyspace that byte access works on. */
+export interface ByteAccessParts {
+  readonly hasher: KeyHasher;
+  readonly pool: SegmentPool;
+  readonly index: HashIndex;
+  readonly expiries: ExpiryHeap;
+  readonly values: RecordValues;
+  readonly totals: { valueBytes: number };
+  /** Whether a snapshot needs the former state of keys that change. */
+  hasSnapshots(): boolean;
+}
+
+export class ByteAccess implements ByteKeyspace {
+  readonly #parts: ByteAccessParts;
+  /** The selected record. An address, not a segment, so that selecting stores no pointer. */
+  #address = NO_ADDRESS;
+
+  constructor(parts: ByteAccessParts) {
+    this.#parts = parts;
+  }
+
+  hashOf(key: DataView, start: number, length: number): number {
+    return this.#parts.hasher.hash(key, start, length);
+  }
+
+  prefetch(hashes: Int32Array, count: number): void {
+    this.#parts.index.prefetchRecords(hashes, count);
+  }
+
+  select(hash: number, key: DataView, start: number, length: number): boolean {
+    this.#address = this.#parts.index.find(hash, key, start, length);
+    return this.#address !== NO_ADDRESS;
+  }
+
+  get expiresAtMs(): number {
+    const position = expiryPositionAt(this.#segment.view, offsetOf(this.#address));
+    return position === NOT_EXPIRING ? NEVER_MS : this.#parts.expiries.timeAt(position);
+  }
+
+  get heat(): number {
+    return heatAt(this.#segment.view, offsetOf(this.#address));
+  }
+
+  set heat(heat: number) {
+    setHeat(this.#segment.view, offsetOf(this.#address), heat);
+  }
+
+  readString(to: StringSink): boolean {
+    const segment = this.#segment;
+    const { view } = segment;
+    const at = offsetOf(this.#address);
+    if (isCollectionAt(view, at) || placeAt(view, at) === OBJECT) return false;
+    if (placeAt(view, at) === INLINE) to.bytes(view, valueAt(view, at), inlineBytesAt(view, at));
+    else to.text(this.#parts.values.read(segment, at) as string);
+    return true;
+  }
+
+  overwrite(value: DataView, start: number, length: number, version: number): boolean {
+    const { view } = this.#segment;
+    const at = offsetOf(this.#address);
+    if (placeAt(view, at) !== INLINE || isCollectionAt(view, at) || this.#parts.hasSnapshots()) return false;
+    const target = valueAt(view, at);
+    const unusedBytes = at + recordBytesAt(view, at) - target - length;
+    if (length > INLINE_BYTES_MAX || unusedBytes < 0 || unusedBytes > SLACK_BYTES) return false;
+    this.#parts.totals.valueBytes += length - inlineBytesAt(view, at);
+    copyBytes(value, start, view, target, length);
+    setPlace(view, at, INLINE, false, length);
+    setVersion(view, at, version);
+    return true;
+  }
+
+  setExpiry(expiresAtMs: number, momentMs: number): void {
+    const { expiries } = this.#parts;
+    const position = expiryPositionAt(this.#segment.view, offsetOf(this.#address));
+    if (expiresAtMs !== NEVER_MS) expiries.set(this.#address, position, expiresAtMs, momentMs);
+    else if (position !== NOT_EXPIRING) expiries.remove(position);
+  }
+
+  get #segment(): Segment {
+    return this.#parts.pool.segmentOf(this.#address);
+  }
+}

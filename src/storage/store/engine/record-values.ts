@@ -1,0 +1,306 @@
+/**
+ * Reads and writes the value of a record, wherever it lies:
+ *
+ * - a short string in the record itself;
+ * - a string of up to 16 KiB in the value log;
+ * - a longer string in a chunk outside the heap;
+ * - such a string that was changed in place as an object, whose pages lie outside the heap;
+ * - a small collection packed like a string. It is an object only while it is being changed;
+ * - a larger collection as an object on the heap, which moves most of its pages outside it.
+ */
+
+import { readLatin1 } from "../../../foundation/base/latin1.ts";
+import { COPIED_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { PagedString } from "../collections/paged-string.ts";
+import { isText, type Text, writeText } from "../value-bytes.ts";
+import { bytesOf, type Collection, collectionKindOf, type StoredValue } from "../value-table.ts";
+import type { KeyLog } from "./key-log.ts";
+import { LargeString, LargeStrings } from "./large-strings.ts";
+import { accountedBytesOfPacked, isPackable, packCollection, unpackCollection } from "./packed-collection.ts";
+import {
+  INLINE,
+  INLINE_BYTES_MAX,
+  inlineBytesAt,
+  isCollectionAt,
+  keyBytesAt,
+  LARGE_STRING,
+  OBJECT,
+  OVERFLOW,
+  placeAt,
+  recordBytesAt,
+  recordBytesFor,
+  revisionOffsetAt,
+  setPlace,
+  valueAt,
+} from "./record.ts";
+import { NO_ADDRESS, offsetOf, type Segment, type SegmentPool } from "./segment.ts";
+import { ValueLog } from "./value-log.ts";
+
+/** A record keeps this much unused space, or a quarter of its value area, in case its value grows again. */
+export const SLACK_BYTES = 24;
+const DECODED_MAX = 256;
+
+class HeapCollection {
+  readonly value: Collection;
+  /** Address of its record; {@link NO_ADDRESS} once the record has another value. */
+  owner: number;
+  /** The round of maintenance before which it was last changed. */
+  changedInRound = -1;
+  /** Its share of the totals. */
+  bytes = 0;
+  sealedBytes = 0;
+
+  constructor(value: Collection, owner: number) {
+    this.value = value;
+    this.owner = owner;
+  }
+}
+
+export class RecordValues {
+  readonly #pool: SegmentPool;
+  readonly #keys: KeyLog;
+  readonly #overflow: ValueLog;
+  readonly #large = new LargeStrings();
+  /** The locator of a large string or of a collection on the heap is an index into this table. */
+  readonly #objects: (LargeString | HeapCollection | null)[] = [];
+  readonly #freeIndexes: number[] = [];
+  /** Packed collections that were read lately, by the creation revision of their keys. */
+  readonly #decoded = new Map<number, Collection>();
+  /** Collections that changed in this round of maintenance, and in the one before. */
+  #changed: HeapCollection[] = [];
+  #changedBefore: HeapCollection[] = [];
+  #round = 0;
+  #collectionBytes = 0;
+  #sealedBytes = 0;
+
+  constructor(pool: SegmentPool, keys: KeyLog) {
+    this.#pool = pool;
+    this.#keys = keys;
+    this.#overflow = new ValueLog(pool);
+  }
+
+  get heapBytes(): number {
+    return this.#collectionBytes - this.#sealedBytes + this.#large.heapBytes;
+  }
+
+  /** Memory outside the heap and the segments. */
+  get allocatedBytes(): number {
+    return this.#sealedBytes + this.#large.allocatedBytes;
+  }
+
+  read(segment: Segment, at: number): StoredValue {
+    const { view } = segment;
+    if (placeAt(view, at) === OBJECT) return (this.#objectAt(view, at) as HeapCollection).value;
+    if (!isCollectionAt(view, at)) return this.#text(segment, at);
+    const createdRevision = segment.baseRevision + revisionOffsetAt(view, at);
+    let value = this.#decoded.get(createdRevision);
+    if (value === undefined) {
+      value = unpackCollection(this.#text(segment, at));
+      if (this.#decoded.size >= DECODED_MAX) this.#decoded.clear();
+      this.#decoded.set(createdRevision, value);
+    }
+    return value;
+  }
+
+  /** Accounted bytes of the value. */
+  bytesOf(segment: Segment, at: number): number {
+    const { view } = segment;
+    const place = placeAt(view, at);
+    if (place === OBJECT) return bytesOf((this.#objectAt(view, at) as HeapCollection).value);
+    if (isCollectionAt(view, at)) return accountedBytesOfPacked(this.#text(segment, at));
+    if (place === INLINE) return inlineBytesAt(view, at);
+    return place === OVERFLOW ? this.#overflow.lengthOf(locatorAt(view, at)) : this.#text(segment, at).length;
+  }
+
+  /** Replaces the value. The record itself does not move. */
+  write(segment: Segment, at: number, value: StoredValue | Text): void {
+    if (isText(value) || isShortPaged(value)) {
+      this.#writeText(segment, at, isText(value) ? value : value.toString(), false);
+      return;
+    }
+    this.release(segment, at);
+    this.#hold(segment, at, value);
+    this.#fit(segment, at, 0);
+  }
+
+  /** The packed form of a collection that is not an object. */
+  readPacked(segment: Segment, at: number): string {
+    return this.#text(segment, at);
+  }
+
+  writePacked(segment: Segment, at: number, packed: string): void {
+    this.#writeText(segment, at, packed, true);
+  }
+
+  /** Gives a new record a block of the value log for a string of `length` bytes, which the caller writes. Returns the block. */
+  allocateOverflow(segment: Segment, at: number, length: number): number {
+    const block = this.#overflow.allocate(segment.addressOf(at), length);
+    segment.view.setInt32(valueAt(segment.view, at), block, true);
+    setPlace(segment.view, at, OVERFLOW, false);
+    return block;
+  }
+
+  /** Makes the value an object that can be changed in place. For a packed collection it is the one that {@link RecordValues.read} returned last. */
+  unpack(segment: Segment, at: number): void {
+    if (placeAt(segment.view, at) === OBJECT) return;
+    const value = this.read(segment, at);
+    this.release(segment, at);
+    this.#hold(segment, at, typeof value === "string" ? PagedString.from(value) : value);
+  }
+
+  /** An unpacked value was changed in place. */
+  changed(segment: Segment, at: number): void {
+    const held = this.#objectAt(segment.view, at) as HeapCollection;
+    if (isShortPaged(held.value)) this.write(segment, at, held.value);
+    else this.#noteChange(held);
+  }
+
+  /** Frees whatever the value takes outside its record, and leaves the record with an empty string. */
+  release(segment: Segment, at: number): void {
+    const { view } = segment;
+    const place = placeAt(view, at);
+    if (this.#decoded.size !== 0 && isCollectionAt(view, at))
+      this.#decoded.delete(segment.baseRevision + revisionOffsetAt(view, at));
+    if (place === OVERFLOW) this.#overflow.remove(locatorAt(view, at));
+    else if (place !== INLINE) this.#releaseObject(locatorAt(view, at));
+    setPlace(view, at, INLINE, false);
+  }
+
+  /** The record has moved to `at` of `segment`. */
+  moved(segment: Segment, at: number): void {
+    const { view } = segment;
+    const place = placeAt(view, at);
+    if (place === OVERFLOW) this.#overflow.setOwner(locatorAt(view, at), segment.addressOf(at));
+    else if (place === OBJECT) (this.#objectAt(view, at) as HeapCollection).owner = segment.addressOf(at);
+  }
+
+  compact(): void {
+    this.#overflow.compact();
+  }
+
+  /** Packs the small collections that have not changed since the call before. */
+  packIdle(): void {
+    if (this.#changed.length === 0 && this.#changedBefore.length === 0) return;
+    const idle = this.#changedBefore;
+    for (const { value, owner, changedInRound } of idle) {
+      if (owner === NO_ADDRESS || changedInRound === this.#round || !isPackable(value)) continue;
+      this.#writeText(this.#pool.segmentOf(owner), offsetOf(owner), packCollection(value), true);
+      this.compact();
+    }
+    this.#changedBefore = this.#changed;
+    this.#changed = [];
+    this.#round++;
+  }
+
+  markOffHeap({ view }: Segment, at: number): void {
+    if (placeAt(view, at) === LARGE_STRING) this.#large.adopt(this.#objectAt(view, at) as LargeString);
+  }
+
+  isOffHeap({ view }: Segment, at: number): boolean {
+    return (
+      placeAt(view, at) === LARGE_STRING && this.#large.isWholeChunk(this.#objectAt(view, at) as LargeString)
+    );
+  }
+
+  #text({ bytes, view }: Segment, at: number): string {
+    const place = placeAt(view, at);
+    if (place === INLINE) return readLatin1(bytes, valueAt(view, at), inlineBytesAt(view, at));
+    if (place === OVERFLOW) return this.#overflow.read(locatorAt(view, at));
+    return (this.#objectAt(view, at) as LargeString).text;
+  }
+
+  #writeText(segment: Segment, at: number, text: Text, isCollection: boolean): void {
+    const { view } = segment;
+    const { length } = text;
+    const start = valueAt(view, at);
+    const areaBytes = at + recordBytesAt(view, at) - start;
+    if (length <= areaBytes && length <= INLINE_BYTES_MAX) {
+      if (placeAt(view, at) !== INLINE || isCollectionAt(view, at)) this.release(segment, at);
+      writeText(segment.bytes, start, text);
+      setPlace(view, at, INLINE, isCollection, length);
+      if (areaBytes - length > SLACK_BYTES) this.#fit(segment, at, length);
+      return;
+    }
+    const isOverwritten =
+      placeAt(view, at) === OVERFLOW &&
+      length <= COPIED_BYTES_MAX &&
+      !isCollectionAt(view, at) &&
+      this.#overflow.overwrite(locatorAt(view, at), text);
+    if (isOverwritten) return;
+    this.release(segment, at);
+    if (length <= COPIED_BYTES_MAX) {
+      view.setInt32(start, this.#overflow.add(segment.addressOf(at), text), true);
+      setPlace(view, at, OVERFLOW, isCollection);
+    } else {
+      view.setInt32(start, this.#addObject(this.#large.add(text as string)), true);
+      setPlace(view, at, LARGE_STRING, isCollection);
+    }
+    this.#fit(segment, at, 0);
+  }
+
+  /** Returns the end of the value area to the key log if much of it is unused. */
+  #fit(segment: Segment, at: number, inlineBytes: number): void {
+    const { view } = segment;
+    const recordBytes = recordBytesFor(keyBytesAt(view, at), inlineBytes);
+    const unusedBytes = recordBytesAt(view, at) - recordBytes;
+    if (unusedBytes > SLACK_BYTES && 3 * unusedBytes > inlineBytes)
+      this.#keys.shrink(segment, at, recordBytes);
+  }
+
+  #hold(segment: Segment, at: number, value: Collection): void {
+    const held = new HeapCollection(value, segment.addressOf(at));
+    segment.view.setInt32(valueAt(segment.view, at), this.#addObject(held), true);
+    setPlace(segment.view, at, OBJECT, !(value instanceof PagedString));
+    this.#noteChange(held);
+  }
+
+  #count(held: HeapCollection, bytes: number, sealedBytes: number): void {
+    this.#collectionBytes += bytes - held.bytes;
+    this.#sealedBytes += sealedBytes - held.sealedBytes;
+    held.bytes = bytes;
+    held.sealedBytes = sealedBytes;
+  }
+
+  /** Updates the totals, and schedules a small collection for packing. */
+  #noteChange(held: HeapCollection): void {
+    const kind = collectionKindOf(held.value);
+    this.#count(held, kind.bytesOf(held.value), kind.sealedBytesOf?.(held.value) ?? 0);
+    if (held.changedInRound === this.#round || !isPackable(held.value)) return;
+    held.changedInRound = this.#round;
+    // A script may create and delete any number of collections in one round.
+    if (this.#changed.length > 2 * this.#objects.length + 64)
+      this.#changed = this.#changed.filter(({ owner }) => owner !== NO_ADDRESS);
+    this.#changed.push(held);
+  }
+
+  #objectAt(view: DataView, at: number): LargeString | HeapCollection {
+    return this.#objects[locatorAt(view, at)] as LargeString | HeapCollection;
+  }
+
+  #addObject(object: LargeString | HeapCollection): number {
+    const index = this.#freeIndexes.pop() ?? this.#objects.length;
+    this.#objects[index] = object;
+    return index;
+  }
+
+  #releaseObject(index: number): void {
+    const object = this.#objects[index] as LargeString | HeapCollection;
+    this.#objects[index] = null;
+    this.#freeIndexes.push(index);
+    if (object instanceof LargeString) {
+      this.#large.remove(object);
+    } else {
+      object.owner = NO_ADDRESS;
+      this.#count(object, 0, 0);
+    }
+  }
+}
+
+/** Such a string is stored flat, so code that looks only at short strings never meets a paged one. */
+function isShortPaged(value: Collection): boolean {
+  return value instanceof PagedString && value.length <= COPIED_BYTES_MAX;
+}
+
+function locatorAt(view: DataView, at: number): number {
+  return view.getInt32(valueAt(view, at), true);
+}

@@ -1,0 +1,29 @@
+/**
+ * V8 does not build the text of `a + b` or `a.slice()`, but refers to the parts. Stored like that, a value of
+ * ten bytes could keep one of ten megabytes alive, and a value with a million appends would be a tree of a
+ * million nodes.
+ */
+import { assert } from "../../foundation/base/assert.ts";
+import { COPIED_BYTES_MAX } from "../../foundation/base/limits.ts";
+
+/** A string of this length is at least half of its chunk. */
+const SHARED_WHOLE_BYTES_MIN = 1024 * 1024;
+
+/** The same binary string as one flat text. Costs O(length) if the argument was not flat. */
+export function flatConcat(left: string, right: string): string {
+  const joined = left + right;
+  // Reading a character makes V8 build the text. The result must be used, or the optimizer would remove the
+  // read.
+  assert(joined.length === 0 || joined.charCodeAt(0) <= 0xff, "a value is a binary string");
+  return joined;
+}
+
+/** The same text, not as a part of a longer one that would stay in memory with it. */
+export function detached(text: string): string {
+  return flatConcat(text.slice(0, 1), text.slice(1));
+}
+
+/** A string that was read from a keyspace, for keeping: a long one is a slice of a chunk, which it would keep in memory. */
+export function unshared(text: string): string {
+  return text.length > COPIED_BYTES_MAX && text.length < SHARED_WHOLE_BYTES_MIN ? detached(text) : text;
+}

@@ -1,0 +1,25 @@
+/** The state that `--restore-at` and `--restore-generation` select. */
+import { parseZonedTime } from "../../../foundation/base/zoned-time.ts";
+import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+import type { NodeOptions } from "../../../runtime/config/options.ts";
+import { type ArchivedState, findArchivedState } from "./archive-reader.ts";
+import { KeyMismatch } from "./key-mismatch.ts";
+
+/** As {@link findArchivedState}. A choice is never satisfied by an empty location. */
+export async function findChosenState(
+  store: ObjectStore,
+  { restoreAt, restoreGeneration }: Pick<NodeOptions, "restoreAt" | "restoreGeneration">,
+  pause: () => Promise<void>,
+): Promise<ArchivedState | null> {
+  const atMs = restoreAt === "" ? undefined : parseZonedTime(restoreAt);
+  const chosen = await findArchivedState(store, atMs, pause, restoreGeneration);
+  if (restoreAt === "" && restoreGeneration === 0) return chosen;
+  if (chosen === null) throw new RangeError("the location holds no backup");
+  // The versions of later generations must not be issued again. But a lost key must not bar the way to earlier backups.
+  const latest = await findArchivedState(store, undefined, pause).catch((error: unknown) => {
+    if (error instanceof KeyMismatch) return null;
+    throw error;
+  });
+  const revision = Math.max(chosen.point.revision, latest?.point.revision ?? 0);
+  return { ...chosen, point: { ...chosen.point, revision } };
+}

@@ -1,0 +1,123 @@
+/** Reads the objects of a chain: frames of history items, and a last frame that names the object. */
+
+import type { ObjectInfo, ObjectStore } from "../../../foundation/ports/object-store.ts";
+import { FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
+import { decodeItem, type HistoryItem } from "../history/history-item.ts";
+import { type History, HistoryDamage } from "../history/restore-point.ts";
+import { type Chain, type ChainPath, folderOf, pathOf, type Segment } from "./layout.ts";
+
+/** Most segments hold one second of changes, so latency dominates. */
+const READ_AHEAD = Object.freeze({ segments: 32, bytes: 48 * 1024 * 1024 });
+/** A restore reads a history several times, and downloads small segments only once. */
+const CACHE_BYTES = Object.freeze({ segment: 256 * 1024, total: 16 * 1024 * 1024 });
+
+export interface ChainListing extends ChainPath {
+  readonly chain: Chain;
+  readonly objects: ReadonlyMap<string, ObjectInfo>;
+}
+
+export async function describeChain(store: ObjectStore, chain: Chain): Promise<ChainListing> {
+  const objects = await store.describe(folderOf(chain));
+  return { ...pathOf(chain, objects.keys()), chain, objects };
+}
+
+/** The history in the listed path. It ends with {@link HistoryDamage} if something is `missing` after it. `pause` precedes each item. */
+export function historyOf(
+  store: ObjectStore,
+  { chain, path, objects }: ChainListing,
+  missing: string | null,
+  pause: () => Promise<void>,
+): History {
+  const segments = path.map(({ name }) => ({
+    name: `${folderOf(chain)}/${name}`,
+    bytes: objects.get(name)?.bytes ?? 0,
+  }));
+  const cache = new Map<string, Uint8Array>();
+  let cachedBytes = 0;
+  const download = async (name: string): Promise<Uint8Array | null> => {
+    const bytes = cache.get(name) ?? (await store.get(name));
+    if (bytes === null || cache.has(name) || bytes.length > CACHE_BYTES.segment) return bytes;
+    cachedBytes += bytes.length;
+    if (cachedBytes <= CACHE_BYTES.total) cache.set(name, bytes);
+    return bytes;
+  };
+  return async function* () {
+    // A failure is thrown at its turn, because the reader may stop before it.
+    const ahead: Promise<PromiseSettledResult<Uint8Array | null>[]>[] = [];
+    let aheadBytes = 0;
+    for (const [at, segment] of segments.entries()) {
+      for (const { name, bytes } of segments.slice(at + ahead.length, at + READ_AHEAD.segments)) {
+        if (aheadBytes >= READ_AHEAD.bytes) break;
+        ahead.push(Promise.allSettled([download(name)]));
+        aheadBytes += bytes;
+      }
+      const [result] = (await ahead.shift()) ?? [];
+      aheadBytes -= segment.bytes;
+      if (result?.status === "rejected") throw result.reason;
+      for (const item of itemsOf(segment.name, result?.value ?? null)) {
+        await pause();
+        yield item;
+      }
+    }
+    if (missing !== null) throw new HistoryDamage(missing);
+  };
+}
+
+/** The last batch in `path` that `isWanted`. Rejects with {@link HistoryDamage}, also if there is none. */
+export async function lastBatch(
+  store: ObjectStore,
+  chain: Chain,
+  path: readonly Segment[],
+  isWanted: (batch: StreamBatch) => boolean = () => true,
+): Promise<StreamBatch> {
+  for (const segment of [...path].reverse()) {
+    const name = `${folderOf(chain)}/${segment.name}`;
+    let found: StreamBatch | null = null;
+    for (const item of itemsOf(name, await store.get(name)))
+      if (item.type === "batch" && isWanted(item.batch)) found = item.batch;
+    if (found !== null) return found;
+  }
+  throw new HistoryDamage(`the end of the full backup in ${folderOf(chain)} is missing`);
+}
+
+/** The items of the segment `name`. Throws {@link HistoryDamage}. */
+export function itemsOf(name: string, bytes: Uint8Array | null): Generator<HistoryItem, void> {
+  return framesOf(name, bytes, decodeItem);
+}
+
+/** As {@link itemsOf}, with another way to `read` a frame. */
+export function* framesOf<Item>(
+  name: string,
+  bytes: Uint8Array | null,
+  read: (frame: Uint8Array) => Item,
+): Generator<Item, void> {
+  for (const frame of split(name, bytes).frames) yield checked(name, () => read(frame));
+}
+
+/** The note at the end of the object `name`, if it has one. Throws {@link HistoryDamage}. */
+export function noteOf(name: string, bytes: Uint8Array | null): string | undefined {
+  return split(name, bytes).note;
+}
+
+function split(name: string, bytes: Uint8Array | null): { frames: Uint8Array[]; note: string | undefined } {
+  if (bytes === null) throw new HistoryDamage(`${name} is missing`);
+  return checked(name, () => {
+    const frames = new FrameSplitter().push(bytes);
+    const last = frames.pop();
+    const end = last === undefined ? null : decodeItem(last);
+    if (end?.type !== "end") throw new HistoryDamage(`${name} is truncated`);
+    if (end.name !== name) throw new HistoryDamage(`${name} holds the contents of ${end.name}`);
+    return { frames, note: end.note };
+  });
+}
+
+function checked<Result>(name: string, read: () => Result): Result {
+  try {
+    return read();
+  } catch (cause) {
+    if (!(cause instanceof WireError)) throw cause;
+    throw new HistoryDamage(`${name} is damaged: ${cause.message}`, { cause });
+  }
+}

@@ -1,0 +1,256 @@
+/**
+ * `--restore-from` and `--backup-to` on one node. The leader of the system group does the work, and starts again after a failure. The
+ * other nodes only ask it for the state of the backup, and for a flush before they stop. @see docs/decisions/0013-backups.md
+ */
+
+import { isRestoring, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import type { Timer } from "../../foundation/ports/clock.ts";
+import type { BackupStores } from "../../foundation/ports/object-store.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import type { BackupStatus } from "../../requests/contracts/status.ts";
+import { quorumLoss } from "../../requests/routing/group-quorum.ts";
+import { Archiver } from "./archive/archiver.ts";
+import type { BackupHealth } from "./archive/backup-health.ts";
+import { type FoundingNode, FoundingRestore } from "./founding-restore.ts";
+import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
+
+const TICK_MS = 100;
+const POLL_MS = 5_000;
+const RETRY_MS_MIN = 500;
+const RETRY_MS_MAX = 30_000;
+const STATUS_CALL_MS = 800;
+const FULL_CALL_MS = 3_600_000;
+const RELEASE_MS = 2_000;
+/** A backup that is older than its interval by this much is a problem. */
+const STALE_MS = 15_000;
+
+export class AutomaticBackups {
+  failures = 0;
+  readonly #node: FoundingNode;
+  readonly #writer: WriterCalls;
+  readonly #stores: BackupStores;
+  #timer: Timer | null = null;
+  #task: { readonly term: number; readonly work: Archiver | FoundingRestore } | null = null;
+  /** The writer's last report, on this node's monotonic clock. */
+  #known: Pick<BackupHealth, "asOfMs" | "failure"> = { asOfMs: null, failure: null };
+  readonly #startedAtMs: number;
+  /** When the cluster was first able to write backups, as far as this node has seen. */
+  #servesSinceMs: number | null = null;
+  #isReleased = false;
+  #dueAtMs = 0;
+  #polledAtMs = 0;
+  #retryMs = RETRY_MS_MIN;
+  #restoreFailure: string | null = null;
+
+  constructor(node: FoundingNode, calls: Rpc, stores: BackupStores) {
+    this.#node = node;
+    this.#writer = new WriterCalls(node, calls, () => this.#archiver);
+    this.#stores = stores;
+    this.#startedAtMs = node.clock.nowMs();
+  }
+
+  /** How much would be lost with the whole fleet. While no backup is known, the time since this node started; 0 without `--backup-to`. */
+  get ageMs(): number {
+    if (this.#stores.backupTo === null) return 0;
+    return this.#node.clock.nowMs() - (this.#known.asOfMs ?? this.#startedAtMs);
+  }
+
+  /** As of the writer's last report; null without `--backup-to`, and before the cluster serves. */
+  get lastStatus(): BackupStatus | null {
+    if (this.#stores.backupTo === null || this.#servesSinceMs === null) return null;
+    const { clock, options } = this.#node;
+    const { asOfMs, failure } = this.#known;
+    const ageMs = asOfMs === null ? null : Math.ceil(this.ageMs);
+    if (!this.#isAllowed) return { ageMs, problem: "backups need cluster version 3; run 'crema upgrade'" };
+    const state =
+      ageMs === null
+        ? "no restorable backup is known"
+        : `the latest backup is ${Math.round(ageMs / 1_000)} s old`;
+    const lateMs = ageMs === null ? clock.nowMs() - this.#servesSinceMs : ageMs - options.backupIntervalMs;
+    if (failure !== null) return { ageMs, problem: `${state}; ${failure}` };
+    return { ageMs, problem: lateMs > STALE_MS ? state : null };
+  }
+
+  /** {@link lastStatus} after asking the writer. If that does not respond, the age goes on rising. */
+  async status(): Promise<BackupStatus | null> {
+    if (this.lastStatus !== null && this.#isAllowed) await this.#ask("status", STATUS_CALL_MS);
+    return this.lastStatus;
+  }
+
+  /** Resolves when a new full backup is complete. `takesOver`: also in a location of another history, if its owner has stopped. */
+  async writeFull(takesOver: boolean): Promise<void> {
+    if (this.#stores.backupTo === null)
+      throw new CremaError(
+        "CREMA_NOT_READY",
+        "this node has no --backup-to; 'crema backup --out' writes a file",
+      );
+    const response = await this.#ask(takesOver ? "take-over" : "full", FULL_CALL_MS);
+    if (response instanceof Error) throw response;
+  }
+
+  /** Call for every new cluster map. */
+  mapChanged(): void {
+    const { control, router } = this.#node;
+    const restores = isRestoring(control.map);
+    if (!restores) this.#servesSinceMs ??= this.#node.clock.nowMs();
+    if (restores || router.refusal?.startsWith(RESTORING))
+      router.refusal = restores ? this.#restoreStatus : null;
+    if (restores || this.#stores.backupTo !== null)
+      this.#timer ??= this.#node.clock.setTimer(0, () => this.#tick());
+  }
+
+  /** Tries until `deadlineMs` to store every write acknowledged so far. Resolves with the reason if that has failed. */
+  async flush(request: "flush" | "final", deadlineMs: number): Promise<string | null> {
+    const node = this.#node;
+    const { clock, control, lifecycle } = node;
+    if (this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map)) return null;
+    for (;;) {
+      const response = await this.#ask(request, Math.max(TICK_MS, deadlineMs - clock.nowMs()));
+      const { outcome, failure } =
+        response instanceof Error
+          ? { outcome: "failed", failure: this.#known.failure ?? response.message }
+          : response;
+      // A node that the cluster has removed has handed everything over.
+      if (outcome === "done" || !control.isListed) return null;
+      if (quorumLoss(node, SYSTEM_GROUP) !== null) return "the cluster has lost its majority";
+      if (outcome === "refused" || lifecycle.isClosed || clock.nowMs() >= deadlineMs)
+        return failure ?? "it was not completed within --drain-timeout";
+      await node.waitFor(() => false, TICK_MS);
+    }
+  }
+
+  /** The cluster ends for good and is backed up. This node writes no more, and a successor need not wait for the lease. */
+  async release(): Promise<void> {
+    const { router, log } = this.#node;
+    this.#isReleased = true;
+    // A leader of release 0.3.0 would write on under a released claim.
+    if (this.#archiver === null || !router.allows(SINCE.backupClaims)) return;
+    let isOver = false;
+    void this.#archiver
+      .release()
+      .catch((error: Error) => log("warn", `failed to release the backup location: ${error.message}`))
+      .then(() => {
+        isOver = true;
+      });
+    await this.#node.waitFor(() => isOver, RELEASE_MS);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#task?.work.close();
+    this.#task = null;
+  }
+
+  get #isAllowed(): boolean {
+    return this.#node.router.allows(SINCE.changeStream);
+  }
+
+  get #restoreStatus(): string {
+    return this.#restoreFailure === null
+      ? RESTORING
+      : `${RESTORING}; the last attempt failed: ${this.#restoreFailure}`;
+  }
+
+  #tick(): void {
+    const { clock, groups, control, lifecycle } = this.#node;
+    if (lifecycle.isClosed || this.#isReleased) return;
+    this.#timer = clock.setTimer(TICK_MS, () => this.#tick());
+    const system = groups.get(SYSTEM_GROUP);
+    const term = system?.isReadyLeader === true ? system.raft.term : null;
+    if (this.#task !== null && this.#task.term !== term) {
+      this.#task.work.close();
+      this.#task = null;
+    }
+    const health = this.#archiver?.health();
+    if (health !== undefined) this.#known = { asOfMs: health.asOfMs, failure: health.failure };
+    if (term !== null && this.#task === null && clock.nowMs() >= this.#dueAtMs) this.#start(term);
+    if (term !== null || this.#stores.backupTo === null || !this.#isAllowed || isRestoring(control.map))
+      return;
+    if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
+    this.#polledAtMs = clock.nowMs();
+    void this.status();
+  }
+
+  #start(term: number): void {
+    const node = this.#node;
+    const restores = isRestoring(node.control.map);
+    const store = restores ? this.#stores.restoreFrom : this.#stores.backupTo;
+    const what = restores ? "the restore" : "the backup";
+    if (store === null || !this.#isAllowed) {
+      if (restores) this.#retryLater(what, "this node leads the cluster and lacks --restore-from");
+      else if (store !== null) this.#retryLater(what, "it needs cluster version 3; run 'crema upgrade'");
+      return;
+    }
+    const { backupTo } = this.#stores;
+    const work =
+      restores || backupTo === null
+        ? new FoundingRestore(node, store)
+        : new Archiver({
+            node,
+            store: backupTo,
+            term,
+            asOfMs: this.#known.asOfMs,
+            onFailure: () => this.failures++,
+          });
+    const task = { term, work };
+    const startedAtMs = node.clock.nowMs();
+    this.#task = task;
+    work
+      .run()
+      .catch((error: unknown) => {
+        if (node.clock.nowMs() - startedAtMs > RETRY_MS_MAX) this.#retryMs = RETRY_MS_MIN;
+        if (this.#task === task) this.#retryLater(what, error);
+      })
+      .finally(() => {
+        work.close();
+        if (this.#task === task) this.#task = null;
+      });
+  }
+
+  #retryLater(what: string, error: unknown): void {
+    const reason = this.#report(what, error);
+    this.#dueAtMs = this.#node.clock.nowMs() + this.#retryMs;
+    this.#retryMs = Math.min(RETRY_MS_MAX, this.#retryMs * 2);
+    this.#restoreFailure = reason;
+    this.mapChanged();
+  }
+
+  #report(what: string, error: unknown): string {
+    const reason = error instanceof Error ? error.message : String(error);
+    this.failures++;
+    this.#node.log("error", `${what} failed and will be repeated: ${reason}`);
+    return reason;
+  }
+
+  get #archiver(): Archiver | null {
+    return this.#task?.work instanceof Archiver ? this.#task.work : null;
+  }
+
+  /** The leader's response, or why there is none. The wait ends when another node leads. */
+  async #ask(request: WriterRequest, timeoutMs: number): Promise<WriterResponse | Error> {
+    const node = this.#node;
+    const unavailable = (message: string) => new CremaError("CREMA_NOT_READY", message, { retryable: true });
+    const leader = node.leaderOf(SYSTEM_GROUP);
+    if (leader === null) return unavailable("the system group has no leader");
+    const sentAtMs = node.clock.nowMs();
+    let isOver = false;
+    const isPointless = (): boolean =>
+      isOver || node.lifecycle.isClosed || node.leaderOf(SYSTEM_GROUP) !== leader;
+    const response = await Promise.race([
+      this.#writer.send(leader, request, timeoutMs).catch((error: Error) => error),
+      node
+        .waitFor(isPointless, timeoutMs)
+        .then(() => unavailable(`the system leader ${leader} did not confirm the backup`)),
+    ]);
+    isOver = true;
+    if (request === "status" && !(response instanceof Error))
+      this.#known = {
+        asOfMs: response.ageMs === null ? null : sentAtMs - response.ageMs,
+        failure: response.failure,
+      };
+    return response;
+  }
+}

@@ -1,0 +1,84 @@
+/** Reads the history of a running cluster up to its first consistent state. */
+
+import { replyArray } from "../../execution/commands/replies/reply-forms.ts";
+import {
+  entriesOf,
+  NO_SHARED_SETTINGS,
+  type SettingKind,
+} from "../../fleet/cluster/settings/shared-settings.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { promisedReply } from "../../requests/contracts/promised-reply.ts";
+import type { Router } from "../../requests/routing/router.ts";
+import type { ChangeStream } from "../changes/stream/change-stream.ts";
+import type { Changes } from "../changes/stream/changes.ts";
+import type { StreamBatch } from "../changes/stream/stream-batch.ts";
+import { type EventualPagesNode, readEventual } from "./eventual-pages.ts";
+import type { HistoryItem, SettingsItem } from "./history/history-item.ts";
+
+export interface BackupNode extends EventualPagesNode {
+  readonly changes: Changes;
+  readonly router: Router;
+}
+
+/** A stream that delivers nothing for this long, not even a heartbeat, has a shard without a leader. */
+const STALL_MS = 15_000;
+/** Consistency takes two rounds of barriers after the last snapshot. */
+export const HEARTBEAT_MS = 250;
+
+/** One cut: every write acknowledged before the call, and each transaction wholly or not at all. `kinds`: the settings to include. */
+export async function* readCut(node: BackupNode, kinds: readonly SettingKind[]): AsyncGenerator<HistoryItem> {
+  // Fails early if a shard has no majority.
+  await highestRevision(node);
+  yield settingsOf(node, kinds);
+  yield* readEventual(node);
+  const stream = node.changes.open({ heartbeatMs: HEARTBEAT_MS });
+  try {
+    yield* readUntilConsistent(node, stream);
+  } finally {
+    stream.close();
+  }
+}
+
+/** The last item is the first consistent batch. */
+export async function* readUntilConsistent(
+  node: BackupNode,
+  stream: ChangeStream,
+): AsyncGenerator<HistoryItem> {
+  for (;;) {
+    const batch = await nextBatch(node, stream);
+    if (batch.position.isConsistent) yield { type: "revision", revision: await highestRevision(node) };
+    yield { type: "batch", batch };
+    if (batch.position.isConsistent) return;
+  }
+}
+
+/** Rejects if the stream stalls or is closed. */
+export async function nextBatch({ clock }: BackupNode, stream: ChangeStream): Promise<StreamBatch> {
+  const onStall = (): void => {
+    if (clock.nowMs() - stream.largeFrameAtMs < STALL_MS) {
+      timer = clock.setTimer(STALL_MS, onStall);
+      return;
+    }
+    const reason = stream.lastFailure?.message ?? "a shard has no leader";
+    stream.close(new CremaError("CREMA_TIMEOUT", `the backup made no progress: ${reason}`));
+  };
+  let timer = clock.setTimer(STALL_MS, onStall);
+  const batch = await stream.next().finally(() => timer.cancel());
+  if (batch === null) throw new CremaError("CREMA_CLOSED", "the backup was stopped");
+  return batch;
+}
+
+export function settingsOf({ control }: BackupNode, kinds: readonly SettingKind[]): SettingsItem {
+  const entries = entriesOf(control.map?.shared ?? NO_SHARED_SETTINGS);
+  return { type: "settings", entries: entries.filter(({ kind }) => kinds.includes(kind)) };
+}
+
+async function highestRevision(node: BackupNode): Promise<number> {
+  const { router, options } = node;
+  const { ids, version } = router.shardMap;
+  const replies = await Promise.all(
+    ids.map((shard) => promisedReply((sink) => router.readStats(shard, options.requestTimeoutMs, sink))),
+  );
+  if (router.shardMap.version !== version) return highestRevision(node);
+  return Math.max(...replies.map((reply) => Number(replyArray(reply)[2])));
+}

@@ -1,0 +1,45 @@
+/** Merges the records of a backup into the eventual keyspaces. Safe to repeat; a later write or deletion wins. */
+import { CremaError } from "../../foundation/base/errors.ts";
+import { isNewer, type LwwRecord } from "../../keyspaces/crdt/lww-map.ts";
+import { type Collection, KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
+import { type KeyedRecord, recordBytes } from "../../keyspaces/eventual/replica.ts";
+import type { BackupNode } from "./cut.ts";
+import type { Usages } from "./restore/capacity-plan.ts";
+
+export interface RestoringNode extends BackupNode {
+  readonly capacity: { hasMemoryFor(bytes: number): boolean };
+  /** What this node and the members that respond hold, and may hold. */
+  usages(): Promise<Usages>;
+}
+
+const RECORDS_AT_ONCE = 256;
+
+/** Resolves when a majority of each record's owners has it. */
+export async function restoreEventual(node: RestoringNode, records: readonly KeyedRecord[]): Promise<void> {
+  for (let at = 0; at < records.length; at += RECORDS_AT_ONCE)
+    await Promise.all(records.slice(at, at + RECORDS_AT_ONCE).map((keyed) => restoreRecord(node, keyed)));
+}
+
+async function restoreRecord(node: RestoringNode, { id, key, record }: KeyedRecord): Promise<void> {
+  const { eventual, clock, capacity, options } = node;
+  const { replica } = eventual;
+  const collection = replica.collection(id);
+  const known = collection.map.get(key);
+  if (id !== SETTINGS_ID && !collection.isLiving(record, clock.wallMs())) return;
+  if (!capacity.hasMemoryFor(recordBytes(key, record.value ?? "")))
+    throw new CremaError("CREMA_CAPACITY", "the eventual keyspaces do not fit into this node's memory");
+  const oldestMs = Math.floor(clock.wallMs() - replica.tombstonesKeptMs / 2);
+  const isOld = id !== SETTINGS_ID && record.stamp.ms < oldestMs;
+  const own = known !== undefined && id !== SETTINGS_ID && isNewer(known, record) ? known : null;
+  const keyed = { id, key, record: own ?? (isOld ? redated(collection, record, oldestMs) : record) };
+  replica.merge(keyed, clock.wallMs());
+  const demand = { consistency: "quorum", timeoutMs: options.requestTimeoutMs } as const;
+  await eventual.spread(keyed, collection.groupOf(key), demand);
+}
+
+/** Replicas take an unknown record that is older than their tombstones for a deleted one. The record's lifetime stays the same. */
+function redated({ id, settings }: Collection, record: LwwRecord, ms: number): LwwRecord {
+  const ttlMs = id.startsWith(KINDS.counters) ? 0 : settings.ttlMs;
+  const ends = [record.expiresMs, ttlMs === 0 ? 0 : record.stamp.ms + ttlMs].filter((end) => end !== 0);
+  return { ...record, stamp: { ...record.stamp, ms }, expiresMs: ends.length === 0 ? 0 : Math.min(...ends) };
+}

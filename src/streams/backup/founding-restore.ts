@@ -1,0 +1,153 @@
+/** One attempt to load a backup into a cluster that was founded with `--restore-from`. @see docs/decisions/0013-backups.md */
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair-state.ts";
+import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
+import { entriesOf, type SettingChange } from "../../fleet/cluster/settings/shared-settings.ts";
+import { isSplitting, mayDouble } from "../../fleet/cluster/split-commands.ts";
+import type { ObjectStore } from "../../foundation/ports/object-store.ts";
+import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
+import type { ArchivedState } from "./archive/archive-reader.ts";
+import { findChosenState } from "./archive/chosen-state.ts";
+import { hasEndedSince, isSameLocation } from "./archive/predecessor.ts";
+import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
+import { Attempt, COMPLETED } from "./restore/attempt.ts";
+import { FencedShards, nextLimit } from "./restore/fenced-shards.ts";
+import { ShardsChanged, type SplitFor, StateLoad } from "./restore/state-load.ts";
+
+const POLL_MS = 50;
+
+export interface FoundingNode extends RestoringNode {
+  readonly splitFor: SplitFor;
+}
+
+interface Loaded {
+  /** For the log. */
+  readonly summary: string;
+  /** Not restored yet. */
+  readonly eventual: (readonly KeyedRecord[])[];
+}
+
+export class FoundingRestore {
+  readonly #node: FoundingNode;
+  readonly #store: ObjectStore;
+  readonly #attempt: Attempt;
+  #limit = 0;
+  /** The settings of the state that this attempt has loaded last. */
+  #settings: readonly SettingChange[] = [];
+
+  constructor(node: FoundingNode, store: ObjectStore) {
+    this.#node = node;
+    this.#store = store;
+    this.#attempt = new Attempt(node);
+  }
+
+  /** Resolves when the cluster serves. */
+  async run(): Promise<void> {
+    while (!(await this.#restore()))
+      this.#node.log(
+        "info",
+        "the previous cluster has stopped during the restore, so its last backup is restored",
+      );
+  }
+
+  close(): void {
+    this.#attempt.isClosed = true;
+  }
+
+  /** Returns false if the state that it has loaded is outdated. */
+  async #restore(): Promise<boolean> {
+    const { log, control, events, clock } = this.#node;
+    const state = await findChosenState(this.#store, this.#node.options, () => this.#attempt.pause());
+    if (state === null) {
+      await this.#attempt.change(({ restore }) => {
+        if (restore.get(PENDING) !== "0") throw new Error("the backup has disappeared during the restore");
+        return [...COMPLETED, { kind: "restore", name: PENDING, value: null }];
+      });
+      log("warn", "the restore location holds no backup; the cluster starts empty");
+      if (control.clusterId !== null) events.emit({ type: "cold-start", clusterId: control.clusterId });
+      return true;
+    }
+    const { point, damages, succession } = state;
+    const what = `the state of cluster ${point.clusterId} as of ${new Date(point.asOfMs).toISOString()}`;
+    for (const damage of damages) log("error", `${damage}; restoring the last complete state before it`);
+    log("info", `restoring ${what}`);
+    const repair = repairStateOf(control.map?.shared);
+    let loaded: Loaded | null = null;
+    while (loaded === null) loaded = await this.#load(state);
+    if (await this.#isOutdated(state)) return false;
+    // A second load would not remove these, so they come last.
+    for (const records of loaded.eventual) {
+      await this.#attempt.pause();
+      await restoreEventual(this.#node, records);
+    }
+    await this.#attempt.change((settings) => {
+      if (settings.restore.get(PENDING) !== String(this.#limit))
+        throw new Error("another node has taken the restore over");
+      return [
+        ...COMPLETED,
+        { kind: "restore", name: PENDING, value: null },
+        // This attempt has loaded the shards that were recovered before it. A later recovery fails it.
+        ...(repairStateOf(settings).epoch === 0
+          ? []
+          : [repairChange(settings, { ...repair, closed: new Map(), recovered: new Set() })]),
+        ...succession,
+        restoreSetting(RESTORED_AT, Math.floor(clock.wallMs())),
+      ];
+    });
+    log("info", `restored ${what}: ${loaded.summary}`);
+    return true;
+  }
+
+  /** Only a cluster that is to continue the location has a predecessor to wait for. */
+  async #isOutdated({ mark }: ArchivedState): Promise<boolean> {
+    const { restoreFrom, backupTo } = this.#node.options;
+    if (!isSameLocation(restoreFrom, backupTo)) return false;
+    return hasEndedSince(this.#store, mark, (ms) => this.#attempt.pause(ms));
+  }
+
+  /** Resolves with null if the shards have split meanwhile, so that keys may be missing. */
+  async #load(state: ArchivedState): Promise<Loaded | null> {
+    const { control, router, splitFor } = this.#node;
+    const isUnsettled = (map: ClusterMap): boolean =>
+      map.split?.isDoubling === true || (isSplitting(map) && mayDouble(map));
+    while (isUnsettled(control.map as ClusterMap)) await this.#attempt.pause(POLL_MS);
+    await this.#reserve(state);
+    const shards = new FencedShards(this.#attempt, router.shardMap.ids, this.#limit);
+    const load = new StateLoad(shards, state, splitFor);
+    try {
+      await shards.begin(state.point.asOfMs);
+      const eventual: Loaded["eventual"] = [];
+      const summary = await load.run(async (records) => void eventual.push(records));
+      await shards.replaceLibraries(load.libraries);
+      await shards.end();
+      return control.map?.shardCount === shards.ids.size ? { summary, eventual } : null;
+    } catch (error) {
+      if (error instanceof ShardsChanged) return null;
+      throw error;
+    }
+  }
+
+  /** Also sets the backup's users, so that they are in place before any key is. What an operator has set since the founding stays. */
+  async #reserve({ point }: ArchivedState): Promise<void> {
+    const floor = await this.#attempt.versionFloor(point);
+    await this.#attempt.change((settings) => {
+      const reserved = settings.restore.get(PENDING);
+      if (reserved === undefined) throw new Error("another node has completed the restore");
+      this.#limit = nextLimit(Number(reserved), floor);
+      const present = new Map(entriesOf(settings).map((entry) => [idOf(entry), entry.value]));
+      const wanted = new Set(point.settings.map(idOf));
+      const outdated = this.#settings.filter((entry) => present.get(idOf(entry)) === entry.value);
+      for (const entry of outdated) present.delete(idOf(entry));
+      return [
+        ...outdated.filter((entry) => !wanted.has(idOf(entry))).map((entry) => ({ ...entry, value: null })),
+        ...point.settings.filter((entry) => !present.has(idOf(entry))),
+        { kind: "restore", name: PENDING, value: String(this.#limit) },
+      ];
+    });
+    this.#settings = point.settings;
+  }
+}
+
+function idOf({ kind, name }: SettingChange): string {
+  return `${kind} ${name}`;
+}

@@ -1,0 +1,83 @@
+/**
+ * A restore reads a history four times, but needs the bytes of long strings only in its last pass. So the first pass keeps an outline in
+ * memory, in which they are replaced by their lengths. A history whose outline would be large has none, and is read again.
+ */
+import { assert } from "../../../foundation/base/assert.ts";
+import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
+import { decodeItem, encodeItem, type HistoryItem } from "./history-item.ts";
+import type { History } from "./restore-point.ts";
+
+const OUTLINE_BYTES_MAX = 32 * 1024 * 1024;
+/** Beyond this size an outline is given up unless it leaves out several times as much. */
+const TRIAL = Object.freeze({ bytes: 4 * 1024 * 1024, savingMin: 4 });
+const OMITTED_LENGTH_MIN = 128;
+/** These strings are kept, because commands on them fail or give another length with other contents. */
+const HYPERLOGLOG = Object.freeze({ prefix: "HYLL", lengthMax: 1024 * 1024 });
+const FRAME_OVERHEAD_BYTES = 256;
+/** The first character of a string in the outline. */
+const [WHOLE, LENGTH] = ["=", "#"];
+
+/** The outline may be read as far as the first pass has read. `pause` precedes each of its items. */
+export function withOutline(history: History, pause: () => Promise<void>): History {
+  let outline: readonly Uint8Array[] | null = null;
+  let isFirst = true;
+
+  async function* record(): AsyncGenerator<HistoryItem> {
+    const frames: Uint8Array[] = [];
+    let [bytes, omittedBytes] = [0, 0];
+    const shorten = (value: string): string => {
+      const isHyperLogLog = value.startsWith(HYPERLOGLOG.prefix) && value.length <= HYPERLOGLOG.lengthMax;
+      if (value.length < OMITTED_LENGTH_MIN || isHyperLogLog) return WHOLE + value;
+      omittedBytes += value.length;
+      return LENGTH + value.length;
+    };
+    const isWorthwhile = (): boolean =>
+      bytes <= TRIAL.bytes || (bytes <= OUTLINE_BYTES_MAX && omittedBytes >= TRIAL.savingMin * bytes);
+    try {
+      for await (const item of history()) {
+        if (isWorthwhile()) {
+          const frame = new Uint8Array(encodeItem(mapStrings(item, shorten)));
+          frames.push(frame);
+          bytes += frame.length + FRAME_OVERHEAD_BYTES;
+        } else frames.length = 0;
+        yield item;
+      }
+    } finally {
+      if (isWorthwhile()) outline = frames;
+    }
+  }
+
+  async function* replay(frames: readonly Uint8Array[]): AsyncGenerator<HistoryItem> {
+    for (const frame of frames) {
+      await pause();
+      yield mapStrings(decodeItem(frame), fillIn);
+    }
+    assert(false, "an outline is read no further than the first pass has read");
+  }
+
+  return (detail) => {
+    if (detail === "outline" && outline !== null) return replay(outline);
+    if (!isFirst) return history();
+    isFirst = false;
+    return record();
+  };
+}
+
+/** V8 repeats a character without allocating the result. */
+function fillIn(value: string): string {
+  return value.startsWith(WHOLE) ? value.slice(1) : "0".repeat(Number(value.slice(1)));
+}
+
+function mapStrings(item: HistoryItem, change: (value: string) => string): HistoryItem {
+  if (item.type !== "batch") return item;
+  const events = item.batch.events.map((event): StreamEvent => {
+    if (!("records" in event)) return event;
+    const records = event.records.map((record) =>
+      record.type === "set" && typeof record.value === "string"
+        ? { ...record, value: change(record.value) }
+        : record,
+    );
+    return { ...event, records };
+  });
+  return { ...item, batch: { ...item.batch, events } };
+}

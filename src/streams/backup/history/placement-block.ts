@@ -1,0 +1,15 @@
+/** The placement rules of a backup file. They have a block of settings to themselves, ahead of the keys. */
+
+import { ruleStateOf } from "../../../fleet/cluster/settings/rule-state.ts";
+import { NO_SHARED_SETTINGS, withChanges } from "../../../fleet/cluster/settings/shared-settings.ts";
+import { patternsOf } from "../../../fleet/placement/key-rules.ts";
+import type { BackupBlock } from "../../../network/wire/backup/backup-codec.ts";
+import { textFromBinary } from "../../../network/wire/binary-text.ts";
+import { decodeItem } from "./history-item.ts";
+
+/** null: `block` holds something else. Throws `WireError`. */
+export function placementRulesIn({ extra, packed }: BackupBlock): readonly string[] | null {
+  const item = extra === "settings" ? decodeItem(packed) : null;
+  if (item?.type !== "settings" || item.entries.some(({ kind }) => kind !== "placement")) return null;
+  return patternsOf(ruleStateOf(withChanges(NO_SHARED_SETTINGS, item.entries)).rules).map(textFromBinary);
+}

@@ -1,0 +1,142 @@
+/**
+ * Writes the contents of a backup to shards, for `crema restore`, `--restore-from` and the refill of lost shards.
+ * Every write can be repeated, so it is retried after any passing failure, also one that may have been applied.
+ */
+
+import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import { type BackupEntry, backupEntryBytes } from "../../../network/wire/backup/backup-codec.ts";
+import { faultError } from "../../../requests/contracts/promised-reply.ts";
+import { NO_TTL } from "../../../storage/shard/log-op.ts";
+import type { FencedOp } from "../../../storage/shard/ops/fenced.ts";
+import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { pagedStringKind } from "../../../storage/store/values/paged-string.ts";
+
+/** Writes of one block without a reply, and the bytes of their keys and values. */
+const IN_FLIGHT_MAX = 2_048;
+const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
+const RETRY_MS = 50;
+/** How long a request is retried, busy shards and elections included. */
+export const RETRIES_MS = 30_000;
+/** Of a library that has the name, or of one that has a function of this name. */
+const LIBRARY_EXISTS = / already exists$/;
+
+export type LibrariesOp = Extract<FencedOp["op"], { type: "change-libraries" }>;
+
+/** How the writes reach the shards. */
+export interface RestoreTarget extends VersionGate {
+  /** Whether keys and libraries that exist are replaced. */
+  readonly overwrites: boolean;
+  shardOf(key: string): ShardId;
+  write(shard: ShardId, op: FencedOp["op"], sink: ReplySink): void;
+  /** Applies `op` to all shards of the target, and replies as one of them. */
+  writeAll(op: LibrariesOp, sink: ReplySink): void;
+  nowMs(): number;
+  /** Rejects if the restore was stopped. */
+  sleep(delayMs: number): Promise<void>;
+}
+
+export interface RestoredKeys {
+  written: number;
+  /** They existed already. */
+  skipped: number;
+  expired: number;
+}
+
+/** A shard has reached its limit of keys. */
+export class ShardFull extends Error {
+  override readonly name = "ShardFull";
+}
+
+export function hasExpired({ remainingMs }: BackupEntry, elapsedMs: number): boolean {
+  return remainingMs !== null && remainingMs - elapsedMs < 1;
+}
+
+/** `elapsedMs` is subtracted from times to live. Rejects with {@link ShardFull} or a lasting failure; written keys remain. */
+export async function writeKeys(
+  target: RestoreTarget,
+  entries: readonly BackupEntry[],
+  elapsedMs: number,
+): Promise<RestoredKeys> {
+  if (entries.some(({ value }) => pagedStringKind.is(value)) && !target.allows(SINCE.longStrings))
+    throw new CremaError(
+      "CREMA_VALUE_TOO_LARGE",
+      `strings of more than 16 MiB need a cluster that was upgraded to ${firstRelease(SINCE.longStrings)}`,
+    );
+  const counts: RestoredKeys = { written: 0, skipped: 0, expired: 0 };
+  const write = async (entry: BackupEntry): Promise<void> => {
+    const op = opOf(entry, elapsedMs, target.overwrites);
+    const reply = await retried(target, (sink) => target.write(target.shardOf(entry.key), op, sink));
+    if (reply instanceof ErrorReply) throw refusalOf("a key", reply);
+    if (entry.from === undefined) counts[reply === null ? "skipped" : "written"]++;
+  };
+  let writes: Promise<void>[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    if (hasExpired(entry, elapsedMs)) {
+      if (entry.from === undefined) counts.expired++;
+      continue;
+    }
+    // Further members of a collection are added to the ones before them.
+    if (entry.from !== undefined || writes.length >= IN_FLIGHT_MAX || bytes >= IN_FLIGHT_BYTES_MAX) {
+      await Promise.all(writes);
+      writes = [];
+      bytes = 0;
+    }
+    writes.push(write(entry));
+    bytes += backupEntryBytes(entry);
+  }
+  await Promise.all(writes);
+  return counts;
+}
+
+/** Resolves with the number of libraries that were added or replaced. */
+export async function writeLibraries(target: RestoreTarget, sources: readonly string[]): Promise<number> {
+  let libraries = 0;
+  for (const source of sources) {
+    const op = {
+      type: "change-libraries",
+      removed: [],
+      added: [source],
+      replaces: target.overwrites,
+    } as const;
+    const reply = await retried(target, (sink) => target.writeAll(op, sink));
+    if (!(reply instanceof ErrorReply)) libraries++;
+    else if (!LIBRARY_EXISTS.test(reply.text)) throw refusalOf("a library", reply);
+  }
+  return libraries;
+}
+
+/** Repeats a request while its failure can pass, for at most {@link RETRIES_MS}. */
+export async function retried(target: RestoreTarget, start: (sink: ReplySink) => void): Promise<Reply> {
+  const deadlineMs = target.nowMs() + RETRIES_MS;
+  for (;;) {
+    try {
+      return await new Promise<Reply>((reply, fail) => start({ reply, fail }));
+    } catch (error) {
+      const mayPass = error instanceof CremaError && (error.retryable || error.ambiguous);
+      if (!mayPass || target.nowMs() >= deadlineMs) throw error;
+      await target.sleep(error.retryAfterMs ?? RETRY_MS);
+    }
+  }
+}
+
+function opOf(
+  { key, value, from = 0, remainingMs }: BackupEntry,
+  elapsedMs: number,
+  overwrites: boolean,
+): FencedOp["op"] {
+  const ttlMs = remainingMs === null ? NO_TTL : remainingMs - elapsedMs;
+  if (typeof value !== "string") return { type: "restore", key, value, from, ttlMs, overwrites };
+  const condition = overwrites ? "always" : "if-absent";
+  return { type: "set", key, value, ttlMs, condition, expectedVersion: 0, returnOld: false };
+}
+
+function refusalOf(what: string, fault: ErrorReply): Error {
+  if (fault.code === "shard-full") return new ShardFull("a shard has reached its key limit");
+  const error = faultError(fault);
+  if (error.code === "CREMA_CAPACITY" || error.retryable) return error;
+  return new CremaError("CREMA_INTERNAL", `failed to restore ${what}: ${fault.text || fault.code}`);
+}

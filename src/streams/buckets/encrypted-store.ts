@@ -1,0 +1,97 @@
+/** Encrypts whole objects in the format of encrypted backup files. */
+
+import type { ObjectStore } from "../../foundation/ports/object-store.ts";
+import {
+  BACKUP_MAGIC,
+  CRC_BYTES,
+  checkedBackupFormat,
+  HEADER_START_BYTES,
+} from "../../network/wire/backup/backup-codec.ts";
+import { FrameSplitter, openFrame } from "../../network/wire/changes/change-frame.ts";
+import { WireError } from "../../network/wire/wire-error.ts";
+import { KeyMismatch } from "../backup/archive/key-mismatch.ts";
+import { CLAIMS } from "../backup/archive/layout.ts";
+import { HistoryDamage } from "../backup/history/restore-point.ts";
+import {
+  CHUNK_BYTES_MAX,
+  CHUNK_HEAD_BYTES,
+  ChunkOpener,
+  ChunkSealer,
+  HEADER_BODY_BYTES,
+  readChunkHead,
+} from "./backup-cipher.ts";
+
+const HEADER_BYTES = HEADER_START_BYTES + HEADER_BODY_BYTES + CRC_BYTES;
+
+/** The first of `keys` encrypts, and all decrypt. Without keys, objects are stored as they are, and encrypted ones are refused. */
+export function encryptedStore(store: ObjectStore, keys: readonly Buffer[]): ObjectStore {
+  const [key] = keys;
+  // Claims hold no data, and must be readable by a writer with another key.
+  const isClaim = (name: string): boolean => name.startsWith(`${CLAIMS}/`);
+  const sealed = (name: string, bytes: Uint8Array): Uint8Array =>
+    key === undefined || isClaim(name) ? bytes : encryptObject(bytes, key);
+  return {
+    put: (name, bytes) => store.put(name, sealed(name, bytes)),
+    create: (name, bytes) => store.create(name, sealed(name, bytes)),
+    async get(name, accepts) {
+      const bytes = await store.get(name);
+      if (bytes === null || isClaim(name)) return bytes;
+      return decryptObject(name, bytes, accepts === "current-key" ? keys.slice(0, 1) : keys);
+    },
+    describe: (folder) => store.describe(folder),
+    list: (folder, after) => store.list(folder, after),
+    delete: (folder, names) => store.delete(folder, names),
+  };
+}
+
+export function encryptObject(bytes: Uint8Array, key: Buffer): Uint8Array {
+  const sealer = new ChunkSealer(key);
+  const count = Math.max(1, Math.ceil(bytes.length / CHUNK_BYTES_MAX));
+  const chunks = Array.from({ length: count }, (_, at) =>
+    sealer.seal(bytes.subarray(at * CHUNK_BYTES_MAX, (at + 1) * CHUNK_BYTES_MAX), at, at === count - 1),
+  );
+  return Buffer.concat([sealer.header, ...chunks]);
+}
+
+/** Throws {@link HistoryDamage} or {@link KeyMismatch}. */
+export function decryptObject(name: string, stored: Uint8Array, keys: readonly Buffer[]): Uint8Array {
+  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  const isEncrypted = bytes.subarray(0, BACKUP_MAGIC.length).equals(BACKUP_MAGIC);
+  if (keys.length === 0) {
+    if (isEncrypted) throw new KeyMismatch(`${name} is encrypted, and no key file was given`, false);
+    return bytes;
+  }
+  if (!isEncrypted && passes(() => openFrame(new FrameSplitter().push(bytes)[0] ?? bytes)))
+    throw new KeyMismatch(
+      `${name} is not encrypted, so its origin cannot be verified; omit the key file if you trust it`,
+      true,
+    );
+  const damage = () => new HistoryDamage(`${name} is truncated or modified`);
+  if (bytes.length < HEADER_BYTES || !passes(() => checkedBackupFormat(bytes.subarray(0, HEADER_BYTES))))
+    throw damage();
+  const opener = ChunkOpener.find(bytes.subarray(HEADER_START_BYTES, HEADER_BYTES - CRC_BYTES), keys);
+  if (opener === null)
+    throw new KeyMismatch(`${name} was encrypted with a key that is not in the key file`, true);
+  const chunks: Uint8Array[] = [];
+  for (let rest = bytes.subarray(HEADER_BYTES); ; ) {
+    const head = rest.length < CHUNK_HEAD_BYTES ? null : readChunkHead(rest);
+    const end = CHUNK_HEAD_BYTES + (head?.sealedBytes ?? 0);
+    if (head === null || rest.length < end) throw damage();
+    const sealed = rest.subarray(CHUNK_HEAD_BYTES, end);
+    const chunk = opener.open(rest.subarray(0, CHUNK_HEAD_BYTES), sealed, chunks.length);
+    if (chunk === null) throw damage();
+    chunks.push(chunk);
+    if (head.last) return Buffer.concat(chunks);
+    rest = rest.subarray(end);
+  }
+}
+
+function passes(check: () => unknown): boolean {
+  try {
+    check();
+    return true;
+  } catch (error) {
+    if (error instanceof WireError) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,71 @@
+/** Keeps the frames of a history for its two passes: the first ones in memory, the rest in a temporary file under a key that is never stored. */
+import { randomBytes } from "node:crypto";
+import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { Spool } from "../../foundation/ports/object-store.ts";
+import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
+import { decryptObject, encryptObject } from "./encrypted-store.ts";
+
+const MEMORY_BYTES_MAX = 32 * 1024 * 1024;
+
+export class HistorySpool implements Spool {
+  readonly #memoryBytesMax: number;
+  readonly #key = randomBytes(32);
+  /** A frame, or its length in the file. */
+  readonly #frames: (Uint8Array | number)[] = [];
+  #bytes = 0;
+  #file: FileHandle | null = null;
+
+  constructor(memoryBytesMax = MEMORY_BYTES_MAX) {
+    this.#memoryBytesMax = memoryBytesMax;
+  }
+
+  async add(frame: Uint8Array): Promise<void> {
+    this.#bytes += frame.length;
+    if (this.#bytes <= this.#memoryBytesMax) {
+      this.#frames.push(new Uint8Array(frame));
+      return;
+    }
+    const bytes = encryptObject(frame, this.#key);
+    try {
+      this.#file ??= await nameless();
+      await this.#file.writeFile(bytes);
+    } catch (cause) {
+      const message = `cannot buffer the backup in ${tmpdir()} (set TMPDIR to use another directory)`;
+      throw new Error(`${message}: ${(cause as Error).message}`, { cause });
+    }
+    this.#frames.push(bytes.length);
+  }
+
+  /** One item per turn of the event loop. */
+  async *read(): AsyncGenerator<HistoryItem> {
+    for await (const frame of this.pieces()) yield decodeItem(frame);
+  }
+
+  async *pieces(): AsyncGenerator<Uint8Array> {
+    let offset = 0;
+    for (const frame of this.#frames) {
+      if (typeof frame === "number") {
+        const { buffer } = await (this.#file as FileHandle).read(Buffer.alloc(frame), 0, frame, offset);
+        offset += frame;
+        yield decryptObject("the temporary file", buffer, [this.#key]);
+      } else yield await nextTurn(frame);
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#file?.close();
+  }
+}
+
+/** A file without a name, which disappears with this process however that ends. */
+export async function nameless(): Promise<FileHandle> {
+  const folder = await mkdtemp(join(tmpdir(), "crema-backup-"));
+  try {
+    return await open(join(folder, "buffer"), "w+", 0o600);
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Redis' keyspace notifications: what happens to keys, as messages to the channels `__keyspace@<database>__:<key>` and `__keyevent@<database>__:<event>`. Each node
+ * tells its own clients, from the changes of all shards, and follows these only while somebody listens to such a channel.
+ */
+
+import { databaseOf, keyOf } from "../../foundation/base/databases.ts";
+import type { Listeners } from "../../requests/pubsub/listeners.ts";
+import type { Topic } from "../../requests/pubsub/topic-table.ts";
+import { EVENT_CLASSES } from "../../runtime/config/keyspace-flags.ts";
+import type { Change } from "../../storage/shard/change.ts";
+import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
+import type { ChangeApi, ChangeListener } from "./change-tap.ts";
+import { KeyEventNames } from "./key-event-names.ts";
+
+const KEYSPACE = "__keyspace@";
+const KEYEVENT = "__keyevent@";
+
+export class KeyspaceEvents implements ChangeListener {
+  readonly #listeners: Listeners;
+  readonly #changes: ChangeApi;
+  readonly #names: KeyEventNames;
+  /** What somebody listens to and may be a channel of ours, by kind and name. */
+  readonly #wanted = new Set<string>();
+  #flags = "";
+  #classes: ReadonlySet<string> = new Set();
+  #follows = false;
+
+  constructor(listeners: Listeners, changes: ChangeApi, commands: ShardCommands) {
+    this.#names = new KeyEventNames(commands);
+    this.#listeners = listeners;
+    this.#changes = changes;
+    listeners.observers.add((topic) => this.#topicChanged(topic));
+  }
+
+  /** In Redis' order. Empty: nothing is told. */
+  get flags(): string {
+    return this.#flags;
+  }
+
+  /** Takes `flags`, as `keyspaceFlags` answers them. */
+  set flags(flags: string) {
+    this.#flags = flags;
+    this.#classes = new Set(flags.replace("A", EVENT_CLASSES));
+    this.#arrange();
+  }
+
+  changed(change: Change): void {
+    for (const event of this.#names.eventsOf(change)) this.noted(change.key, event);
+  }
+
+  noted(key: string, name: string): void {
+    if (!this.#classes.has(this.#names.classOf(name))) return;
+    const database = databaseOf(key);
+    const told = keyOf(key);
+    if (this.#classes.has("K"))
+      this.#listeners.deliver({ kind: "channel", channel: `${KEYSPACE}${database}__:${told}`, text: name });
+    if (this.#classes.has("E"))
+      this.#listeners.deliver({ kind: "channel", channel: `${KEYEVENT}${database}__:${name}`, text: told });
+  }
+
+  /** At most once, as all messages. */
+  missed(): void {}
+
+  #topicChanged(topic: Topic): void {
+    if (!mayBeOurs(topic)) return;
+    const id = `${topic.kind} ${topic.name}`;
+    if (this.#listeners.count(topic) > 0) this.#wanted.add(id);
+    else this.#wanted.delete(id);
+    this.#arrange();
+  }
+
+  #arrange(): void {
+    const isOn = this.#classes.has("K") || this.#classes.has("E");
+    const follows = isOn && this.#wanted.size > 0;
+    if (follows === this.#follows) return;
+    this.#follows = follows;
+    if (follows) this.#changes.follow(this, () => {});
+    else this.#changes.leave(this);
+  }
+}
+
+/** Whether one of the channels above is `topic`, or is matched by it. */
+function mayBeOurs({ kind, name }: Topic): boolean {
+  if (kind === "shard-channel") return false;
+  const fixed = kind === "pattern" ? (name.split(/[*?[\\]/, 1)[0] ?? "") : name;
+  return [KEYSPACE, KEYEVENT].some(
+    (channel) => fixed.startsWith(channel) || (kind === "pattern" && channel.startsWith(fixed)),
+  );
+}

@@ -1,0 +1,373 @@
+/**
+ * Serves the watches of other nodes and of clients from the replicas of this node. If a link cannot take a change, the subscription ends
+ * instead of the link, which Raft uses too. The watcher is notified when there is room again, and resumes after its last revision.
+ *
+ * Watchers also receive progress notifications. Without them, the position of a quiet prefix would fall behind the history that replicas
+ * keep, and the watch could not move to another replica.
+ */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import type { ByteReader } from "../../network/wire/byte-reader.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
+import { readShardId } from "../../network/wire/id-codec.ts";
+import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { Change, KeyNote } from "../../storage/shard/change.ts";
+import { PrefixIndex } from "./prefix-index.ts";
+import {
+  type EndReason,
+  OP_CHANGE,
+  OP_ENDED,
+  OP_NOTE,
+  OP_PREFIX_ADDED,
+  OP_PROGRESS,
+  OP_STARTED,
+  type SourceState,
+  sourceStateOf,
+  writeChange,
+  writeEndReason,
+  writeSourceState,
+} from "./watch-frames.ts";
+import { canServeWatches, mayBeOutdated } from "./watch-source.ts";
+
+/** The memory that the subscriptions and prefixes of one link may take. Each counts as its prefix plus {@link ENTRY_BYTES}. */
+export const LINK_BYTES_MAX = 64 * 1024 * 1024;
+const ENTRY_BYTES = 256;
+const TOO_MANY: EndReason = Object.freeze({
+  code: "CREMA_BUSY",
+  message: `too many watches: those of one connection may take ${LINK_BYTES_MAX} bytes on a node`,
+});
+/** Progress is reported this long after a change. With more links the delay is 1 ms for each, which bounds the socket writes. */
+const PROGRESS_MS = 50;
+
+/** Returns why a user may not watch a prefix, or null. */
+export type WatchScreen = (prefix: string) => string | null;
+
+interface Subscription {
+  readonly link: Link;
+  /** The watcher chooses the id. */
+  readonly id: number;
+  /** The watched prefix, or null for all prefixes of the link. */
+  readonly prefix: string | null;
+  readonly shard: ShardId;
+  readonly wantsNotes: boolean;
+  /** The revision of the last change that was sent. Several prefixes of a link may match one change. */
+  sentRevision: number;
+}
+
+/** What the process at the other end of one channel watches. */
+class Link {
+  readonly channel: Channel;
+  readonly subscriptions = new Map<number, Subscription>();
+  /** By shard, the subscription that uses {@link prefixes}. */
+  readonly shared = new Map<ShardId, Subscription>();
+  readonly prefixes = new Map<number, AddedPrefix>();
+  readonly prefixIndex = new PrefixIndex<AddedPrefix>();
+  /** The ids whose end could not be reported, because the link was full. */
+  readonly unreported = new Set<number>();
+  bytes = 0;
+
+  constructor(channel: Channel) {
+    this.channel = channel;
+  }
+}
+
+interface AddedPrefix {
+  readonly link: Link;
+  readonly prefix: string;
+}
+
+interface WatchedShard {
+  readonly subscriptions: Set<Subscription>;
+  /** The subscriptions that have a prefix of their own. */
+  readonly byPrefix: PrefixIndex<Subscription>;
+  /** The number of subscriptions of each link. */
+  readonly links: Map<Link, number>;
+  /** The revision up to which all subscriptions have been sent their changes, or 0 before the first change. */
+  revision: number;
+  reportedRevision: number;
+}
+
+export class ServedWatches {
+  readonly #shards: Replicas;
+  readonly #clock: Pick<Clock, "setTimer">;
+  readonly #links = new Map<Channel, Link>();
+  readonly #byShard = new Map<ShardId, WatchedShard>();
+  readonly #prefixes = new PrefixIndex<AddedPrefix>();
+  #progressTimer: Timer | null = null;
+
+  constructor(shards: Replicas, clock: Pick<Clock, "setTimer">) {
+    this.#shards = shards;
+    this.#clock = clock;
+  }
+
+  get isEmpty(): boolean {
+    return this.#byShard.size === 0;
+  }
+
+  onLocalChange(shard: ShardId, change: Change): void {
+    const watched = this.#byShard.get(shard);
+    if (watched === undefined) return;
+    const send = (subscription: Subscription | undefined): void => {
+      if (subscription !== undefined && subscription.sentRevision !== change.revision)
+        this.#sendChange(subscription, change);
+    };
+    if (change.type === "clear") {
+      watched.subscriptions.forEach(send);
+    } else {
+      watched.byPrefix.forEachMatch(change.key, send);
+      this.#prefixes.forEachMatch(change.key, ({ link }) => send(link.shared.get(shard)));
+    }
+    watched.revision = change.revision;
+    this.#progressTimer ??= this.#clock.setTimer(Math.max(PROGRESS_MS, this.#links.size), () =>
+      this.#reportProgress(),
+    );
+  }
+
+  onLocalNote(shard: ShardId, key: string, note: KeyNote): void {
+    this.#byShard.get(shard)?.byPrefix.forEachMatch(key, ({ link, id, wantsNotes }) => {
+      // Notes are delivered at most once, so a full link drops them.
+      const writer = wantsNotes ? beginFrame(link, OP_NOTE, id) : null;
+      if (writer === null) return;
+      writer.latin1(key);
+      writer.latin1(note);
+      link.channel.endFrame();
+    });
+  }
+
+  /** Ends the subscriptions to a replica that leaves its group or was replaced. Each first learns the revision at which to resume. */
+  onReplicaChanged(shard: ShardId): void {
+    const watched = this.#byShard.get(shard);
+    if (watched === undefined) return;
+    const last: SourceState = { revision: watched.revision, splits: [], halvings: 0, merges: [] };
+    for (const subscription of watched.subscriptions) {
+      const { link, id } = subscription;
+      const wantsLast = last.revision > 0 && link.channel.terms.protocol >= SINCE.shardSplits;
+      if (!wantsLast || this.#sendStart(subscription, last)) this.#end(link, id, "retry");
+    }
+  }
+
+  /** Hands all watchers over to other nodes. */
+  close(): void {
+    this.#progressTimer?.cancel();
+    for (const shard of this.#byShard.keys()) this.onReplicaChanged(shard);
+  }
+
+  channelClosed(channel: Channel): void {
+    const link = this.#links.get(channel);
+    if (link === undefined) return;
+    for (const id of [...link.subscriptions.keys(), ...link.prefixes.keys()]) this.cancel(channel, id);
+    this.#links.delete(channel);
+  }
+
+  channelDrained(channel: Channel): void {
+    const link = this.#links.get(channel);
+    if (link === undefined) return;
+    for (const id of [...link.unreported]) {
+      link.unreported.delete(id);
+      this.#end(link, id, "retry");
+    }
+  }
+
+  /** Removes the subscription or the prefix `id`. */
+  cancel(channel: Channel, id: number): void {
+    const link = this.#links.get(channel);
+    if (link === undefined) return;
+    link.unreported.delete(id);
+    this.#forget(link, id);
+    const added = link.prefixes.get(id);
+    if (added === undefined) return;
+    link.prefixes.delete(id);
+    link.bytes -= bytesOf(added.prefix);
+    for (const index of [link.prefixIndex, this.#prefixes]) index.delete(added.prefix, added);
+  }
+
+  /** Adds a prefix to the set of a link. Throws `WireError` on damage. */
+  addPrefix(channel: Channel, id: number, reader: ByteReader, screen?: WatchScreen): void {
+    const prefix = reader.latin1();
+    const link = this.#admit(channel, id, prefix, screen);
+    if (link === null) return;
+    const added = { link, prefix };
+    link.prefixes.set(id, added);
+    link.bytes += bytesOf(prefix);
+    for (const index of [link.prefixIndex, this.#prefixes]) index.add(prefix, added);
+    if (this.#beginOrEnd(link, OP_PREFIX_ADDED, id) !== null) channel.endFrame();
+  }
+
+  /** Throws `WireError` on damage. */
+  subscribe(channel: Channel, id: number, reader: ByteReader, screen?: WatchScreen): void {
+    const [shard, named, next] = [readShardId(reader), reader.latin1(), reader.varint()];
+    const flag = (): boolean => reader.remaining > 0 && reader.bool();
+    const [wantsNotes, isShared, needsCurrent] = [flag(), flag(), flag()];
+    const prefix = isShared ? null : named;
+    const link = this.#admit(channel, id, prefix, screen);
+    if (link === null) return;
+    const machine = this.#shards.machine(shard);
+    if (
+      machine === undefined ||
+      !canServeWatches(this.#shards, shard) ||
+      (needsCurrent && mayBeOutdated(this.#shards, shard)) ||
+      // Rights are checked for each prefix, so a user without any learns nothing about the shard.
+      (isShared && link.prefixes.size === 0)
+    ) {
+      this.#end(link, id, "retry");
+      return;
+    }
+    const { protocol } = channel.terms;
+    const missed = next === 0 ? [] : machine.cache.changesSince(next - 1);
+    const state = sourceStateOf(machine.cache);
+    const isAhead = ({ revision }: { readonly revision: number }): boolean =>
+      next !== 0 && revision >= next - 1;
+    const missesSplit = state.splits.some(isAhead) && protocol < SINCE.shardSplits;
+    const missesMerge =
+      (state.merges.some(isAhead) || machine.cache.merger.state.isRetired) && protocol < SINCE.shardMerges;
+    if (missed === "compacted" || missesSplit || missesMerge) {
+      this.#end(link, id, "compacted");
+      return;
+    }
+    const subscription: Subscription = { link, id, shard, prefix, wantsNotes, sentRevision: 0 };
+    if (!this.#sendStart(subscription, next === 0 ? state : { ...state, revision: next - 1 })) return;
+    this.#keep(subscription);
+    for (const change of missed) {
+      const matches = prefix === null ? link.prefixIndex.matches(change.key) : change.key.startsWith(prefix);
+      if ((matches || change.type === "clear") && !this.#sendChange(subscription, change)) return;
+    }
+    if (missed.length > 0 && (machine.cache.layoutVersion !== 0 || protocol >= SINCE.sharedWatches))
+      this.#sendStart(subscription, state);
+  }
+
+  /** Notifies the watchers of `shard` that it may have split or merged. */
+  onLayout(shard: ShardId, state: SourceState): void {
+    const needed = state.halvings > 0 ? SINCE.shardMerges : SINCE.shardSplits;
+    for (const subscription of this.#byShard.get(shard)?.subscriptions ?? []) {
+      if (subscription.link.channel.terms.protocol >= needed) this.#sendStart(subscription, state);
+      else this.#end(subscription.link, subscription.id, "compacted");
+    }
+  }
+
+  /** Checks the rights and the limit for a new subscription or prefix. Returns null if it has sent a refusal. */
+  #admit(channel: Channel, id: number, prefix: string | null, screen?: WatchScreen): Link | null {
+    // An earlier entry with the same id would stay in the index, beyond the limit and the life of its channel.
+    this.cancel(channel, id);
+    const link = this.#links.get(channel) ?? new Link(channel);
+    this.#links.set(channel, link);
+    const denial = prefix === null ? null : (screen?.(prefix) ?? null);
+    if (denial !== null) this.#end(link, id, { code: "CREMA_NOT_ALLOWED", message: denial });
+    // A shared subscription is always admitted. There is only one for each shard, and many watches depend on it.
+    else if (prefix !== null && link.bytes + bytesOf(prefix) > LINK_BYTES_MAX) this.#end(link, id, TOO_MANY);
+    else return link;
+    return null;
+  }
+
+  #reportProgress(): void {
+    this.#progressTimer = null;
+    const reports = new Map<Link, number[]>();
+    for (const [shard, watched] of this.#byShard) {
+      if (watched.revision === watched.reportedRevision) continue;
+      watched.reportedRevision = watched.revision;
+      for (const link of watched.links.keys()) {
+        if (!reports.has(link)) reports.set(link, []);
+        reports.get(link)?.push(shard, watched.revision);
+      }
+    }
+    for (const [link, numbers] of reports) {
+      // A watcher that does not know yet that a subscription has ended would skip the changes that it has missed.
+      if (link.unreported.size > 0 || link.channel.terms.protocol < SINCE.sharedWatches) continue;
+      const writer = beginFrame(link, OP_PROGRESS, 0);
+      if (writer === null) continue;
+      for (const number of numbers) writer.varint(number);
+      link.channel.endFrame();
+    }
+  }
+
+  /** Returns false if the link was full, which has ended the subscription. */
+  #sendStart({ link, id }: Subscription, state: SourceState): boolean {
+    const writer = this.#beginOrEnd(link, OP_STARTED, id);
+    if (writer === null) return false;
+    writeSourceState(writer, state, link.channel.terms.protocol);
+    link.channel.endFrame();
+    return true;
+  }
+
+  /** Returns false if the link was full, which has ended the subscription. */
+  #sendChange(subscription: Subscription, change: Change): boolean {
+    const { link, id, wantsNotes } = subscription;
+    const writer = this.#beginOrEnd(link, OP_CHANGE, id);
+    if (writer === null) return false;
+    // Invalidations and keyspace events need no values, and a paged one would have to be copied.
+    writeChange(writer, wantsNotes && typeof change.value === "object" ? { ...change, value: null } : change);
+    link.channel.endFrame();
+    subscription.sentRevision = change.revision;
+    return true;
+  }
+
+  #beginOrEnd(link: Link, operation: number, id: number): ByteWriter | null {
+    const writer = beginFrame(link, operation, id);
+    if (writer === null) this.#end(link, id, "retry");
+    return writer;
+  }
+
+  /** Ends a subscription, or refuses a request. If the link is full, the watcher is later asked to retry, and gets the reason then. */
+  #end(link: Link, id: number, reason: EndReason): void {
+    const { channel, unreported } = link;
+    this.#forget(link, id);
+    const writer = beginFrame(link, OP_ENDED, id);
+    if (writer !== null) {
+      writeEndReason(writer, reason, channel.terms.protocol);
+      channel.endFrame();
+    } else if (unreported.size * ENTRY_BYTES < LINK_BYTES_MAX || channel.terms.login === undefined) {
+      unreported.add(id);
+    } else {
+      channel.destroy(new Error("the client does not read the responses to its watches"));
+    }
+  }
+
+  #keep(subscription: Subscription): void {
+    const { link, id, shard, prefix } = subscription;
+    const replaced = prefix === null ? link.shared.get(shard) : undefined;
+    if (replaced !== undefined) this.#end(link, replaced.id, "retry");
+    const watched: WatchedShard = this.#byShard.get(shard) ?? {
+      subscriptions: new Set(),
+      byPrefix: new PrefixIndex(),
+      links: new Map(),
+      revision: 0,
+      reportedRevision: 0,
+    };
+    this.#byShard.set(shard, watched);
+    watched.subscriptions.add(subscription);
+    watched.links.set(link, (watched.links.get(link) ?? 0) + 1);
+    link.subscriptions.set(id, subscription);
+    link.bytes += bytesOf(prefix);
+    if (prefix === null) link.shared.set(shard, subscription);
+    else watched.byPrefix.add(prefix, subscription);
+  }
+
+  #forget(link: Link, id: number): void {
+    const subscription = link.subscriptions.get(id);
+    const watched = subscription && this.#byShard.get(subscription.shard);
+    if (subscription === undefined || watched === undefined) return;
+    const { shard, prefix } = subscription;
+    link.subscriptions.delete(id);
+    link.bytes -= bytesOf(prefix);
+    if (prefix === null) link.shared.delete(shard);
+    else watched.byPrefix.delete(prefix, subscription);
+    const left = (watched.links.get(link) ?? 0) - 1;
+    if (left > 0) watched.links.set(link, left);
+    else watched.links.delete(link);
+    watched.subscriptions.delete(subscription);
+    if (watched.subscriptions.size === 0) this.#byShard.delete(shard);
+  }
+}
+
+function bytesOf(prefix: string | null): number {
+  return prefix === null ? 0 : ENTRY_BYTES + prefix.length;
+}
+
+function beginFrame({ channel }: Link, operation: number, id: number): ByteWriter | null {
+  const writer = channel.beginFrame(FRAME_WATCH);
+  writer?.u8(operation);
+  writer?.varint(id);
+  return writer;
+}

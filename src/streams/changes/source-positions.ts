@@ -1,0 +1,50 @@
+/**
+ * Asks replicas elsewhere how far they have told their changes. Whoever begins to watch is told the present revision, behind every change
+ * that was sent before: so a watch that is ended at once is the question, which members of every release understand.
+ */
+import type { ShardId } from "../../foundation/base/ids.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import type { ByteReader } from "../../network/wire/byte-reader.ts";
+import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
+import { OP_SUBSCRIBE } from "./watch-frames.ts";
+
+interface Question {
+  readonly channel: Channel;
+  readonly resolve: (revision: number | null) => void;
+}
+
+export class SourcePositions {
+  readonly #questions = new Map<number, Question>();
+
+  /** The revision of `shard` over there, once all changes up to it have come; null: it does not say. `id` is no other watch's. */
+  ask(channel: Channel, id: number, shard: ShardId, prefix: string): Promise<number | null> {
+    const writer = channel.beginFrame(FRAME_WATCH);
+    if (writer === null) return Promise.resolve(null);
+    writer.u8(OP_SUBSCRIBE);
+    writer.varint(id);
+    writer.varint(shard);
+    writer.latin1(prefix);
+    writer.varint(0);
+    channel.endFrame();
+    return new Promise((resolve) => {
+      this.#questions.set(id, { channel, resolve });
+    });
+  }
+
+  /** Whether `id` was such a question. `reader` is at the revision if the watch has `started`. */
+  answered(id: number, started: boolean, reader: ByteReader): boolean {
+    const question = this.#questions.get(id);
+    if (question === undefined) return false;
+    this.#questions.delete(id);
+    question.resolve(started ? reader.varint() : null);
+    return true;
+  }
+
+  channelClosed(channel: Channel): void {
+    for (const [id, question] of this.#questions) {
+      if (question.channel !== channel) continue;
+      this.#questions.delete(id);
+      question.resolve(null);
+    }
+  }
+}

@@ -1,0 +1,138 @@
+/** Opens consumers of the change stream in a node or a client, and ends them when that closes. */
+
+import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
+import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
+import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { CallOptions } from "../../../requests/contracts/call-options.ts";
+import type { ChangeFeed, ChangeOptions, ReadRights } from "../../../requests/contracts/change-feed.ts";
+import { ChangeReader } from "../feed/change-reader.ts";
+import type { ChangeSource } from "./change-source.ts";
+import { ChangeStream } from "./change-stream.ts";
+import { formatPosition } from "./position.ts";
+import { type ChangeRequest, METHOD_CHANGES } from "./protocol.ts";
+import { DEFAULT_STREAM_OPTIONS, type StreamOptions } from "./stream-options.ts";
+
+/** `program`: a caller of `changes()`. `export`: a receiver over TCP or HTTP. */
+type Consumer = "internal" | "program" | "export";
+
+/** A consumer that has not asked for a batch for this long has stalled. A program may be stopping the node from within its loop. */
+const STALL_MS = Object.freeze({ program: 500, export: 10_000 });
+
+export class Changes {
+  readonly #source: ChangeSource;
+  readonly #boot: BootNonce;
+  readonly #open = new Map<ChangeStream, Consumer>();
+  #opened = 0;
+  #closedBy: CremaError | null = null;
+
+  constructor(source: ChangeSource, boot: BootNonce) {
+    this.#source = source;
+    this.#boot = boot;
+  }
+
+  get hashModulo(): HashModulo {
+    return this.#source.hashModulo;
+  }
+
+  /** Whether the cluster version allows the change stream. */
+  get isAvailable(): boolean {
+    return this.#source.version.allows(SINCE.changeStream);
+  }
+
+  /** Throws `CREMA_NOT_READY`, `CREMA_PROTOCOL` before the upgrade, and `CREMA_CLUSTER_MISMATCH` for an unrelated cluster's position. */
+  open(options: Partial<StreamOptions> = {}, consumer: Consumer = "internal"): ChangeStream {
+    if (this.#closedBy !== null) throw this.#closedBy;
+    if (this.#source.cluster() !== null && !this.isAvailable) {
+      const needed = `cluster version ${SINCE.changeStream} (release ${firstRelease(SINCE.changeStream)})`;
+      throw new CremaError(
+        "CREMA_PROTOCOL",
+        `the change stream needs ${needed}; run 'crema upgrade' or node.upgrade()`,
+      );
+    }
+    const name = `${this.#boot}:${++this.#opened}`;
+    const settings = { ...DEFAULT_STREAM_OPTIONS, ...options };
+    const stream: ChangeStream = new ChangeStream(this.#source, name, settings, () =>
+      this.#open.delete(stream),
+    );
+    this.#open.set(stream, consumer);
+    return stream;
+  }
+
+  /**
+   * A consumer whose batches are plain data. Throws for invalid options, and as {@link open} does. It continues through `current` when
+   * a restored cluster has replaced this one.
+   */
+  feed(options?: ChangeOptions, current: () => Changes = () => this): ChangeFeed {
+    return new ChangeReader(
+      { hashModulo: this.hashModulo, open: (resolved) => current().open(resolved, "program") },
+      options,
+    );
+  }
+
+  /** As {@link feed}, for a receiver on the network. `rights`: null if it may read everything. */
+  export(options: ChangeOptions, rights: ReadRights | null): ChangeFeed {
+    return new ChangeReader(
+      { hashModulo: this.hashModulo, open: (resolved) => this.open(resolved, "export") },
+      options,
+      rights,
+    );
+  }
+
+  /** The number of receivers that are connected and take no data. */
+  get stalledExports(): number {
+    return [...this.#open].filter(
+      ([{ unreadMs }, consumer]) => consumer === "export" && unreadMs > STALL_MS.export,
+    ).length;
+  }
+
+  /** Before a stop. The returned function says whether every feed has delivered all writes acknowledged so far, or has stalled. */
+  finish(): () => boolean {
+    const conditions = [...this.#open].flatMap(([stream, consumer]) => {
+      if (consumer === "internal") return [];
+      const isDelivered = stream.hurry();
+      return () => isDelivered() || stream.unreadMs > STALL_MS[consumer];
+    });
+    return () => conditions.every((holds) => holds());
+  }
+
+  /** A position that includes every write acknowledged before this call. Rejects with CREMA_TIMEOUT, or as {@link open} throws. */
+  async position({ timeoutMs, signal }: CallOptions & { readonly timeoutMs: number }): Promise<string> {
+    if (!(timeoutMs > 0)) throw new RangeError(`timeoutMs must be > 0, got ${timeoutMs}`);
+    // No prefix: the stream carries no records.
+    const stream = this.open({ from: "now", prefixes: [], onGap: "skip" });
+    const abort = (): void =>
+      stream.close(new CremaError("CREMA_ABORTED", "the call was aborted", { cause: signal?.reason }));
+    const late = `some shard did not report its position within ${timeoutMs} ms`;
+    const timer = this.#source.clock.setTimer(timeoutMs, () =>
+      stream.close(new CremaError("CREMA_TIMEOUT", late, { retryable: true })),
+    );
+    addAbortListener(signal, abort);
+    if (signal?.aborted) abort();
+    try {
+      return formatPosition(await stream.opened);
+    } finally {
+      timer.cancel();
+      removeAbortListener(signal, abort);
+      stream.close();
+    }
+  }
+
+  /** Fails all streams with `reason`. */
+  close(reason = new CremaError("CREMA_CLOSED", "the node or client was closed")): void {
+    this.#closedBy ??= reason;
+    for (const stream of this.#open.keys()) stream.close(this.#closedBy);
+  }
+}
+
+/** Sends a request to another node. */
+export function callChanges(
+  calls: Rpc,
+  node: NodeId,
+  request: ChangeRequest,
+  timeoutMs: number,
+): Promise<unknown> {
+  return calls.call(node, METHOD_CHANGES, request, { timeoutMs, needs: SINCE.changeStream });
+}

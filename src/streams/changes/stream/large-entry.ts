@@ -1,0 +1,127 @@
+/**
+ * The changes of a log entry that are too large for the backlog, such as the renaming of a large key. Its values are kept as frozen copies,
+ * which share their pages with the shard, and are encoded piece by piece while the automatic backup reads them.
+ *
+ * The values travel first, in frames like those of a snapshot. The frame of the entry follows, and has empty strings in their place.
+ */
+import { Buffer } from "node:buffer";
+import { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import { endFrame, FRAME_KINDS, kindOfFrame } from "../../../network/wire/changes/change-frame.ts";
+import {
+  beginEntryFrame,
+  type EntryFrame,
+  type EntryHead,
+  readEntryFrame,
+  writeGroupTag,
+} from "../../../network/wire/changes/entry-frame.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
+import { type RecordBody, recordParts, writeRecords } from "../../../storage/shard/changes/record-codec.ts";
+import { collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
+
+/** The time that a backup has to read a large entry. */
+export const LARGE_ENTRY_KEEP_MS = 120_000;
+const PART_BYTES = 1024 * 1024;
+/** Two chains read at once during a full backup, and an interrupted reader leaves its place behind. */
+const READINGS_MAX = 4;
+
+/** A `set` whose value the frame of its entry lacks. */
+export interface DeferredRecord {
+  readonly record: RecordBody;
+  /** About the size of this record and all deferred ones before it. */
+  readonly totalBytes: number;
+}
+
+interface Reading {
+  readonly frames: Iterator<Uint8Array, void>;
+  /** The unsent end of the current frame, and its position among the bytes of all frames. */
+  rest: Uint8Array;
+  position: number;
+}
+
+/** The sender's side. */
+export class LargeEntry {
+  /** About the size of all its frames. */
+  readonly bytes: number;
+  readonly #head: EntryHead;
+  readonly #frame: Uint8Array;
+  readonly #deferred: readonly DeferredRecord[];
+  #readings: Reading[] = [];
+
+  /** Copies `frame`. */
+  constructor(head: EntryHead, frame: Uint8Array, deferred: readonly DeferredRecord[]) {
+    this.bytes = frame.length + (deferred.at(-1)?.totalBytes ?? 0);
+    this.#head = head;
+    this.#frame = new Uint8Array(frame);
+    this.#deferred = deferred;
+  }
+
+  /** Up to `bytesMax` of its frames from `start`. Returns null unless `start` is 0 or the end of a recent read. */
+  read(start: number, bytesMax: number): Uint8Array | null {
+    const reading =
+      start === 0
+        ? { frames: this.#frames(), rest: new Uint8Array(0), position: 0 }
+        : this.#readings.find(({ position }) => position === start);
+    if (reading === undefined) return null;
+    this.#readings = [reading, ...this.#readings.filter((other) => other !== reading)].slice(0, READINGS_MAX);
+    const pieces: Uint8Array[] = [];
+    while (reading.position < start + bytesMax) {
+      const rest = reading.rest.length > 0 ? reading.rest : reading.frames.next().value;
+      if (rest === undefined) break;
+      const piece = rest.subarray(0, start + bytesMax - reading.position);
+      pieces.push(piece);
+      reading.rest = rest.subarray(piece.length);
+      reading.position += piece.length;
+    }
+    return Buffer.concat(pieces);
+  }
+
+  *#frames(): Generator<Uint8Array, void> {
+    for (const { record } of this.#deferred)
+      for (const part of recordParts(record, PART_BYTES)) {
+        const writer = new ByteWriter();
+        const start = beginEntryFrame(writer, FRAME_KINDS.snapshot, this.#head);
+        writeGroupTag(writer, null);
+        writeRecords(writer, [part]);
+        endFrame(writer, start);
+        yield writer.view();
+      }
+    yield this.#frame;
+  }
+}
+
+/** The receiver's side, for the frames that one node sends of one shard. */
+export class EntryAssembler {
+  /** Of the frames with values whose entry has not arrived. */
+  bytes = 0;
+  #sets: SetRecord[] = [];
+
+  /** Returns the entry that `frame` completes, or null. Throws `WireError`. */
+  take(frame: Uint8Array): EntryFrame | null {
+    if (kindOfFrame(frame) !== FRAME_KINDS.snapshot) return this.#complete(readEntryFrame(frame));
+    const part = readEntryFrame(frame, FRAME_KINDS.snapshot).groups[0]?.records[0];
+    const kind = part?.type === "more" ? collectionKindOf(part.value) : null;
+    const begun = this.#sets.at(-1)?.value;
+    if (part?.type === "set") this.#sets.push(part);
+    else if (part?.type === "more" && kind?.is(begun)) kind.join(begun, part.value);
+    else throw new WireError("a part of a large entry continues no value", 0);
+    this.bytes += frame.length;
+    return null;
+  }
+
+  #complete(entry: EntryFrame): EntryFrame {
+    if (this.bytes === 0) return entry;
+    const nameOf = ({ version, key }: SetRecord): string => `${version} ${key}`;
+    const values = new Map<string, StoredValue>(this.#sets.map((set) => [nameOf(set), set.value]));
+    const groups = entry.groups.map(({ tag, records }) => ({
+      tag,
+      records: records.map((record) =>
+        record.type === "set" ? { ...record, value: values.get(nameOf(record)) ?? record.value } : record,
+      ),
+    }));
+    const bytes = entry.bytes + this.bytes;
+    this.bytes = 0;
+    this.#sets = [];
+    return { ...entry, groups, bytes };
+  }
+}

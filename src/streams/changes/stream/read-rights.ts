@@ -1,0 +1,19 @@
+/** What ACL rules let a user read of the change stream. They are consulted for each key, so a change of them applies at once. */
+import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
+import { someRules } from "../../../foundation/base/selectors.ts";
+import type { UserRights } from "../../../network/transport/logins.ts";
+import type { ReadRights } from "../../../requests/contracts/change-feed.ts";
+
+export function readRightsOf(user: UserRights): ReadRights {
+  return {
+    mayReadKey(name) {
+      const database = databaseOf(name);
+      const key = keyOf(name);
+      if (!someRules(user, (rules) => rules.mayRun("sync") && rules.mayUse(key, "read"))) return false;
+      return database === 0 || someRules(user, (rules) => rules.mayRun("select", String(database)));
+    },
+    get mayReadLibraries() {
+      return someRules(user, (rules) => rules.mayRun("function", "list"));
+    },
+  };
+}

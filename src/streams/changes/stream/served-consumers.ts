@@ -1,0 +1,132 @@
+/** What a node keeps for each consumer between requests: its waiting read and its snapshots. A silent consumer is forgotten. */
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { ChangeLog } from "./change-log.ts";
+import type { ServedSnapshot } from "./served-snapshot.ts";
+
+export const CONSUMERS_MAX = 256;
+/** Each makes its shard keep the former values of changed keys. */
+export const SNAPSHOTS_MAX = 16;
+/** A live consumer sends a barrier request at least every few seconds, even while it reads nothing. */
+const SILENT_MS_MAX = 15_000;
+/** A snapshot that is not read for this long is closed. */
+const SNAPSHOT_IDLE_MS_MAX = 60_000;
+const SWEEP_MS = 1_000;
+
+interface OpenSnapshot {
+  readonly snapshot: ServedSnapshot;
+  readonly log: ChangeLog;
+  readAtMs: number;
+  /** The head of the log when the snapshot was read to its end. The log stays pinned until the consumer is there. */
+  endedAt: number | null;
+}
+
+export class ServedConsumer {
+  heardAtMs = 0;
+  /** Of its last request for entries. */
+  readAtMs = Number.NEGATIVE_INFINITY;
+  isForgotten = false;
+  knowsMerges = true;
+  /** When it last asked for the entries or the barrier of each shard. */
+  readonly askedAtMs = new Map<ShardId, number>();
+  /** The shards of the waiting read, and how to end its wait. */
+  waiting: { readonly shards: ReadonlySet<ShardId>; readonly wake: () => void } | null = null;
+  /** For a consumer that slows the writers: how far it has read each shard here. */
+  readonly holds = new Map<ShardId, number>();
+  /** The sequence after which it last asked for each shard. */
+  readonly received = new Map<ShardId, number>();
+  readonly snapshots = new Map<ShardId, OpenSnapshot>();
+
+  closeSnapshot(shard: ShardId): void {
+    const open = this.snapshots.get(shard);
+    if (open === undefined) return;
+    this.snapshots.delete(shard);
+    open.snapshot.close();
+    open.log.pins--;
+  }
+}
+
+export class ServedConsumers {
+  readonly #clock: Clock;
+  readonly #onRelease: (shard: ShardId) => void;
+  readonly #byName = new Map<string, ServedConsumer>();
+  #timer: Timer | null = null;
+
+  /** `onRelease`: a consumer that held this shard was forgotten. */
+  constructor(clock: Clock, onRelease: (shard: ShardId) => void) {
+    this.#onRelease = onRelease;
+    this.#clock = clock;
+  }
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  values(): Iterable<ServedConsumer> {
+    return this.#byName.values();
+  }
+
+  /** Notes a request of `name`. Throws `CREMA_BUSY` if it would be one consumer too many. */
+  heard(name: string): ServedConsumer {
+    let consumer = this.#byName.get(name);
+    if (consumer === undefined) {
+      if (this.size >= CONSUMERS_MAX) throw busy(`${CONSUMERS_MAX} consumers`);
+      consumer = new ServedConsumer();
+      this.#byName.set(name, consumer);
+      this.#sweepLater();
+    }
+    consumer.heardAtMs = this.#clock.nowMs();
+    return consumer;
+  }
+
+  /** Replaces the consumer's snapshot of `shard`. Throws `CREMA_BUSY` if the node serves too many. */
+  openSnapshot(consumer: ServedConsumer, shard: ShardId, log: ChangeLog, open: () => ServedSnapshot): void {
+    if (consumer.isForgotten) throw new CremaError("CREMA_CLOSED", "the consumer has gone");
+    consumer.closeSnapshot(shard);
+    let count = 0;
+    for (const { snapshots } of this.values())
+      for (const { endedAt } of snapshots.values()) if (endedAt === null) count++;
+    if (count >= SNAPSHOTS_MAX) throw busy(`${SNAPSHOTS_MAX} snapshots`);
+    consumer.snapshots.set(shard, { snapshot: open(), log, readAtMs: this.#clock.nowMs(), endedAt: null });
+    log.pins++;
+  }
+
+  wake(shard: ShardId): void {
+    for (const { waiting } of this.#byName.values()) if (waiting?.shards.has(shard) === true) waiting.wake();
+  }
+
+  forget(name: string): void {
+    const consumer = this.#byName.get(name);
+    if (consumer === undefined) return;
+    this.#byName.delete(name);
+    consumer.isForgotten = true;
+    consumer.waiting?.wake();
+    for (const shard of consumer.holds.keys()) this.#onRelease(shard);
+    for (const shard of consumer.snapshots.keys()) consumer.closeSnapshot(shard);
+  }
+
+  close(): void {
+    for (const name of this.#byName.keys()) this.forget(name);
+    this.#timer?.cancel();
+  }
+
+  #sweepLater(): void {
+    this.#timer ??= this.#clock.setTimer(SWEEP_MS, () => {
+      this.#timer = null;
+      const nowMs = this.#clock.nowMs();
+      for (const [name, consumer] of this.#byName) {
+        if (nowMs - consumer.heardAtMs > SILENT_MS_MAX) this.forget(name);
+        for (const [shard, { readAtMs }] of consumer.snapshots)
+          if (nowMs - readAtMs > SNAPSHOT_IDLE_MS_MAX) consumer.closeSnapshot(shard);
+      }
+      if (this.size > 0) this.#sweepLater();
+    });
+  }
+}
+
+function busy(limit: string): CremaError {
+  return new CremaError("CREMA_BUSY", `the node has reached its limit of ${limit} of the change stream`, {
+    retryable: true,
+  });
+}

@@ -1,0 +1,88 @@
+/** The snapshot of one shard for one consumer, as frames of records. It does not change while the replica goes on applying entries. */
+
+import { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import { FRAME_KINDS } from "../../../network/wire/changes/change-frame.ts";
+import { type EntryHead, writeEntryFrame } from "../../../network/wire/changes/entry-frame.ts";
+import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
+import type { SnapshotRecord } from "../../../storage/shard/snapshot/snapshot-record.ts";
+import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapshot-source.ts";
+import type { RecordFilter } from "./record-filter.ts";
+
+/** Encoding one slice takes less than a millisecond. */
+const SLICE_BYTES = 64 * 1024;
+
+export interface SnapshotDeps {
+  /** In the `plain` form. */
+  readonly source: ShardSnapshotSource;
+  readonly head: EntryHead;
+  /** Milliseconds since 1970 at machine time 0. */
+  readonly epochMs: number;
+  readonly filter: RecordFilter | null;
+}
+
+export class ServedSnapshot {
+  readonly #deps: SnapshotDeps;
+  readonly #writer = new ByteWriter();
+  /** Libraries come before keys, and are sent as one record. null once that has happened. */
+  #libraries: string[] | null = [];
+  #lastKey = "";
+  #isComplete = false;
+
+  constructor(deps: SnapshotDeps) {
+    this.#deps = deps;
+  }
+
+  /** Bytes that are encoded and not taken yet. */
+  get readyBytes(): number {
+    return this.#writer.length;
+  }
+
+  /** Encodes one more slice. Returns false if there is none. */
+  advance(): boolean {
+    const { source, head, filter } = this.#deps;
+    const chunk = this.#isComplete ? null : source.next(SLICE_BYTES);
+    if (chunk === null) return false;
+    const all: ChangeRecord[] = [];
+    for (const record of chunk.records) this.#convert(record, all);
+    const records = filter?.(all) ?? all;
+    if (records.length > 0)
+      writeEntryFrame(this.#writer, FRAME_KINDS.snapshot, head, [{ tag: null, records }]);
+    return true;
+  }
+
+  /** Up to `bytesMax` of the encoded bytes, cut anywhere; null at the end of the snapshot. */
+  take(bytesMax: number): Uint8Array | null {
+    if (this.#isComplete && this.readyBytes === 0) return null;
+    const ready = this.#writer.take();
+    this.#writer.raw(ready.subarray(bytesMax));
+    return ready.subarray(0, bytesMax);
+  }
+
+  close(): void {
+    this.#deps.source.close();
+  }
+
+  #convert(record: SnapshotRecord, to: ChangeRecord[]): void {
+    const { shard, sequence } = this.#deps.head;
+    if (record.type === "placement") to.push({ ...record, shard, sequence });
+    if (record.type === "library") this.#libraries?.push(record.source);
+    if (record.type === "more")
+      to.push({ type: "more", shard, sequence, key: this.#lastKey, value: record.value });
+    if (record.type !== "entry" && record.type !== "end") return;
+    if (this.#libraries?.length) to.push({ type: "libraries", shard, sequence, sources: this.#libraries });
+    this.#libraries = null;
+    if (record.type === "end") {
+      this.#isComplete = true;
+      return;
+    }
+    const { key, value, version, momentMs } = record;
+    // Expired keys are included: the records that follow remove them.
+    const expiresAtMs = record.expiresAtMs === null ? 0 : (momentMs ?? this.#wallMsOf(record.expiresAtMs));
+    to.push({ type: "set", shard, sequence, key, version, expiresAtMs, value });
+    this.#lastKey = key;
+  }
+
+  #wallMsOf(machineMs: number): number {
+    return Math.min(Math.max(1, Math.round(machineMs + this.#deps.epochMs)), Number.MAX_SAFE_INTEGER);
+  }
+}

@@ -1,0 +1,233 @@
+/** Reads the entries of all shards into the merger, with one request at a time for each node. */
+import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
+import { FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
+import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
+import { WireError } from "../../../network/wire/wire-error.ts";
+import { EntryAssembler } from "./large-entry.ts";
+import type { Merger } from "./merger.ts";
+import { readResponses, type ShardResponse } from "./protocol.ts";
+import type { GapReason } from "./stream-batch.ts";
+import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
+
+/** A smaller response shows that the consumer keeps up. */
+const SMALL_RESPONSE_BYTES = 256 * 1024;
+
+/** What is read ahead of the consumer, for all shards together and for one. */
+const READ_AHEAD_BYTES = 16 * 1024 * 1024;
+const QUEUE_BYTES = Object.freeze({ min: 16 * 1024, max: 512 * 1024 });
+
+export interface ReaderDeps {
+  readonly session: StreamSession;
+  readonly merger: Merger;
+  readonly prefixes: readonly string[] | null;
+  readonly slowsWriters: boolean;
+  readonly takesLargeEntries: boolean;
+  /** The least time between two requests to a node that has sent little, so that a busy node is not asked in each of its turns. */
+  readonly intervalMs: number;
+  onEntries(): void;
+  /** The shard is no longer read. */
+  onGap(shard: ShardId, reason: GapReason): void;
+}
+
+interface Cursor {
+  readonly shard: ShardId;
+  /** The last entry received. */
+  mark: Mark;
+  witness: Mark | null;
+  /** The node that was asked last, and the incomplete frame that it has sent. */
+  node: NodeId | null;
+  frames: FrameSplitter;
+  entries: EntryAssembler;
+  /** The request in flight. */
+  request: Request | null;
+  /** Replicas to try in turn, because the leader's backlog begins too late; null: ask the leader. */
+  fallbacks: NodeId[] | null;
+  isResting: boolean;
+}
+
+interface Request {
+  isWoken: boolean;
+}
+
+export class ShardReaders {
+  readonly #deps: ReaderDeps;
+  /** The one that was served longest ago comes first. */
+  readonly #cursors = new Map<ShardId, Cursor>();
+  readonly #requests = new Map<NodeId, Request>();
+
+  constructor(deps: ReaderDeps) {
+    this.#deps = deps;
+  }
+
+  /** Reads `shard` after `mark`. */
+  follow(shard: ShardId, mark: Mark, witness: Mark | null): void {
+    const frames = new FrameSplitter();
+    this.#cursors.set(shard, {
+      shard,
+      mark,
+      witness,
+      node: null,
+      frames,
+      entries: new EntryAssembler(),
+      request: null,
+      fallbacks: null,
+      isResting: false,
+    });
+  }
+
+  drop(shard: ShardId): void {
+    this.#cursors.delete(shard);
+  }
+
+  get shards(): Iterable<ShardId> {
+    return this.#cursors.keys();
+  }
+
+  /** The furthest entry of `shard` that the consumer knows of; null while the shard is not read. */
+  furthest(shard: ShardId): Mark | null {
+    const cursor = this.#cursors.get(shard);
+    return cursor === undefined ? null : (cursor.witness ?? cursor.mark);
+  }
+
+  /** The sequence of the last entry received; null while the shard is not read. */
+  received(shard: ShardId): number | null {
+    return this.#cursors.get(shard)?.mark.sequence ?? null;
+  }
+
+  /** Sends a request for every shard that has none and has room in its queue. */
+  dispatch(): void {
+    const { session, merger } = this.#deps;
+    const queueBytesMax = this.#queueBytesMax;
+    if (session.isClosed) return;
+    const byNode = new Map<NodeId, Cursor[]>();
+    for (const cursor of this.#cursors.values()) {
+      if (cursor.isResting || !merger.wants(cursor.shard, queueBytesMax)) continue;
+      const node = cursor.fallbacks?.[0] ?? session.routes.nodeOf(cursor.shard);
+      if (node === null || (cursor.request !== null && cursor.node === node)) continue;
+      // The response of a former leader is no longer awaited.
+      cursor.request = null;
+      const cursors = byNode.get(node);
+      if (cursors === undefined) byNode.set(node, [cursor]);
+      else cursors.push(cursor);
+    }
+    for (const [node, cursors] of byNode) {
+      const pending = this.#requests.get(node);
+      if (pending === undefined) session.run(this.#read(node, cursors));
+      else if (!pending.isWoken) session.run(session.ask(node, { type: "wake" }));
+      if (pending !== undefined) pending.isWoken = true;
+    }
+  }
+
+  get #queueBytesMax(): number {
+    const share = Math.floor(READ_AHEAD_BYTES / this.#cursors.size);
+    return Math.min(QUEUE_BYTES.max, Math.max(QUEUE_BYTES.min, share));
+  }
+
+  async #read(node: NodeId, cursors: readonly Cursor[]): Promise<void> {
+    const { session, prefixes, slowsWriters, takesLargeEntries } = this.#deps;
+    const bytesMax = this.#queueBytesMax;
+    const { clock } = session.source;
+    const nextAtMs = clock.nowMs() + this.#deps.intervalMs;
+    const request = { isWoken: false };
+    this.#requests.set(node, request);
+    const shards = cursors.map((cursor) => {
+      if (cursor.node !== node) discardPartial(cursor);
+      cursor.node = node;
+      cursor.request = request;
+      const { shard, mark, witness } = cursor;
+      return { shard, sequence: mark.sequence, check: mark.check, skipBytes: partialBytes(cursor), witness };
+    });
+    const result = await session.ask(node, {
+      type: "read",
+      shards,
+      bytesMax,
+      prefixes,
+      slowsWriters,
+      ...(takesLargeEntries ? { takesLargeEntries } : {}),
+    });
+    const responses = new Map(
+      result === FAILED ? [] : readResponses(result).map((each) => [each.shard, each]),
+    );
+    request.isWoken = true;
+    let bytes = 0;
+    const resting: Cursor[] = [];
+    for (const cursor of cursors) {
+      const { shard } = cursor;
+      if (cursor.request !== request || this.#cursors.get(shard) !== cursor) continue;
+      cursor.request = null;
+      const response =
+        result === FAILED ? ({ shard, status: "elsewhere", leader: null } as const) : responses.get(shard);
+      if (response?.status === "frames") bytes += response.bytes.length;
+      if (response !== undefined && !this.#take(cursor, node, response)) resting.push(cursor);
+    }
+    this.#deps.onEntries();
+    if (resting.length > 0) session.run(this.#rest(resting));
+    const pauseMs =
+      bytes > 0 && bytes < Math.min(SMALL_RESPONSE_BYTES, bytesMax) ? nextAtMs - clock.nowMs() : 0;
+    if (pauseMs >= 1) await session.sleep(pauseMs);
+    this.#requests.delete(node);
+    this.dispatch();
+  }
+
+  /** Returns whether the shard can be asked for again at once. */
+  #take(cursor: Cursor, node: NodeId, response: ShardResponse): boolean {
+    const { session, onGap } = this.#deps;
+    const { shard } = cursor;
+    if (response.status === "frames") {
+      this.#takeFrames(cursor, response.bytes);
+      if (cursor.entries.bytes > 0) session.largeFrameAtMs = session.source.clock.nowMs();
+      return true;
+    }
+    discardPartial(cursor);
+    if (response.status === "elsewhere" && cursor.fallbacks === null) {
+      session.routes.refused(shard, node, response.leader);
+      return false;
+    }
+    if (response.status !== "forked") {
+      cursor.fallbacks = (cursor.fallbacks ?? session.routes.replicasOf(shard)).filter(
+        (other) => other !== node,
+      );
+      if (cursor.fallbacks.length > 0) return true;
+    }
+    this.drop(shard);
+    onGap(shard, response.status === "forked" ? "forked" : "compacted");
+    return true;
+  }
+
+  #takeFrames(cursor: Cursor, bytes: Uint8Array): void {
+    for (const frame of cursor.frames.push(bytes)) {
+      const entry = cursor.entries.take(frame);
+      if (entry === null) continue;
+      if (entry.shard !== cursor.shard || entry.sequence <= cursor.mark.sequence)
+        throw new WireError(`entry ${entry.sequence} of shard ${entry.shard} is out of order`, 0);
+      cursor.mark = { sequence: entry.sequence, check: entry.check };
+      if (cursor.witness !== null && cursor.witness.sequence <= entry.sequence) cursor.witness = null;
+      for (const child of this.#deps.merger.addEntry(entry)) this.follow(child, cursor.mark, null);
+      // Later entries may split off a child with the number of the one that is still being read.
+      if (entry.groups.at(-1)?.records[0]?.type !== "merge") continue;
+      discardPartial(cursor);
+      break;
+    }
+    // The leader's backlog may begin early enough by now.
+    if (partialBytes(cursor) === 0) cursor.fallbacks = null;
+    this.#cursors.delete(cursor.shard);
+    this.#cursors.set(cursor.shard, cursor);
+  }
+
+  async #rest(cursors: readonly Cursor[]): Promise<void> {
+    for (const cursor of cursors) cursor.isResting = true;
+    await this.#deps.session.sleep(RETRY_MS);
+    for (const cursor of cursors) cursor.isResting = false;
+    this.dispatch();
+  }
+}
+
+function discardPartial(cursor: Cursor): void {
+  cursor.frames = new FrameSplitter();
+  cursor.entries = new EntryAssembler();
+}
+
+/** The bytes of the next entry that have arrived. */
+function partialBytes({ frames, entries }: Cursor): number {
+  return entries.bytes + frames.pendingBytes;
+}

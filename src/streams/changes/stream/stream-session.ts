@@ -1,0 +1,80 @@
+/** What the parts of one consumer share: its name, its routes, and its end. */
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Timer } from "../../../foundation/ports/clock.ts";
+import { type ChangeSource, isTransient, ShardRoutes } from "./change-source.ts";
+import type { RequestBody } from "./protocol.ts";
+
+/** Longer than a node waits for a barrier. */
+const REQUEST_TIMEOUT_MS = 8_000;
+/** After a failed request. */
+export const RETRY_MS = 50;
+
+/** The result of a request that failed and may be repeated. */
+export const FAILED = Symbol("failed");
+
+export class StreamSession {
+  readonly source: ChangeSource;
+  readonly routes: ShardRoutes;
+  /** The fewest shards that the cluster had had when the consumer began. */
+  readonly founding: number;
+  /** Why the latest failed request failed. */
+  lastFailure: Error | null = null;
+  /** When a part of a large entry last arrived. */
+  largeFrameAtMs = Number.NEGATIVE_INFINITY;
+  isClosed = false;
+  readonly #name: string;
+  readonly #onFatal: (error: Error) => void;
+  readonly #asked = new Set<NodeId>();
+  readonly #sleepers = new Map<Timer, () => void>();
+
+  constructor(source: ChangeSource, name: string, founding: number, onFatal: (error: Error) => void) {
+    this.founding = founding;
+    this.source = source;
+    this.routes = new ShardRoutes(source);
+    this.#name = name;
+    this.#onFatal = onFatal;
+  }
+
+  /** The node's response, or {@link FAILED}, also after {@link close}. Rejects if repeating cannot help. */
+  async ask(node: NodeId, body: RequestBody): Promise<unknown> {
+    if (this.isClosed) return FAILED;
+    this.#asked.add(node);
+    try {
+      const response = await this.source.ask(node, { ...body, consumer: this.#name }, REQUEST_TIMEOUT_MS);
+      return this.isClosed ? FAILED : response;
+    } catch (error) {
+      if (!isTransient(error)) throw error;
+      this.lastFailure = error as Error;
+      return FAILED;
+    }
+  }
+
+  /** Ends the stream if `task` fails. */
+  run(task: Promise<unknown>): void {
+    task.catch((error: unknown) => this.#onFatal(error instanceof Error ? error : new Error(String(error))));
+  }
+
+  /** Resolves early on {@link close}. */
+  sleep(delayMs: number): Promise<void> {
+    if (this.isClosed) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.source.clock.setTimer(delayMs, () => {
+        this.#sleepers.delete(timer);
+        resolve();
+      });
+      this.#sleepers.set(timer, resolve);
+    });
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    // A node that misses this forgets the consumer when it stays silent.
+    for (const node of this.#asked) this.run(this.ask(node, { type: "close" }));
+    this.isClosed = true;
+    for (const [timer, resolve] of this.#sleepers) {
+      timer.cancel();
+      resolve();
+    }
+    this.#sleepers.clear();
+  }
+}

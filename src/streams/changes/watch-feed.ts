@@ -1,0 +1,131 @@
+/**
+ * The changes under one prefix, as a list that all its watchers read, each from its own place. A change is kept once for all of them, until
+ * the last has read it.
+ */
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+
+/** A change reported by a watch. Keys and values are UTF-8 text. */
+export interface WatchChange {
+  readonly shard: ShardId;
+  /** Counts from 1 per shard. To resume, pass the last revision of each shard as `from`. */
+  readonly revision: number;
+  /**
+   * `put` stored a string. `update` does not include the value: it is of another type, such as a hash, or a string of more than 16 MiB, or a
+   * long one whose next change follows at once in a burst of more than 32 MiB.
+   */
+  readonly type: "put" | "update" | "delete" | "expire" | "evict" | "clear";
+  readonly key: string;
+  /** The new value for `put`, otherwise null. */
+  readonly value: string | null;
+  /** The new value as it is stored, for `put`, and otherwise null. Every change of a watch has this property, but it is not enumerable. */
+  readonly bytes?: Uint8Array | null;
+}
+
+/** Changes a watcher may be behind. */
+export const WATCH_LAG_MAX = 16_384;
+
+/** A place between two changes. It knows only what comes behind it, so who has read a change does not keep it. */
+export interface Place {
+  /** Changes in front of it. */
+  readonly number: number;
+  /** Null at the end of the list. */
+  following: { readonly change: WatchChange; readonly place: Place } | null;
+}
+
+/** Who reads a feed, from its own place. */
+export interface FeedReader {
+  /** How far it has read. */
+  readonly readNumber: number;
+  /** Takes what has come. */
+  readOn(): void;
+  /** Ends the watch with `error`. */
+  fail(error: CremaError): void;
+  /** Ends the watch behind what is there. */
+  finish(): void;
+}
+
+export class WatchFeed {
+  readonly readers = new Set<FeedReader>();
+  #end: Place = { number: 0, following: null };
+  /** Who has read everything and waits for more. */
+  #waiting = new Set<FeedReader>();
+  /** Changes since it was last seen who is too far behind. */
+  #unchecked = 0;
+  /** Resolves when nothing is missed any more. */
+  readonly started: Promise<void>;
+  #begin: () => void = () => {};
+
+  /** The watched prefix, as a binary string. */
+  readonly prefix: string;
+  #isStarted = false;
+
+  constructor(prefix = "") {
+    this.prefix = prefix;
+    this.started = new Promise((resolve) => {
+      this.#begin = resolve;
+    });
+  }
+
+  /** Where a watcher begins that wants what comes next. */
+  get end(): Place {
+    return this.#end;
+  }
+
+  /** Whether a change that is missed from now on would be a gap for the readers. */
+  get hasBegun(): boolean {
+    return this.#isStarted || this.#end.number > 0;
+  }
+
+  /** From here on every change comes. */
+  begin(): void {
+    this.#isStarted = true;
+    this.#begin();
+  }
+
+  push(change: WatchChange): void {
+    const place: Place = { number: this.#end.number + 1, following: null };
+    this.#end.following = { change, place };
+    this.#end = place;
+    const waiting = this.#waiting;
+    if (waiting.size > 0) {
+      this.#waiting = new Set();
+      for (const reader of waiting) reader.readOn();
+    }
+    // To look at each reader at each change would cost what sharing saves.
+    if (++this.#unchecked >= this.readers.size) this.#dropSlow();
+  }
+
+  /** Calls `reader` at the next change. */
+  awaitNext(reader: FeedReader): void {
+    this.#waiting.add(reader);
+  }
+
+  leave(reader: FeedReader): void {
+    this.readers.delete(reader);
+    this.#waiting.delete(reader);
+  }
+
+  /** Ends all watches of this prefix. */
+  fail(error: CremaError): void {
+    for (const reader of [...this.readers]) reader.fail(error);
+  }
+
+  /** Ends all watches of this prefix behind what has come. */
+  finish(): void {
+    for (const reader of [...this.readers]) reader.finish();
+  }
+
+  #dropSlow(): void {
+    this.#unchecked = 0;
+    for (const reader of [...this.readers]) {
+      if (this.#end.number - reader.readNumber > WATCH_LAG_MAX) reader.fail(behindError());
+    }
+  }
+}
+
+function behindError(): CremaError {
+  return new CremaError("CREMA_WATCH_LAGGED", `the watcher is more than ${WATCH_LAG_MAX} changes behind`, {
+    retryable: true,
+  });
+}

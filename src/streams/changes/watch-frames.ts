@@ -1,0 +1,123 @@
+/** What two nodes say to each other about a watched shard: the bodies of WATCH frames. Each begins with its operation and the watcher's number. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { ByteReader } from "../../network/wire/byte-reader.ts";
+import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { WireError } from "../../network/wire/wire-error.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import type { Change } from "../../storage/shard/change.ts";
+import {
+  type PastMerge,
+  readHalvings,
+  readPastMerges,
+  writePastMerges,
+} from "../../storage/shard/merge/merge-state.ts";
+import { type PastSplit, readPastSplits, writePastSplits } from "../../storage/shard/split/split-state.ts";
+
+/**
+ * To the source: shard, prefix, and the first revision wanted (0: what comes next). Three optional flags follow: whether {@link OP_NOTE} is
+ * wanted, whether the link's set of prefixes replaces the prefix, and whether a replica that may be outdated should refuse.
+ */
+export const OP_SUBSCRIBE = 1;
+/** To the source: removes a subscription or a prefix. */
+export const OP_CANCEL = 2;
+/** To the watcher: a {@link Change}. */
+export const OP_CHANGE = 3;
+/** To the watcher: a {@link SourceState}. Sent again after a replay, a split or a merge, and before a replica stops serving. */
+export const OP_STARTED = 4;
+/** To the watcher: an {@link EndReason}. */
+export const OP_ENDED = 5;
+/** To the watcher, if it wants them: a key, and what Redis tells of it although it is no change. */
+export const OP_NOTE = 6;
+/** To the source: a prefix for the set of this link. The response is {@link OP_PREFIX_ADDED} or {@link OP_ENDED}. */
+export const OP_ADD_PREFIX = 7;
+/** To the watcher. */
+export const OP_PREFIX_ADDED = 8;
+/** To the watcher, with the number 0: pairs of a shard and the revision up to which all its started subscriptions are complete. */
+export const OP_PROGRESS = 9;
+
+const REFUSAL_BYTES_MAX = 4_096;
+
+/** Why a source does not serve a watch: it cannot at present, it no longer has the requested changes, or it refuses. */
+export type EndReason =
+  | "retry"
+  | "compacted"
+  | { readonly code: "CREMA_NOT_ALLOWED" | "CREMA_BUSY"; readonly message: string };
+
+/** A watcher with an older `protocol` reports every refusal as CREMA_NOT_ALLOWED. */
+export function writeEndReason(writer: ByteWriter, reason: EndReason, protocol: number): void {
+  writer.bool(reason !== "retry");
+  if (typeof reason === "string") return;
+  writer.utf8(reason.message);
+  if (protocol >= SINCE.sharedWatches) writer.bool(reason.code === "CREMA_BUSY");
+}
+
+/** Throws `WireError`. */
+export function readEndReason(reader: ByteReader): EndReason {
+  if (!reader.bool()) return "retry";
+  if (reader.remaining === 0) return "compacted";
+  const message = reader.utf8(REFUSAL_BYTES_MAX);
+  return { code: reader.remaining > 0 && reader.bool() ? "CREMA_BUSY" : "CREMA_NOT_ALLOWED", message };
+}
+
+/** How far a source has told its changes, and how its shard has come to be. */
+export interface SourceState {
+  readonly revision: number;
+  readonly splits: readonly PastSplit[];
+  readonly halvings: number;
+  readonly merges: readonly PastMerge[];
+}
+
+export function sourceStateOf({ revision, splitter, merger }: CacheMachine): SourceState {
+  return {
+    revision,
+    splits: splitter.state.past,
+    halvings: merger.state.halvings,
+    merges: merger.state.past,
+  };
+}
+
+/** Leaves out what a watcher that speaks `protocol` cannot read. */
+export function writeSourceState(writer: ByteWriter, state: SourceState, protocol: number): void {
+  const { revision, splits, halvings, merges } = state;
+  const tellsMerges = halvings > 0 && protocol >= SINCE.shardMerges;
+  writer.varint(revision);
+  if (tellsMerges || (splits.length > 0 && protocol >= SINCE.shardSplits)) writePastSplits(writer, splits);
+  if (!tellsMerges) return;
+  writer.varint(halvings);
+  writePastMerges(writer, merges);
+}
+
+/** Throws `WireError`. */
+export function readSourceState(reader: ByteReader): SourceState {
+  return {
+    revision: reader.varint(),
+    splits: reader.remaining > 0 ? readPastSplits(reader) : [],
+    halvings: reader.remaining > 0 ? readHalvings(reader) : 0,
+    merges: reader.remaining > 0 ? readPastMerges(reader) : [],
+  };
+}
+
+/** Only extended at the end, because a position is an encoding. */
+const CHANGE_TYPES = ["put", "delete", "expire", "evict", "clear", "update"] as const;
+
+export function writeChange(writer: ByteWriter, change: Change): void {
+  writer.varint(change.revision);
+  writer.u8(CHANGE_TYPES.indexOf(change.type));
+  writer.latin1(change.key);
+  writer.bool(change.value !== null);
+  if (change.value !== null) writer.latin1(change.value.toString());
+  // The format of cluster version 1 ends here.
+  writer.bool(change.event !== undefined);
+  if (change.event !== undefined) writer.latin1(change.event);
+}
+
+/** Throws `WireError`. */
+export function readChange(reader: ByteReader): Change {
+  const revision = reader.varint();
+  const type = CHANGE_TYPES[reader.u8()];
+  if (type === undefined) throw new WireError("unknown kind of change", reader.offset);
+  const key = reader.latin1();
+  const value = reader.bool() ? reader.latin1() : null;
+  const event = reader.remaining > 0 && reader.bool() ? reader.latin1() : undefined;
+  return { revision, type, key, value, event };
+}

@@ -1,0 +1,136 @@
+/**
+ * One watcher: reads the changes of its prefix at its own pace. One that falls behind is told so by an error: a change is never left out
+ * silently, and nobody else waits for a slow reader.
+ */
+
+import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
+import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
+import type { CremaError } from "../../foundation/base/errors.ts";
+import type { Place, WatchChange, WatchFeed } from "./watch-feed.ts";
+import type { PacedReader, WatchPace } from "./watch-pace.ts";
+
+interface Waiting {
+  resolve(result: IteratorResult<WatchChange> | PromiseLike<never>): void;
+}
+
+/** Options of {@link CremaCache.watch}. */
+export interface WatchOptions {
+  /** The last revision seen, by shard. Other shards start with their next change. */
+  readonly from?: Readonly<Record<number, number>>;
+  readonly signal?: AbortSignalLike;
+}
+
+/** The changes of a watch, for `for await`. */
+export interface Watch<Change = WatchChange> extends AsyncIterableIterator<Change> {
+  /**
+   * Resolves when every shard is watched, so that all later writes are reported. Also resolves if the watch ends first;
+   * the iteration then reports the reason.
+   */
+  readonly started: Promise<void>;
+  /** Ends the watch. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+export class WatchReader implements Watch, PacedReader {
+  readonly started: Promise<void>;
+  readonly #feed: WatchFeed;
+  readonly #pace: WatchPace;
+  readonly #onEnd: () => void;
+  /** Null once it has ended, lest it keep what is not read. */
+  #place: Place | null;
+  #waiting: Waiting | null = null;
+  /** Not told yet. */
+  #error: CremaError | null = null;
+  /** Nothing comes any more but what is there. */
+  #finishing = false;
+  #resolveStarted: () => void = () => {};
+
+  constructor(feed: WatchFeed, pace: WatchPace, onEnd: () => void) {
+    this.started = new Promise((resolve) => {
+      this.#resolveStarted = resolve;
+    });
+    void feed.started.then(this.#resolveStarted);
+    this.#feed = feed;
+    this.#pace = pace;
+    this.#onEnd = onEnd;
+    this.#place = feed.end;
+    feed.readers.add(this);
+  }
+
+  /** How far it has read. */
+  get readNumber(): number {
+    return this.#place?.number ?? 0;
+  }
+
+  /** Ends the watch with `error`, at once: what is not read is not delivered any more. One that is finishing has nothing to miss. */
+  fail(error: CremaError): void {
+    if (this.#place === null || this.#finishing) return;
+    if (this.#waiting === null) this.#error = error;
+    else this.#waiting.resolve(rejectionForCaller(error));
+    this.#waiting = null;
+    this.#end();
+  }
+
+  /** Ends the watch behind what has come so far. */
+  finish(): void {
+    this.#finishing = true;
+    this.#resolveStarted();
+    this.readOn();
+  }
+
+  next(): Promise<IteratorResult<WatchChange>> {
+    if (this.#error !== null) {
+      const error = this.#error;
+      this.#error = null;
+      return withCallerStack(Promise.reject(error));
+    }
+    if (this.#place === null) return Promise.resolve({ done: true, value: undefined });
+    if (this.#waiting !== null) {
+      return Promise.reject(new TypeError("a watch allows only one reader at a time"));
+    }
+    return new Promise((resolve) => {
+      this.#waiting = { resolve };
+      this.readOn();
+    });
+  }
+
+  /** Gives the program that waits the next change, if there is one and this turn has time for it; else it is called again. */
+  readOn(): void {
+    if (this.#waiting === null || this.#place === null) return;
+    const { following } = this.#place;
+    if (following === null && this.#finishing) {
+      void this.return();
+    } else if (following === null) {
+      this.#feed.awaitNext(this);
+    } else if (this.#pace.takes(this)) {
+      const { resolve } = this.#waiting;
+      this.#waiting = null;
+      this.#place = following.place;
+      resolve({ done: false, value: following.change });
+    }
+  }
+
+  return(): Promise<IteratorResult<WatchChange>> {
+    this.#error = null;
+    this.#waiting?.resolve({ done: true, value: undefined });
+    this.#waiting = null;
+    this.#end();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  #end(): void {
+    if (this.#place === null) return;
+    this.#place = null;
+    this.#resolveStarted();
+    this.#feed.leave(this);
+    this.#onEnd();
+  }
+}

@@ -1,0 +1,189 @@
+/** A watched prefix, and how far it has followed each shard. */
+import { databaseOf } from "../../foundation/base/databases.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import { bytesFromBinary, textFromBinary } from "../../network/wire/binary-text.ts";
+import type { Change } from "../../storage/shard/change.ts";
+import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
+import { childOf, type PastSplit } from "../../storage/shard/split/split-state.ts";
+import type { MergeGate } from "./merge-gate.ts";
+import type { WatchChange } from "./watch-feed.ts";
+import type { SourceState } from "./watch-frames.ts";
+
+/** From where the changes of a shard come: this node's replica, at once; another one; or nowhere now, so that they come later. */
+export type FlowSource = "here" | "elsewhere" | "nowhere";
+
+/** Hears changes as the shards tell them, keys as binary strings. */
+export interface ChangeSink {
+  changed(change: Change, shard: ShardId): void;
+  /** Something happened to `key` that is no change; perhaps told never. */
+  noted?(key: string, note: string): void;
+  /** The changes of `shard` come from somewhere else from now on. */
+  sourceChanged?(shard: ShardId, source: FlowSource): void;
+  /** `shard` has split, or has absorbed its child. The changes of their keys go on. */
+  resharded?(shard: ShardId): void;
+  /** Changes may have been missed, and no more come. */
+  ended(error: CremaError): void;
+}
+
+/** A revision for each of some shards. */
+export type Revisions = Readonly<Record<number, number>>;
+
+/** A prefix that is watched over all shards. */
+export interface Topic {
+  /** The prefix, or null for all those of the process' prefix set. */
+  readonly prefix: string | null;
+  readonly sink: ChangeSink;
+  /** Is called when every shard has its starting point. */
+  readonly onStarted: () => void;
+  /** Whether the sink can simply begin again after a gap, as a near cache does. It then takes the first replica that it finds. */
+  readonly isRestartable: boolean;
+  isEnded: boolean;
+  /** By shard, the revision after which the watch was asked to begin. */
+  readonly from: Revisions;
+  /** Of the cluster when the watch began. */
+  readonly halvings: number;
+  /** By shard. A child may have none until its parent has told of the split. */
+  readonly followers: Follower[];
+  /** Followers that do not know yet where they begin. */
+  unstarted: number;
+}
+
+/** One shard of one topic. */
+export interface Follower {
+  id: number;
+  readonly topic: Topic;
+  readonly shard: ShardId;
+  /**
+   * Revision up to which everything was delivered; null until the starting point is known. Behind the truth where the source is local:
+   * changes of other keys are not noted here. @see Watches.#toldRevisions
+   */
+  seen: number | null;
+  source: "local" | Channel | null;
+  /** Whether the source has accepted the subscription. Progress notifications apply only from then on. */
+  isAccepted: boolean;
+  tries: number;
+  /** The replicas that cannot serve this follower, since it last had a source. Another one may have a longer history. */
+  refusals: { readonly nodes: Set<NodeId>; readonly sinceMs: number; readonly error: CremaError } | null;
+  /** The revision after which it began; null until that is known. */
+  from: number | null;
+  /** It counts as unstarted. */
+  isUnstarted: boolean;
+  /** null until its shard has absorbed a child. */
+  gate: MergeGate | null;
+}
+
+export function loseSource(follower: Follower): void {
+  follower.source = null;
+  follower.isAccepted = false;
+  follower.topic.sink.sourceChanged?.(follower.shard, "nowhere");
+}
+
+/** Everything up to `revision` was delivered, or is not wanted. */
+export function startAt(follower: Follower, revision: number): void {
+  follower.seen = Math.max(follower.seen ?? 0, revision);
+  follower.from ??= revision;
+  markStarted(follower);
+}
+
+/** The watch no longer waits for `follower` to begin. */
+export function markStarted(follower: Follower): void {
+  const { topic, isUnstarted } = follower;
+  follower.isUnstarted = false;
+  if (isUnstarted && --topic.unstarted === 0) topic.onStarted();
+}
+
+/** `seen`: null to begin with what comes next. */
+export function addFollower(
+  topic: Topic,
+  id: number,
+  shard: ShardId,
+  seen: number | null,
+  isUnstarted: boolean,
+): Follower {
+  const follower = {
+    id,
+    topic,
+    shard,
+    seen,
+    source: null,
+    isAccepted: false,
+    refusals: null,
+    tries: 0,
+    from: seen,
+    isUnstarted,
+    gate: null,
+  };
+  if (isUnstarted) topic.unstarted++;
+  topic.followers[shard] = follower;
+  return follower;
+}
+
+/**
+ * The children of `follower`'s shard that are to be followed now that it has delivered up to `revision`, each with the revision after
+ * which it begins. null: it was born before the watch began.
+ */
+export function newChildren(
+  { topic, shard, from }: Follower,
+  revision: number,
+  splits: readonly PastSplit[],
+): (readonly [ShardId, number | null])[] {
+  return splits
+    .map((split) => [childOf({ shard, shardCount: split.shardCount }), split.revision] as const)
+    .filter(([child, bornAt]) => bornAt <= revision && topic.followers[child] === undefined)
+    .map(([child, bornAt]) => [child, from !== null && bornAt >= from ? bornAt : null]);
+}
+
+/** The revision after which the child of `merge` is to be followed if it has no follower yet. null: the watch began without it. */
+export function childStart(
+  { topic, shard, from }: Follower,
+  { shardCount, splitRevision }: PastMerge,
+): number | null {
+  const asked = topic.from[shard + shardCount] ?? null;
+  const wasBornSince = splitRevision !== null && from !== null && splitRevision >= from;
+  return wasBornSince ? Math.max(splitRevision, asked ?? 0) : asked;
+}
+
+/** Whether `follower` cannot begin at this source, because it has yet to absorb a child that the watch does not follow. */
+export function lacksChild({ topic, seen }: Follower, { halvings }: SourceState): boolean {
+  return seen === null && halvings < topic.halvings;
+}
+
+/** Whether `change` was not delivered before; it is now. */
+export function isNews(follower: Follower, { revision }: Change): boolean {
+  if (follower.seen !== null && revision <= follower.seen) return false;
+  follower.seen = revision;
+  return true;
+}
+
+/** Programs see database 0. */
+export function isHidden({ key }: Change): boolean {
+  return databaseOf(key) !== 0;
+}
+
+const BINARY_VALUE = Symbol("binary value");
+/** `bytes` is not enumerable, because programs compare and serialise whole changes. Each reader gets a copy that it may modify. */
+const BYTES_PROPERTY: PropertyDescriptor = Object.freeze({
+  get(this: { readonly [BINARY_VALUE]: string | null }): Uint8Array | null {
+    const binary = this[BINARY_VALUE];
+    return binary === null ? null : bytesFromBinary(binary);
+  },
+});
+
+/** Frozen: all watchers of a key are given this one. */
+export function watchChange(shard: ShardId, { revision, type, key, value }: Change): WatchChange {
+  const binary = value === null ? null : value.toString();
+  const text = binary === null ? null : textFromBinary(binary);
+  const change = { shard, revision, type, key: textFromBinary(key), value: text };
+  Object.defineProperty(change, BINARY_VALUE, { value: binary });
+  return Object.freeze(Object.defineProperty(change, "bytes", BYTES_PROPERTY));
+}
+
+export function lagged(follower: Follower): CremaError {
+  return new CremaError(
+    "CREMA_WATCH_LAGGED",
+    `shard ${follower.shard} no longer has the changes after revision ${follower.seen}`,
+    { retryable: true },
+  );
+}

@@ -1,0 +1,735 @@
+/**
+ * Watching a prefix over all shards. Each shard is followed through this node's replica where there is one, else through
+ * a replica elsewhere (WATCH frames over the link); when the source goes away another takes over at the next revision.
+ * `watchers.ts` connects the watches of a program to these flows.
+ *
+ * Invariant: per shard a watcher gets every matching change after its starting revision, in order of revision, once; or
+ * the watch ends with CREMA_WATCH_LAGGED. The changes of a key keep their order over splits and merges.
+ */
+
+import type { ShardMap } from "../../fleet/placement/shard-map.ts";
+import { parentOf } from "../../fleet/placement/shard-tree.ts";
+import { numberArgument, recordEntries } from "../../foundation/base/arguments.ts";
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { type ClusterId, type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import { binaryFromText } from "../../network/wire/binary-text.ts";
+import { ByteReader } from "../../network/wire/byte-reader.ts";
+import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
+import { WireError } from "../../network/wire/wire-error.ts";
+import { checkOptions, SHARED_OPTIONS } from "../../requests/contracts/call-options.ts";
+import { barredError } from "../../requests/routing/pending-request.ts";
+import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
+import type { Change, KeyNote } from "../../storage/shard/change.ts";
+import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
+import { MergeGate } from "./merge-gate.ts";
+import { PrefixIndex } from "./prefix-index.ts";
+import { PrefixSet } from "./prefix-set.ts";
+import { ServedWatches, type WatchScreen } from "./served-watches.ts";
+import { SourcePositions } from "./source-positions.ts";
+import {
+  type EndReason,
+  OP_ADD_PREFIX,
+  OP_CANCEL,
+  OP_CHANGE,
+  OP_ENDED,
+  OP_NOTE,
+  OP_PREFIX_ADDED,
+  OP_PROGRESS,
+  OP_STARTED,
+  OP_SUBSCRIBE,
+  readChange,
+  readEndReason,
+  readSourceState,
+  type SourceState,
+  sourceStateOf,
+} from "./watch-frames.ts";
+import type { Watch, WatchOptions } from "./watch-reader.ts";
+import { canServeWatches, mayBeOutdated } from "./watch-source.ts";
+import {
+  addFollower,
+  type ChangeSink,
+  childStart,
+  type FlowSource,
+  type Follower,
+  isNews,
+  lacksChild,
+  lagged,
+  loseSource,
+  markStarted,
+  newChildren,
+  type Revisions,
+  startAt,
+  type Topic,
+} from "./watch-topic.ts";
+import { type FlowProvider, type ResumableFlow, Watchers } from "./watchers.ts";
+
+export type { ChangeSink, FlowSource } from "./watch-topic.ts";
+
+/** The pause before a shard without a source is tried again grows with each attempt. The history of a busy shard is short. */
+const RETRY_STEP_MS = 5;
+const RETRY_MS_MAX = 200;
+/** So many attempts follow a refusal at once. */
+const IMMEDIATE_TRIES = 4;
+/** For so many attempts, a new watch avoids replicas that may be outdated. */
+const CHOOSY_TRIES = 12;
+/** If one replica has refused a watch for good, the others have this long to accept it. */
+const OTHER_REPLICAS_WAIT_MS = 2_000;
+/** A node before release 0.6.0 serves this many subscriptions on one link, and gives no reason when it refuses more. */
+const OLD_SUBSCRIPTIONS_MAX = 10_000;
+/** Attempts at replicas in the own zone, before all are tried. The first may only begin to dial. */
+const ZONE_TRIES = 3;
+/** A child that no replica has served for so long after its merge is gone. */
+const MERGED_CHILD_WAIT_MS = 5_000;
+
+const WATCH_OPTIONS: Readonly<Record<keyof WatchOptions, true>> = Object.freeze({ from: true, signal: true });
+
+export interface WatchDeps {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly shards: Replicas;
+  readonly version: VersionGate;
+  shardMap(): ShardMap;
+  /** Is called when a replica has turned a watch away, so that {@link replicas} may be out of date. */
+  refreshReplicas?(): void;
+  /** Nodes that hold a replica, the likeliest first. */
+  replicas(shard: ShardId): readonly NodeId[];
+  /** Those of {@link replicas} that are in the zone of this node or client. Default: none. */
+  zoneReplicas?(shard: ShardId): readonly NodeId[];
+  channel(node: NodeId): Channel | null;
+}
+
+/** Every change under a prefix, of all shards, on its way to a sink. */
+export interface ChangeFlow {
+  /** Resolves when no change is missed any more, or the flow has ended. */
+  readonly started: Promise<void>;
+  /** A revision of `shard` up to which the sink was told everything; null: its changes come from nowhere now. */
+  toldUpTo(shard: ShardId): Promise<number | null>;
+  end(): void;
+}
+
+export class Watches implements FlowProvider {
+  readonly prefixes: PrefixSet;
+  readonly #node: WatchDeps;
+  readonly #served: ServedWatches;
+  /** The topic of {@link prefixes} is indexed under the empty prefix. */
+  readonly #topics = new PrefixIndex<Topic>();
+  #sharedTopic: Topic | null = null;
+  #watchers: Watchers;
+  /** The cluster in which the suspended watchers have got their revisions. */
+  #formerCluster: ClusterId | null = null;
+  /** The followers that have a replica elsewhere as their source, by link and id. */
+  readonly #remote = new Map<Channel, Map<number, Follower>>();
+  /** Questions how far sources have come. */
+  readonly #positions = new SourcePositions();
+  /** By shard: the last revision that this node's replica has told its topics, whatever its key. */
+  readonly #toldRevisions: number[] = [];
+  #nextId = 1;
+  #retryTimer: Timer | null = null;
+  #retryAtMs = 0;
+  #closed = false;
+  #isHandingOver = false;
+  #barred: string | CremaError | null = null;
+
+  constructor(node: WatchDeps) {
+    this.#node = node;
+    this.#watchers = new Watchers(this, node.clock);
+    this.#served = new ServedWatches(node.shards, node.clock);
+    this.prefixes = new PrefixSet({
+      clock: node.clock,
+      nextId: () => this.#nextId++,
+      sources: () => this.#sharedSources(),
+      retryLater: () => this.#armRetry(),
+    });
+  }
+
+  /** Ends every watch with `reason`, and tells the same to whoever begins one; null: serves again. */
+  bar(reason: string | CremaError | null): void {
+    this.#barred = reason;
+    if (reason !== null) this.#failAll(barredError(reason, null));
+  }
+
+  /** Watches open on this node. */
+  get open(): number {
+    return this.#watchers.open;
+  }
+
+  get sharesPrefixes(): boolean {
+    return this.#node.version.allows(SINCE.sharedWatches);
+  }
+
+  get shardCount(): number {
+    return this.#node.shardMap().count;
+  }
+
+  watch(prefix: string, given: WatchOptions = {}): Watch {
+    const options = checkOptions(given, WATCH_OPTIONS, SHARED_OPTIONS);
+    const watchers = this.#watchers;
+    if (options.signal?.aborted === true || (this.#closed && !this.#isHandingOver))
+      return watchers.ended(null);
+    if (this.#barred !== null) return watchers.ended(barredError(this.#barred, null));
+    return watchers.watch(binaryFromText(prefix), { ...options, from: checkedRevisions(options.from ?? {}) });
+  }
+
+  /** Keeps the program's watches open beyond {@link close}, for the next instance of this node. */
+  suspend(cluster: ClusterId | null): void {
+    if (!this.#watchers.isSuspended) this.#formerCluster = cluster;
+    this.#watchers.suspend();
+    this.#isHandingOver = true;
+  }
+
+  /** Fails the suspended watches, because no further instance could be opened. */
+  cancelSuspension(): void {
+    this.#isHandingOver = false;
+    this.close();
+  }
+
+  /** Takes over the suspended watches of the previous instance. They continue with {@link joined}. */
+  adopt(previous: Watches): void {
+    this.#watchers = previous.#watchers;
+    this.#formerCluster = previous.#formerCluster;
+  }
+
+  /** Is called with each cluster map that lists this node. */
+  joined(cluster: ClusterId): void {
+    if (this.#watchers.isSuspended && !this.#isHandingOver && !this.#closed)
+      this.#watchers.resume(this, cluster === this.#formerCluster);
+  }
+
+  createFlow(prefix: string | null, from: Revisions, sink: ChangeSink, onStarted: () => void): ResumableFlow {
+    const topic = this.#newTopic({ prefix, from, sink, onStarted, isRestartable: false });
+    return {
+      connect: () => this.#start(topic),
+      isCurrent: () => topic.followers.every(({ source, seen }) => source !== null || seen === null),
+      position: () => this.#positionOf(topic),
+      end: () => this.#drop(topic),
+    };
+  }
+
+  /** Tells `sink` of every change of keys that begin with `prefix`, which is binary; null: nothing is served now. */
+  flowTo(sink: ChangeSink, prefix = ""): ChangeFlow | null {
+    if (this.#closed || this.#barred !== null) return null;
+    let onStarted = (): void => {};
+    const started = new Promise<void>((resolve) => {
+      onStarted = resolve;
+    });
+    const topic = this.#newTopic({ prefix, from: {}, sink, onStarted, isRestartable: true });
+    this.#start(topic);
+    return { started, toldUpTo: (shard) => this.#toldUpTo(topic, shard), end: () => this.#drop(topic) };
+  }
+
+  #positionOf({ followers, from }: Topic): Revisions | null {
+    const position: Record<number, number> = {};
+    for (const { shard, seen, source, gate, tries } of Object.values(followers)) {
+      if (gate?.awaited !== undefined) return null;
+      // `from` may name merged children, which get a follower only once their parent has a source.
+      if (seen === from[shard] && tries > 0) Object.assign(position, { ...from, ...position });
+      if (seen !== null)
+        position[shard] = Math.max(seen, source === "local" ? (this.#toldRevisions[shard] ?? 0) : 0);
+    }
+    return position;
+  }
+
+  #sharedSources(): ReadonlySet<Channel> | null {
+    const topic = this.#sharedTopic;
+    if (topic === null || topic.unstarted > 0) return null;
+    const sources = new Set<Channel>();
+    for (const { source, isAccepted } of Object.values(topic.followers)) {
+      if (!isAccepted) return null;
+      if (source !== null && source !== "local") sources.add(source);
+    }
+    return sources;
+  }
+
+  async #toldUpTo({ followers, prefix }: Topic, shard: ShardId): Promise<number | null> {
+    const source = followers[shard]?.source ?? null;
+    if (source === null || followers[shard]?.gate?.awaited !== undefined) return null;
+    if (source === "local") return this.#node.shards.machine(shard)?.cache.revision ?? null;
+    return this.#positions.ask(source, this.#nextId++, shard, prefix ?? "");
+  }
+
+  /** Whether any watch needs the changes of this node's replicas. */
+  get isListening(): boolean {
+    return !this.#served.isEmpty || !this.#topics.isEmpty;
+  }
+
+  /** A change was applied on this node's replica of `shard`. */
+  onLocalChange(shard: ShardId, change: Change): void {
+    // Every write comes by here, mostly unwatched. Closures in this function would cost each of them an allocation.
+    if (!this.#served.isEmpty) this.#served.onLocalChange(shard, change);
+    if (!this.#topics.isEmpty) this.#tell(shard, change);
+  }
+
+  /** Something that is no change happened on this node's replica of `shard`. */
+  onLocalNote(shard: ShardId, key: string, note: KeyNote): void {
+    if (!this.#served.isEmpty) this.#served.onLocalNote(shard, key, note);
+    if (this.#topics.isEmpty) return;
+    this.#topics.forEachMatch(key, ({ followers, sink }) => {
+      if (followers[shard]?.source === "local") sink.noted?.(key, note);
+    });
+  }
+
+  #tell(shard: ShardId, change: Change): void {
+    const tell = ({ followers }: Topic): void => {
+      const follower = followers[shard];
+      if (follower?.source === "local") this.#deliver(follower, change);
+    };
+    if (change.type === "clear") this.#topics.forEach(tell);
+    else this.#topics.forEachMatch(change.key, tell);
+    this.#toldRevisions[shard] = change.revision;
+  }
+
+  /** This node's replica of `shard` went away or was replaced by a snapshot: everybody looks for the next change anew. */
+  onReplicaChanged(shard: ShardId): void {
+    const told = this.#toldRevisions[shard] ?? 0;
+    // The next replica may be behind this one.
+    this.#toldRevisions[shard] = 0;
+    this.#topics.forEach((topic) => {
+      const follower = topic.followers[shard];
+      if (follower?.source !== "local") return;
+      loseSource(follower);
+      follower.seen = Math.max(follower.seen ?? 0, told);
+      this.#connect(follower);
+    });
+    this.#served.onReplicaChanged(shard);
+  }
+
+  /** Moves the watchers of `shard` to other replicas as soon as the one on this node begins to leave its group. */
+  onConfiguration(shard: ShardId): void {
+    if (this.isListening && !canServeWatches(this.#node.shards, shard)) this.onReplicaChanged(shard);
+  }
+
+  /** This node's replica of `shard` may have split or merged. */
+  onLayout(shard: ShardId): void {
+    const cache = this.#node.shards.machine(shard)?.cache;
+    if (cache === undefined) return;
+    const state = sourceStateOf(cache);
+    this.#served.onLayout(shard, state);
+    this.#topics.forEach(({ followers }) => {
+      const follower = followers[shard];
+      if (follower?.source === "local") this.#reach(follower, state);
+    });
+    if (state.halvings > 0 && this.#retryTimer !== null) this.#retry();
+  }
+
+  channelClosed(channel: Channel): void {
+    this.#served.channelClosed(channel);
+    this.#positions.channelClosed(channel);
+    this.prefixes.channelClosed(channel);
+    const followers = this.#remote.get(channel)?.values() ?? [];
+    this.#remote.delete(channel);
+    for (const follower of followers) {
+      loseSource(follower);
+      this.#connect(follower);
+    }
+  }
+
+  channelDrained(channel: Channel): void {
+    this.#served.channelDrained(channel);
+  }
+
+  /** A WATCH frame from a peer. Throws `WireError` on damage. */
+  onFrame(channel: Channel, body: Uint8Array): void {
+    const reader = new ByteReader(body);
+    const operation = reader.u8();
+    const id = reader.varint();
+    switch (operation) {
+      case OP_SUBSCRIBE:
+        this.#served.subscribe(channel, id, reader);
+        break;
+      case OP_ADD_PREFIX:
+        this.#served.addPrefix(channel, id, reader);
+        break;
+      case OP_PREFIX_ADDED:
+        this.prefixes.confirmed(channel, id);
+        break;
+      case OP_PROGRESS:
+        this.#onProgress(channel, reader);
+        break;
+      case OP_CANCEL:
+        this.#served.cancel(channel, id);
+        break;
+      case OP_STARTED:
+      case OP_CHANGE:
+      case OP_ENDED:
+      case OP_NOTE:
+        this.#fromSource(channel, operation, id, reader);
+        break;
+      default:
+        throw new WireError("unknown watch operation", 0);
+    }
+  }
+
+  /** As {@link onFrame} for a client that has logged in as a user. It can only be a watcher, never a source. */
+  onUserFrame(channel: Channel, body: Uint8Array, screen: WatchScreen): void {
+    const reader = new ByteReader(body);
+    const [operation, id] = [reader.u8(), reader.varint()];
+    if (operation === OP_SUBSCRIBE) this.#served.subscribe(channel, id, reader, screen);
+    else if (operation === OP_ADD_PREFIX) this.#served.addPrefix(channel, id, reader, screen);
+    else if (operation === OP_CANCEL) this.#served.cancel(channel, id);
+    else throw new WireError(`watch operation ${operation} is for members only`, 0);
+  }
+
+  /** A link to `node` is up: shards without a source may have one there. */
+  linkUp(): void {
+    if (this.#retryTimer !== null) this.#retry();
+  }
+
+  /** Ends every watch as its program wants it: with what has come, and without an error. */
+  finish(): void {
+    this.#watchers.finish();
+    this.#failTopics(closedError());
+  }
+
+  close(error = closedError()): void {
+    this.#closed = true;
+    this.#retryTimer?.cancel();
+    this.#served.close();
+    this.#failAll(error);
+  }
+
+  #failAll(error: CremaError): void {
+    if (!this.#isHandingOver) this.#watchers.fail(error);
+    this.#failTopics(error);
+  }
+
+  #failTopics(error: CremaError): void {
+    const topics: Topic[] = [];
+    this.#topics.forEach((topic) => void topics.push(topic));
+    for (const topic of topics) this.#fail(topic, error);
+  }
+
+  #fail(topic: Topic, error: CremaError): void {
+    if (topic.isEnded) return;
+    this.#drop(topic);
+    topic.sink.ended(error);
+  }
+
+  #newTopic(given: Pick<Topic, "prefix" | "from" | "sink" | "onStarted" | "isRestartable">): Topic {
+    const { ids, layout } = this.#node.shardMap();
+    const { halvings = 0 } = layout;
+    const { from } = given;
+    const topic: Topic = { ...given, halvings, followers: [], unstarted: 0, isEnded: false };
+    // Whether a child that `from` omits has changed since is known only to its parent.
+    const deferred = new Set<ShardId | null>();
+    for (const shard of ids) {
+      const parent = parentOf(shard, layout.foundingShards ?? layout.shardCount);
+      if (
+        from[shard] === undefined &&
+        parent !== null &&
+        (from[parent] !== undefined || deferred.has(parent))
+      )
+        deferred.add(shard);
+    }
+    for (const shard of ids) {
+      const seen = from[shard] ?? null;
+      if (!deferred.has(shard))
+        addFollower(topic, this.#nextId++, shard, seen, seen === null || deferred.size > 0);
+    }
+    return topic;
+  }
+
+  #start(topic: Topic): void {
+    this.#topics.add(topic.prefix ?? "", topic);
+    if (topic.prefix === null) this.#sharedTopic = topic;
+    if (topic.unstarted === 0) topic.onStarted();
+    for (const follower of Object.values(topic.followers)) this.#connect(follower);
+  }
+
+  /** Looks for a source: the replica on this node, then those in its zone, then any. */
+  #connect(follower: Follower): void {
+    const { topic, shard, refusals } = follower;
+    const { self, shards, clock } = this.#node;
+    // An earlier shard may have ended the watch, or have absorbed this one.
+    if (topic.isEnded || topic.followers[shard] !== follower || this.#closed) return;
+    const isCandidate = (node: NodeId): boolean => node !== self && refusals?.nodes.has(node) !== true;
+    const others = this.#node.replicas(shard).filter(isCandidate);
+    const isChoosy = !topic.isRestartable && follower.seen === null && follower.tries < CHOOSY_TRIES;
+    const isAvoided =
+      refusals?.nodes.has(self) || (isChoosy && others.length > 0 && mayBeOutdated(shards, shard));
+    const cache = !isAvoided && canServeWatches(shards, shard) ? shards.machine(shard)?.cache : undefined;
+    if (cache !== undefined) {
+      this.#followLocal(follower, cache);
+      return;
+    }
+    if (
+      refusals !== null &&
+      (others.length === 0 || clock.nowMs() > refusals.sinceMs + OTHER_REPLICAS_WAIT_MS)
+    ) {
+      this.#fail(topic, refusals.error);
+      return;
+    }
+    const near =
+      follower.tries < ZONE_TRIES ? (this.#node.zoneReplicas?.(shard) ?? []).filter(isCandidate) : [];
+    const candidates = near.length > 0 ? near : others;
+    const first = follower.tries++ % Math.max(1, candidates.length);
+    for (const node of [...candidates.slice(first), ...candidates.slice(0, first)]) {
+      const channel = this.#node.channel(node);
+      if (channel !== null && this.#subscribe(follower, channel, isChoosy)) return;
+    }
+    // A replica in the zone is worth the time that it takes to dial it.
+    this.#armRetry(near.length > 0 && follower.seen === null ? undefined : follower.tries);
+  }
+
+  #followLocal(follower: Follower, cache: CacheMachine): void {
+    const state = sourceStateOf(cache);
+    if (lacksChild(follower, state)) {
+      this.#armRetry();
+      return;
+    }
+    const missed = follower.seen === null ? [] : cache.changesSince(follower.seen);
+    if (missed === "compacted") {
+      this.#refusedBy(this.#node.self, follower, lagged(follower));
+      return;
+    }
+    follower.source = "local";
+    this.#learnMerges(follower, state);
+    for (const change of missed) this.#deliver(follower, change);
+    this.#reach(follower, state);
+    this.#accepted(follower, "here");
+  }
+
+  /** Returns false if the link is full. */
+  #subscribe(follower: Follower, channel: Channel, needsCurrent: boolean): boolean {
+    const { id, shard, seen, topic } = follower;
+    const followers = this.#remote.get(channel) ?? new Map<number, Follower>();
+    const isOldNode = channel.terms.protocol < SINCE.sharedWatches;
+    if (isOldNode && followers.size >= OLD_SUBSCRIPTIONS_MAX) {
+      const message = `too many watches: a node before 0.6.0 serves ${OLD_SUBSCRIPTIONS_MAX} pairs of shard and prefix`;
+      this.#refusedBy(channel.remote.node, follower, refusalError({ code: "CREMA_BUSY", message }));
+      return true;
+    }
+    const writer =
+      topic.prefix !== null || this.prefixes.sendTo(channel) ? channel.beginFrame(FRAME_WATCH) : null;
+    if (writer === null) return false;
+    writer.u8(OP_SUBSCRIBE);
+    writer.varint(id);
+    writer.varint(shard);
+    writer.latin1(topic.prefix ?? "");
+    writer.varint(seen === null ? 0 : seen + 1);
+    writer.bool(topic.sink.noted !== undefined);
+    if (!isOldNode) {
+      writer.bool(topic.prefix === null);
+      writer.bool(needsCurrent);
+    }
+    channel.endFrame();
+    follower.source = channel;
+    this.#remote.set(channel, followers.set(id, follower));
+    return true;
+  }
+
+  #accepted(follower: Follower, source: FlowSource): void {
+    follower.isAccepted = true;
+    follower.tries = 0;
+    follower.refusals = null;
+    follower.topic.sink.sourceChanged?.(follower.shard, source);
+    this.prefixes.checkStarts();
+  }
+
+  /** Handles a replica that cannot serve `follower`, now or later. The watch fails with `error` unless another replica can. */
+  #refusedBy(node: NodeId, follower: Follower, error: CremaError): void {
+    if (follower.topic.isRestartable || error.code === "CREMA_NOT_ALLOWED") {
+      this.#fail(follower.topic, error);
+      return;
+    }
+    follower.refusals ??= { nodes: new Set(), sinceMs: this.#node.clock.nowMs(), error };
+    follower.refusals.nodes.add(node);
+    this.#connect(follower);
+  }
+
+  #fromSource(channel: Channel, operation: number, id: number, reader: ByteReader): void {
+    const tells = operation === OP_CHANGE || operation === OP_NOTE;
+    if (!tells && this.#positions.answered(id, operation === OP_STARTED, reader)) {
+      this.#cancel(channel, id);
+      return;
+    }
+    const follower = this.#remote.get(channel)?.get(id);
+    if (operation === OP_ENDED) this.#onEnded(channel, id, readEndReason(reader));
+    // A subscription is unknown if the link was full when its watch ended here.
+    else if (follower === undefined) this.#cancel(channel, id);
+    else if (operation === OP_STARTED) this.#onStarted(follower, readSourceState(reader));
+    else if (operation === OP_CHANGE) this.#deliver(follower, readChange(reader));
+    else follower.topic.sink.noted?.(reader.latin1(), reader.latin1());
+  }
+
+  #onStarted(follower: Follower, state: SourceState): void {
+    if (lacksChild(follower, state)) {
+      this.#disconnect(follower);
+      follower.source = null;
+      // Frames of the cancelled subscription may still arrive, and must not count for the next one.
+      follower.id = this.#nextId++;
+      this.#armRetry();
+      return;
+    }
+    this.#reach(follower, state);
+    this.#accepted(follower, "elsewhere");
+  }
+
+  #onEnded(channel: Channel, id: number, reason: EndReason): void {
+    const error = typeof reason === "string" ? null : refusalError(reason);
+    const follower = this.#remote.get(channel)?.get(id);
+    if (follower === undefined) {
+      this.prefixes.refused(channel, id, error);
+      return;
+    }
+    this.#remote.get(channel)?.delete(id);
+    loseSource(follower);
+    this.#node.refreshReplicas?.();
+    if (reason !== "retry") this.#refusedBy(channel.remote.node, follower, error ?? lagged(follower));
+    else if (follower.tries < IMMEDIATE_TRIES) this.#connect(follower);
+    else this.#armRetry(follower.tries);
+  }
+
+  #onProgress(channel: Channel, reader: ByteReader): void {
+    const revisions = new Map<number, number>();
+    while (reader.remaining > 0) revisions.set(reader.varint(), reader.varint());
+    for (const follower of this.#remote.get(channel)?.values() ?? [])
+      if (follower.isAccepted)
+        follower.seen = Math.max(follower.seen ?? 0, revisions.get(follower.shard) ?? 0);
+  }
+
+  /** `follower` has had everything up to the revision of `state`. It hands the keys that its shard has split off by then to new followers. */
+  #reach(follower: Follower, state: SourceState): void {
+    const { topic, shard } = follower;
+    const { revision, splits } = state;
+    this.#learnMerges(follower, state);
+    follower.seen = Math.max(follower.seen ?? 0, revision);
+    this.#inOrder(follower, revision, () => {
+      const children = newChildren(follower, revision, splits).map(([child, seen]) =>
+        addFollower(topic, this.#nextId++, child, seen, follower.isUnstarted),
+      );
+      startAt(follower, revision);
+      if (children.length > 0) topic.sink.resharded?.(shard);
+      for (const child of children) this.#connect(child);
+    });
+    if (state.halvings > 0) for (const each of Object.values(topic.followers)) this.#completeMerges(each);
+  }
+
+  #learnMerges(follower: Follower, { revision, merges }: SourceState): void {
+    if (merges.length === 0) return;
+    follower.gate ??= new MergeGate();
+    const earlier = follower.gate.learn(merges, follower.from ?? revision, this.#node.clock.nowMs());
+    for (const merge of earlier) this.#dropChild(follower, merge);
+  }
+
+  /** Lets `parent` go on past each merge whose child has delivered all its changes. */
+  #completeMerges(parent: Follower): void {
+    const { topic, gate } = parent;
+    for (let merge = gate?.awaited; gate !== null && merge !== undefined; merge = gate.awaited) {
+      const shard = shardId(parent.shard + merge.shardCount);
+      const child = topic.followers[shard];
+      const seen = child === undefined ? childStart(parent, merge) : child.seen;
+      const isComplete = seen === null || (seen >= merge.childRevision && child?.gate?.awaited === undefined);
+      if (!isComplete) {
+        if (child === undefined) this.#connect(addFollower(topic, this.#nextId++, shard, seen, false));
+        return;
+      }
+      this.#dropChild(parent, merge);
+      topic.sink.resharded?.(parent.shard);
+      gate.open();
+    }
+  }
+
+  /** Ends the followers of the shards that `merge` has absorbed. Those of a later split have higher revisions. */
+  #dropChild({ topic, shard }: Follower, { shardCount, childRevision }: PastMerge): void {
+    if ((topic.followers[shard + shardCount]?.seen ?? 0) > childRevision) return;
+    for (const follower of Object.values(topic.followers)) {
+      const isAbsorbed = follower.shard % (2 * shardCount) === shard + shardCount;
+      if (!isAbsorbed || (follower.seen ?? 0) > childRevision) continue;
+      delete topic.followers[follower.shard];
+      this.#disconnect(follower);
+      markStarted(follower);
+      this.prefixes.checkStarts();
+    }
+  }
+
+  #inOrder(follower: Follower, revision: number, run: () => void): void {
+    if (follower.gate === null) run();
+    else follower.gate.pass(revision, run);
+    if (follower.gate?.isFull === true) this.#fail(follower.topic, lagged(follower));
+  }
+
+  #deliver(follower: Follower, change: Change): void {
+    const { topic, shard } = follower;
+    if (!isNews(follower, change) || topic.isEnded) return;
+    const matches =
+      topic.prefix === null ? this.prefixes.matches(change.key) : change.key.startsWith(topic.prefix);
+    if (matches || change.type === "clear")
+      this.#inOrder(follower, change.revision, () => topic.sink.changed(change, shard));
+  }
+
+  #drop(topic: Topic): void {
+    if (topic.isEnded) return;
+    topic.isEnded = true;
+    this.#topics.delete(topic.prefix ?? "", topic);
+    if (topic === this.#sharedTopic) this.#sharedTopic = null;
+    for (const follower of Object.values(topic.followers)) this.#disconnect(follower);
+    if (topic.isRestartable) topic.onStarted();
+  }
+
+  #disconnect({ id, source }: Follower): void {
+    if (source === null || source === "local") return;
+    this.#remote.get(source)?.delete(id);
+    this.#cancel(source, id);
+  }
+
+  #cancel(source: Channel, id: number): void {
+    const writer = source.beginFrame(FRAME_WATCH);
+    if (writer === null) return; // a full link: the next change is answered by this again
+    writer.u8(OP_CANCEL);
+    writer.varint(id);
+    source.endFrame();
+  }
+
+  #armRetry(tries = Number.POSITIVE_INFINITY): void {
+    const { clock } = this.#node;
+    const delayMs = Math.min(RETRY_MS_MAX, tries * RETRY_STEP_MS);
+    const atMs = clock.nowMs() + delayMs;
+    if (this.#closed || (this.#retryTimer !== null && this.#retryAtMs <= atMs)) return;
+    this.#retryTimer?.cancel();
+    this.#retryAtMs = atMs;
+    this.#retryTimer = clock.setTimer(delayMs, () => this.#retry());
+  }
+
+  #retry(): void {
+    this.#retryTimer?.cancel();
+    this.#retryTimer = null;
+    this.prefixes.flush();
+    const lateMs = this.#node.clock.nowMs() - MERGED_CHILD_WAIT_MS;
+    this.#topics.forEach((topic) => {
+      const { followers } = topic;
+      for (const parent of Object.values(followers)) {
+        // A child may have become complete through its last revision, which its source reported when it closed.
+        this.#completeMerges(parent);
+        const { shard, gate } = parent;
+        const child =
+          gate?.awaited && gate.sinceMs < lateMs ? followers[shard + gate.awaited.shardCount] : undefined;
+        if (child?.source === null) this.#fail(topic, lagged(child));
+      }
+      for (const follower of Object.values(followers)) if (follower.source === null) this.#connect(follower);
+    });
+  }
+}
+
+function checkedRevisions(from: Revisions): Revisions {
+  const revisions: Record<number, number> = {};
+  for (const [shard, given] of recordEntries<number | null | undefined>("from", from)) {
+    if (given === undefined || given === null) continue;
+    const revision = numberArgument(`the revision of shard ${shard}`, given);
+    if (!Number.isSafeInteger(revision) || revision < 0)
+      throw new RangeError(`the revision of shard ${shard} must be an integer >= 0, got ${revision}`);
+    revisions[numberArgument("a shard in from", shard)] = revision;
+  }
+  return revisions;
+}
+
+function closedError(): CremaError {
+  return new CremaError("CREMA_CLOSED", "the node closed during the watch");
+}
+
+function refusalError({ code, message }: Exclude<EndReason, string>): CremaError {
+  return new CremaError(code, message, { retryable: code === "CREMA_BUSY" });
+}

@@ -1,0 +1,210 @@
+/**
+ * A connection to Redis as its replica: the handshake, the RDB file of a full sync, and the stream of commands.
+ * It stops reading while 1 MiB is unconsumed, so a slow target makes the source buffer and not this process.
+ */
+import type { Socket } from "node:net";
+import { requestText } from "../../network/wire/resp/request-text.ts";
+import { ImportFailed, quoted, Refused, Unavailable } from "./failures.ts";
+import type { Command } from "./resp/connection.ts";
+import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";
+import { ReplyError, ReplyParser } from "./resp/reply-parser.ts";
+
+export interface StreamPosition {
+  readonly replicationId: string;
+  /** Bytes of the stream. */
+  readonly offset: number;
+}
+
+export interface StreamedCommand {
+  readonly args: Command;
+  /** The offset after it. */
+  readonly offset: number;
+}
+
+/** The source does not accept this client as a replica. */
+export class ReplicationRefused extends ImportFailed {}
+
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+const LINE_BYTES_MAX = 64 * 1024;
+const HEARTBEAT_MS = 1_000;
+/** Redis pings its replicas every 10 s by default, and gives up on them after this time. */
+const SILENCE_MS_MAX = 60_000;
+const EOF_MARK_BYTES = 40;
+/** Valkey sends the expiries of hash fields only to a replica of this version or later. */
+const VALKEY_VERSION = "9.0.0";
+
+export class ReplicationLink {
+  /** Where the stream of commands begins. */
+  start: StreamPosition = { replicationId: "?", offset: -2 };
+  /** Whether an RDB file precedes the commands. */
+  isFullSync = true;
+  /** Of the RDB file; null while unknown, and in a diskless sync. */
+  snapshotBytes: number | null = null;
+  readonly #endpoint: Endpoint;
+  readonly #socket: Socket;
+  readonly #parser: ReplyParser;
+  #buffered = "";
+  #failure: Unavailable | null = null;
+  #wake = (): void => undefined;
+  #heartbeat: NodeJS.Timeout | undefined;
+  #acknowledged: number | null = null;
+
+  private constructor(endpoint: Endpoint, socket: Socket) {
+    const address = addressOf(endpoint);
+    this.#endpoint = endpoint;
+    this.#socket = socket;
+    this.#parser = new ReplyParser(address);
+    socket.on("data", (chunk: string) => {
+      this.#buffered += chunk;
+      if (this.#buffered.length >= BUFFERED_BYTES_MAX) socket.pause();
+      this.#wake();
+    });
+    socket.on("error", ({ message }) => this.#fail(`lost the connection to ${address}: ${message.trim()}`));
+    socket.on("close", () => this.#fail(`${address} closed the replication link`));
+  }
+
+  /** Asks to continue at `from`; null asks for a full sync. */
+  static async open(
+    endpoint: Endpoint,
+    from: StreamPosition | null,
+    signal: AbortSignal,
+  ): Promise<ReplicationLink> {
+    const link = new ReplicationLink(endpoint, await openSocket(endpoint, signal));
+    try {
+      await link.#handshake(from);
+      return link;
+    } catch (error) {
+      link.close();
+      throw error instanceof Refused ? new ReplicationRefused(error.message, { cause: error }) : error;
+    }
+  }
+
+  /** The chunks of the RDB file. Read them all before the commands. */
+  async *snapshot(): AsyncGenerator<string, void> {
+    const header = await this.#line("PSYNC");
+    const [, mark, length] = /^\$(?:EOF:(.{40})|(\d+))$/.exec(header) ?? [];
+    if (mark !== undefined) return yield* this.#chunksBefore(mark);
+    if (length === undefined) throw this.#unexpected(header);
+    this.snapshotBytes = Number(length);
+    for (let left = this.snapshotBytes; left > 0; ) {
+      const chunk = await this.#take();
+      this.#buffered = chunk.slice(left) + this.#buffered;
+      yield chunk.slice(0, left);
+      left -= chunk.length;
+    }
+  }
+
+  /** Waits for input, and returns the commands that it completes. */
+  async commands(): Promise<readonly StreamedCommand[]> {
+    const parser = this.#parser;
+    parser.push(await this.#take());
+    const commands: StreamedCommand[] = [];
+    for (let args = parser.next(); args !== undefined; args = parser.next()) {
+      if (!Array.isArray(args) || args.length === 0 || args.some((arg) => typeof arg !== "string"))
+        throw this.#unexpected(String(args));
+      commands.push({ args, offset: this.start.offset + parser.position });
+    }
+    return commands;
+  }
+
+  /** Reports that the stream is applied up to `offset`. After a diskless sync the source sends no commands before that. */
+  acknowledge(offset: number): void {
+    this.#acknowledged = offset;
+    this.#sendHeartbeat();
+  }
+
+  close(): void {
+    this.#socket.destroy();
+  }
+
+  async #handshake(from: StreamPosition | null): Promise<void> {
+    for (const command of loginCommands(this.#endpoint)) await this.#request(command);
+    await this.#request(["REPLCONF", "capa", "eof", "capa", "psync2"]);
+    // Redis refuses this option, which changes nothing.
+    this.#socket.write(requestText(["REPLCONF", "version", VALKEY_VERSION]), "latin1");
+    await this.#line(null);
+    const { replicationId, offset } = from ?? this.start;
+    const reply = await this.#request(["PSYNC", replicationId, `${offset + 1}`]);
+    const [word, id, startOffset] = reply.split(" ");
+    this.isFullSync = word === "+FULLRESYNC";
+    const isUnderstood = this.isFullSync
+      ? /^\d+$/.test(startOffset ?? "")
+      : word === "+CONTINUE" && from !== null;
+    if (!isUnderstood) throw this.#unexpected(reply);
+    this.start = {
+      replicationId: id ?? replicationId,
+      offset: this.isFullSync ? Number(startOffset) : offset,
+    };
+    if (this.#failure === null) this.#heartbeat = setInterval(() => this.#sendHeartbeat(), HEARTBEAT_MS);
+  }
+
+  #request(command: Command): Promise<string> {
+    this.#socket.write(requestText(command), "latin1");
+    return this.#line(command[0] ?? "");
+  }
+
+  /** The next line, without the empty ones that keep the link alive. An error is thrown as the reply to `command`, unless that is null. */
+  async #line(command: string | null): Promise<string> {
+    let text = "";
+    while (!text.includes("\r\n")) {
+      if (text.length > LINE_BYTES_MAX) throw this.#unexpected(text);
+      text = (text + (await this.#take())).replace(/^\n+/, "");
+    }
+    const end = text.indexOf("\r\n");
+    this.#buffered = text.slice(end + 2) + this.#buffered;
+    if (command !== null && text.startsWith("-"))
+      accepted(new ReplyError(text.slice(1, end)), command, this.#endpoint);
+    return text.slice(0, end);
+  }
+
+  async *#chunksBefore(mark: string): AsyncGenerator<string, void> {
+    for (let held = ""; ; ) {
+      const text = held + (await this.#take());
+      const end = text.indexOf(mark);
+      if (end >= 0) {
+        this.#buffered = text.slice(end + EOF_MARK_BYTES) + this.#buffered;
+        yield text.slice(0, end);
+        return;
+      }
+      held = text.slice(-EOF_MARK_BYTES);
+      yield text.slice(0, -EOF_MARK_BYTES);
+    }
+  }
+
+  /** All that has arrived, and at least one byte. */
+  async #take(): Promise<string> {
+    if (this.#buffered === "" && this.#failure === null) {
+      const timer = setTimeout(() => this.#fail(`${addressOf(this.#endpoint)} is silent`), SILENCE_MS_MAX);
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      clearTimeout(timer);
+    }
+    const text = this.#buffered;
+    if (text === "") throw this.#failure;
+    this.#buffered = "";
+    this.#socket.resume();
+    return text;
+  }
+
+  /** An empty line tells the source that the replica is still loading. */
+  #sendHeartbeat(): void {
+    if (this.#failure !== null) return;
+    this.#socket.write(
+      this.#acknowledged === null ? "\n" : requestText(["REPLCONF", "ACK", `${this.#acknowledged}`]),
+    );
+  }
+
+  #unexpected(text: string): ImportFailed {
+    return new ImportFailed(
+      `${addressOf(this.#endpoint)} sent ${quoted(text)}, which is not part of Redis replication`,
+    );
+  }
+
+  #fail(reason: string): void {
+    this.#failure ??= new Unavailable(reason);
+    clearInterval(this.#heartbeat);
+    this.#socket.destroy();
+    this.#wake();
+  }
+}

@@ -11,7 +11,7 @@ import { leaderOrder } from "../../src/fleet/cluster/leader-order.ts";
 import { fromLeadershipFlags } from "../../src/fleet/cluster/leadership-flags.ts";
 import { HORIZONS } from "../../src/fleet/cluster/responsiveness/delay-history.ts";
 import { DelayMeter } from "../../src/fleet/cluster/responsiveness/delay-meter.ts";
-import { HoldBack } from "../../src/fleet/cluster/responsiveness/hold-back.ts";
+import { HoldBack } from "../../src/fleet/cluster/responsiveness/responsiveness.ts";
 import { slowVerdict } from "../../src/fleet/cluster/responsiveness/slow-verdict.ts";
 import { inZone, zoneFirst } from "../../src/fleet/cluster/zone-members.ts";
 import { identityOf, idOf, mapOf } from "./example-map.ts";

@@ -3,7 +3,7 @@ import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { Random } from "../../src/foundation/base/random.ts";
 import { UNTOLD } from "../../src/storage/shard/change.ts";
 import { COMMON_EVENTS } from "../../src/storage/shard/effects/key-events.ts";
-import { KeyEventNames } from "../../src/streams/changes/key-event-names.ts";
+import { KeyEventNames } from "../../src/streams/changes/keyspace-events.ts";
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { OrdinaryValues } from "../fuzz/commands/values.ts";
 import { watchMachine } from "../support/watch-machine.ts";

@@ -4,7 +4,7 @@
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";
-import { askDf, blockBytes } from "../../src/storage/disk/block-size.ts";
+import { askDf, blockBytes } from "../../src/storage/disk/free-space.ts";
 
 const here = tmpdir();
 const stats = statfsSync(here);

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { createServer as createTlsServer } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { closeSurplusConnections } from "../../src/runtime/run/workers/connection-limit.ts";
+import { closeSurplusConnections } from "../../src/runtime/run/workers/worker-link.ts";
 
 test.each([
   ["plain", () => createServer()],

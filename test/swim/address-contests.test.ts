@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { AddressContests } from "../../src/consensus/swim/address-contests.ts";
 import type { AliveClaim } from "../../src/consensus/swim/messages.ts";
+import { AddressContests } from "../../src/consensus/swim/responder.ts";
 import { Random } from "../../src/foundation/base/random.ts";
 import { idOf, metaOf } from "./virtual-network.ts";
 

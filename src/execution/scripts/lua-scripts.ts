@@ -5,7 +5,11 @@
 import { type HashModulo, ShardMapCache } from "../../fleet/placement/shard-map.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
-import { COMMAND_BYTES_MAX, SCRIPT_MEMORY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import {
+  COMMAND_BYTES_MAX,
+  SCRIPT_MEMORY_BYTES_MAX,
+  SCRIPT_TOKENS_MAX,
+} from "../../foundation/base/limits.ts";
 import type { EntryMeter } from "../../storage/shard/metering/entry-meter.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
 import { compileSteps } from "../../storage/shard/metering/prices.ts";
@@ -17,6 +21,7 @@ import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
 import { ResumableEngine } from "../lua/resumable-engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
 import { LuaTable, type LuaValue } from "../lua/runtime/value.ts";
+import { Lexer } from "../lua/syntax/lexer.ts";
 import { LuaSyntaxError } from "../lua/syntax/syntax-error.ts";
 import { CallCounts } from "./call-report.ts";
 import { CompiledCache } from "./compiled-cache.ts";
@@ -27,7 +32,6 @@ import { ScriptResult } from "./script-result.ts";
 import { ScriptRights } from "./script-rights.ts";
 import { ScriptRun, WrongShard } from "./script-run.ts";
 import { OtherShardsNeeded, ScriptShardApi } from "./script-shard-api.ts";
-import { ScriptSizes } from "./script-size.ts";
 import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 
 const CHUNK = "user_script";
@@ -315,4 +319,35 @@ function lengthOf(texts: readonly string[]): number {
   let bytes = 0;
   for (const { length } of texts) bytes += length;
   return bytes;
+}
+
+const TOO_MANY_TOKENS = refusal(`ERR the script is too large: it may have ${SCRIPT_TOKENS_MAX} tokens`);
+const KNOWN_MAX = 100;
+
+/** Refuses a text whose compiled form would take too much memory, without compiling it. */
+class ScriptSizes {
+  readonly #known = new CompiledCache<ErrorReply | null>(KNOWN_MAX);
+
+  /** `key` identifies the source. */
+  refusalOf(key: string, source: string): ErrorReply | null {
+    if (source.length <= SCRIPT_TOKENS_MAX) return null;
+    const known = this.#known.get(key);
+    if (known !== undefined) return known;
+    const refused = hasTooManyTokens(source) ? TOO_MANY_TOKENS : null;
+    this.#known.add(key, refused, source, 0);
+    return refused;
+  }
+}
+
+function hasTooManyTokens(source: string): boolean {
+  const lexer = new Lexer(source, "");
+  try {
+    for (let count = 0; count <= SCRIPT_TOKENS_MAX; count++)
+      if (lexer.next().kind === "end of text") return false;
+    return true;
+  } catch (error) {
+    // The parser stops at the same place at the latest, and reports the error.
+    if (error instanceof LuaSyntaxError) return false;
+    throw error;
+  }
 }

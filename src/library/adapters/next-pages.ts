@@ -2,10 +2,12 @@
  * The `cacheHandler` of Next.js: pages, responses of routes and fetched data, shared by all servers of a site.
  */
 
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { resolve } from "node:path";
 import { types } from "node:util";
 import type { CremaCache } from "../../crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
-import { type BuiltPages, buildIdOf, builtPagesOf, type NextServerContext } from "./next-build.ts";
 import { type Connect, type NextCacheOptions, NextSite, type SiteConnection } from "./next-site.ts";
 import type { Durations, Stamp } from "./next-tags.ts";
 
@@ -187,4 +189,39 @@ function withBuffers<Value>(value: Value): Value {
   if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype)
     return value;
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withBuffers(each)])) as Value;
+}
+
+// The output of `next build`, as a server finds it on its disk: the id of the build, and the pages that were prerendered. Pages are read by
+// the file system cache of the site's own Next.js, because their layout changes between its releases.
+
+/** What Next.js passes to the constructor of a cache handler. */
+interface NextServerContext {
+  readonly serverDistDir?: string;
+  /** The file system interface of Next.js. */
+  readonly fs?: unknown;
+}
+
+/** Reads prerendered pages. `get` resolves to null for a page that the build does not have. */
+interface BuiltPages<Page> {
+  get(key: string, context: object): Promise<Page | null>;
+}
+
+const FILE_SYSTEM_CACHE = "next/dist/server/lib/incremental-cache/file-system-cache.js";
+
+/** Empty in development, where there is no build. During a build it may be the id of the previous one. */
+function buildIdOf({ serverDistDir }: NextServerContext): string {
+  if (serverDistDir === undefined) return "";
+  try {
+    return readFileSync(resolve(serverDistDir, "../BUILD_ID"), "utf8").trim();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return "";
+    throw error;
+  }
+}
+
+/** null: the context names no build. Throws if Next.js cannot be loaded from there. */
+function builtPagesOf<Page>({ fs, serverDistDir }: NextServerContext): BuiltPages<Page> | null {
+  if (fs === undefined || serverDistDir === undefined) return null;
+  const FileSystemCache = createRequire(resolve(serverDistDir, "index.js"))(FILE_SYSTEM_CACHE).default;
+  return new FileSystemCache({ fs, serverDistDir, flushToDisk: false, revalidatedTags: [] });
 }

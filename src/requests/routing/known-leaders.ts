@@ -5,15 +5,14 @@
 import { isVoter } from "../../consensus/raft/configuration.ts";
 import type { Leadership } from "../../consensus/raft/ready.ts";
 import { pushPullIntervalMs } from "../../consensus/swim/exchange-schedule.ts";
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import { shardsOf } from "../../fleet/placement/shard-map.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { GroupId, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { ShardService } from "../../storage/replica/shard-service.ts";
-import type { Member } from "../contracts/member.ts";
-import type { QuorumView } from "./group-quorum.ts";
-import { quorumLoss } from "./group-quorum.ts";
+import type { Member, PresumedState } from "../contracts/member.ts";
+import { type QuorumView, quorumLoss } from "./group-quorum.ts";
 import { LeaderGossip } from "./leader-gossip.ts";
-import { UnheardMembers } from "./unheard-members.ts";
 
 /** How often gossip is asked again who leads a group of which nobody is known to. */
 const RECALL_MS = 1_000;
@@ -133,5 +132,46 @@ export class KnownLeaders {
 
   close(): void {
     this.hints.close();
+  }
+}
+
+/** Gossip has spread the news of a living member by then. */
+const SUSPECT_AFTER_MS = 2_000;
+const DEAD_AFTER_MS = 8_000;
+
+type Observer = Pick<Member, "nodeId" | "clock" | "control" | "gossip" | "links">;
+
+/**
+ * Members that the cluster map lists and gossip does not know. Such a member has just joined, or it is dead: gossip does not pass dead members on
+ * to a node that starts, and the map calls them active until `--dead-grace` has passed. Only time tells which.
+ */
+class UnheardMembers {
+  readonly #node: Observer;
+  /** Includes members that gossip calls dead, because it forgets them later. */
+  #sinceMs = new Map<NodeId, number>();
+
+  constructor(node: Observer) {
+    this.#node = node;
+  }
+
+  /** To be called about once a second. */
+  look(): void {
+    const { control, gossip, clock } = this.#node;
+    const sinceMs = new Map<NodeId, number>();
+    for (const { nodeId } of control.map?.members ?? []) {
+      const state = gossip.member(nodeId)?.state;
+      if (state !== "alive" && state !== "suspect")
+        sinceMs.set(nodeId, this.#sinceMs.get(nodeId) ?? clock.nowMs());
+    }
+    this.#sinceMs = sinceMs;
+  }
+
+  stateOf(member: NodeId): PresumedState {
+    const { nodeId, control, links, clock } = this.#node;
+    const { map } = control;
+    if (map === null || member === nodeId || links.isUp(member)) return "alive";
+    if (findMember(map, member)?.state === "dead" || map.removed.includes(member)) return "dead";
+    const unheardMs = clock.nowMs() - (this.#sinceMs.get(member) ?? clock.nowMs());
+    return unheardMs >= DEAD_AFTER_MS ? "dead" : unheardMs >= SUSPECT_AFTER_MS ? "suspect" : "alive";
   }
 }

@@ -9,9 +9,10 @@ import type { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../../foundation/logging/request-log.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { ActiveClient } from "../contracts/activity.ts";
 import { HotKeys, KeySampler } from "./hot-keys.ts";
-import { HttpCallers } from "./http-callers.ts";
 import { LatencyBuckets } from "./latency-buckets.ts";
+import { RecentRate } from "./recent-rate.ts";
 import { SlowLog } from "./slow-log.ts";
 
 /** `embedded`: the typed API of a node or read replica. `client`: a `CremaClient`. */
@@ -193,4 +194,37 @@ export function recordOutcome(
   if (recorder.sampler.isDue()) recorder.sampler.sample(request.summary().keys, request.isWrite);
   if (tookMs >= recorder.slowMs) recorder.recordSlow(request.summary(), tookMs);
   if (error !== null && isFailure(error)) recorder.recordFailure(request.summary().name, error, tookMs);
+}
+
+/** A full table forgets its oldest entry. A caller that is still active returns with its next request. */
+const CALLERS_MAX = 1_024;
+
+/** The recent senders of HTTP requests for keys. Their connections are short and can change users, so they are counted by user and host. */
+class HttpCallers {
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #callers = new Map<string, { user: string; address: string; rate: RecentRate }>();
+
+  constructor(clock: Pick<Clock, "nowMs">) {
+    this.#clock = clock;
+  }
+
+  record(user: string, address: string): void {
+    const nowMs = this.#clock.nowMs();
+    const key = `${address} ${user}`;
+    let caller = this.#callers.get(key);
+    if (caller === undefined) {
+      const [oldest = ""] = this.#callers.keys();
+      if (this.#callers.size >= CALLERS_MAX) this.#callers.delete(oldest);
+      caller = { user, address, rate: new RecentRate(nowMs) };
+      this.#callers.set(key, caller);
+    }
+    caller.rate.add(1, nowMs);
+  }
+
+  list(): readonly ActiveClient[] {
+    return [...this.#callers.values()].flatMap(({ user, address, rate }) => {
+      const perSecond = rate.perSecond(this.#clock.nowMs());
+      return perSecond === 0 ? [] : { kind: "http", id: "", name: "", user, address, perSecond };
+    });
+  }
 }

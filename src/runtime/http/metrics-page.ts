@@ -5,12 +5,11 @@
  */
 
 import type { AdminApi } from "../../requests/contracts/admin-api.ts";
-import type { OtherWorkers } from "../../requests/contracts/other-workers.ts";
+import type { OtherWorkers, WorkerAnswers } from "../../requests/contracts/other-workers.ts";
 import { LatencyBuckets } from "../../requests/traffic/latency-buckets.ts";
 import { ENTRANCES, type RequestMeter } from "../../requests/traffic/request-meter.ts";
 import type { LoginCounters } from "../server/client-logins.ts";
 import type { RespStats } from "../server/resp-stats.ts";
-import { machineMetricsText, workerCountsText } from "./machine-metrics.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 import { problemMetricsText } from "./problem-metrics.ts";
 import { latencyLines, metricHeader, respMetricsText } from "./resp-metrics-text.ts";
@@ -105,4 +104,34 @@ export class MetricsPage {
       "",
     ].join("\n");
   }
+}
+
+/** One `/metrics` page for all workers of a machine. Each series gets the label `worker`, so that a restart resets only its own counters. */
+function machineMetricsText(pages: WorkerAnswers<string>): string {
+  /** By metric name: its header, and the series of all workers, which the format wants in one block. */
+  const metrics = new Map<string, { readonly header: Set<string>; readonly series: string[] }>();
+  for (const [worker, page] of pages) {
+    let metric = { header: new Set<string>(), series: [] as string[] };
+    for (const line of page.split("\n")) {
+      const [, name] = /^# (?:HELP|TYPE) (\S+)/.exec(line) ?? [];
+      if (name !== undefined) {
+        metric = metrics.get(name) ?? { header: new Set(), series: [] };
+        metrics.set(name, metric);
+        metric.header.add(line);
+      } else if (line !== "") {
+        metric.series.push(line.replace(/[{ ]/, (next) => `{worker="${worker}"${next === "{" ? "," : "} "}`));
+      }
+    }
+  }
+  return [...metrics.values()].flatMap(({ header, series }) => [...header, ...series, ""]).join("\n");
+}
+
+function workerCountsText({ wanted, running }: OtherWorkers["counts"], prefix: string): string {
+  return [
+    ...metricHeader(prefix, "workers", "gauge"),
+    `${prefix}workers ${wanted}`,
+    ...metricHeader(prefix, "workers_serving", "gauge"),
+    `${prefix}workers_serving ${running}`,
+    "",
+  ].join("\n");
 }

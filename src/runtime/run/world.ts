@@ -5,7 +5,13 @@
 import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import { type KeyHash, loadKeyHash } from "../../fleet/placement/key-hash.ts";
 import { describeEvent } from "../../fleet/status/events/event-text.ts";
-import { isLoopbackHost } from "../../foundation/base/address.ts";
+import {
+  type LabelledMember,
+  mentionsId,
+  type NamedText,
+  NodeLabels,
+} from "../../fleet/status/node-labels.ts";
+import { formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
@@ -27,8 +33,13 @@ import { GarbagePauses } from "../../network/net/garbage-pauses.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
 import { MachineWhereabouts } from "../../network/net/machine-whereabouts.ts";
 import { SystemClock } from "../../network/net/system-clock.ts";
-import type { LogEntry, LogLevel, NodeEvent } from "../../requests/contracts/node-events.ts";
-import { NodeEvents } from "../../requests/contracts/node-events.ts";
+import type { Member } from "../../requests/contracts/member.ts";
+import {
+  type LogEntry,
+  type LogLevel,
+  type NodeEvent,
+  NodeEvents,
+} from "../../requests/contracts/node-events.ts";
 import { Listeners } from "../../requests/pubsub/listeners.ts";
 import { RequestMeter } from "../../requests/traffic/request-meter.ts";
 import type { DataDirectory } from "../../storage/disk/data-directory.ts";
@@ -41,7 +52,6 @@ import {
 import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
-import { MemberNames } from "./member-names.ts";
 import type { NodeLog } from "./node-log.ts";
 import { openBackupStores } from "./open-backup-stores.ts";
 import { openReplica } from "./open-replica.ts";
@@ -251,4 +261,22 @@ function watchTurns(clock: SystemClock, limitMs: number, log: World["log"]): Wat
       garbage?.close();
     },
   };
+}
+
+/** Puts the names of members in place of their ids, in everything that a running node writes for people. */
+class MemberNames {
+  /** The present instance of the node; null before the first. */
+  node: Pick<Member, "control" | "gossip"> | null = null;
+
+  within(text: string): NamedText {
+    if (this.node === null || !mentionsId(text)) return { message: text, nodes: {} };
+    const members = new Map<string, LabelledMember>();
+    // Gossip remembers former members. Their names count only where they are mentioned, so that a successor has its name to itself.
+    for (const { id, state, address, meta } of this.node.gossip.members())
+      if (state === "alive" || state === "suspect" || text.includes(id))
+        members.set(id, { nodeId: id, name: meta.name, address: formatAddress(address) });
+    for (const member of this.node.control.map?.members ?? [])
+      members.set(member.nodeId, { ...member, address: formatAddress(member.address) });
+    return new NodeLabels(members.keys(), [...members.values()]).within(text);
+  }
 }

@@ -6,9 +6,9 @@ import { loadKeyHash } from "../../fleet/placement/key-hash.ts";
 import type { FleetLife } from "../machine.ts";
 import { Clients } from "./clients.ts";
 import { DemoFleet, STORY_KEY } from "./demo-fleet.ts";
-import { roleChangeText } from "./role-change-text.ts";
 import { type NodeFacts, safetyChecks } from "./safety-checks.ts";
 import type { SectionTitle, StoryStep } from "./story.ts";
+import type { RoleChange } from "./witness.ts";
 
 /** Nothing in the story may take longer than this. */
 const PATIENCE_MS = 30_000;
@@ -258,4 +258,25 @@ function doubtfulText(value: string | null): string {
       ? "was forwarded to the new leader after the partition healed"
       : "was discarded with the overwritten entry";
   return `The unacknowledged write of ${OTHER_KEY} ${fate}. Its client was told that the outcome is ambiguous.`;
+}
+
+// What it means that a replica changes its role, for people who have never seen one do so.
+
+/** One line without a time; null where there is nothing to tell. */
+function roleChangeText({ life: { name }, from, to, term, termBefore }: RoleChange): string | null {
+  switch (to) {
+    case "pre-candidate":
+      return `${name} times out waiting for a leader and starts a pre-vote`;
+    case "candidate":
+      return `${name} requests votes in term ${term}`;
+    case "leader":
+      return `${name} has the votes of a majority and leads term ${term}`;
+    case "follower":
+      if (term > termBefore) {
+        return `${name} sees term ${term} and ${from === "leader" ? "steps down" : "gives up its candidacy"}`;
+      }
+      return from === "leader"
+        ? `${name} has lost contact with the majority and steps down`
+        : `${name} gives up its candidacy`;
+  }
 }

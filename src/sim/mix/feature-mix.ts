@@ -6,6 +6,7 @@
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { servingVersion } from "../../fleet/cluster/split-commands.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
 import { type GroupId, nodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
@@ -13,19 +14,19 @@ import type { NodeEvent } from "../../requests/contracts/node-events.ts";
 import type { NodeOptions } from "../../runtime/config/options.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { CheckedWorkload } from "../faults/checked-workload.ts";
-import type { Fault } from "../faults/fault.ts";
+import { drawMember, type Fault } from "../faults/fault.ts";
 import type { Storm } from "../faults/storm.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Judge } from "../judge.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
+import { KEY_PREFIXES } from "../redis/private-keys.ts";
 import { RedisWorkload } from "../redis/redis-workload.ts";
 import { VirtualBucket } from "../virtual-bucket.ts";
 import type { Feature, Transition } from "./features.ts";
 import { Meetings, transitionsBetween } from "./meetings.ts";
 import { NearWorkload } from "./near-workload.ts";
 import { BUCKET, checkBackup } from "./restored-backup.ts";
-import { RULE_CHANGE } from "./rule-change.ts";
 import { WatchWorkload } from "./watch-workload.ts";
 
 const EPISODE_EVERY_MS = { min: 5_000, max: 25_000 };
@@ -229,3 +230,22 @@ export class FeatureMix {
     if (this.#phase !== "founding") this.meetings.pass(transition);
   }
 }
+
+// A member adds or removes a placement rule for the keys of some Redis clients. The cluster refuses that if it would move a key.
+
+const RULE_CHANGE: Fault = {
+  kind: "rule-change",
+  inject(tools) {
+    const life = drawMember(tools);
+    if (life === null) return null;
+    const { placement } = life.node;
+    // Half of the patterns match no key, so that changes succeed late in a run too.
+    const pattern = `redis-${tools.random.nextBelow(2 * KEY_PREFIXES)}:*:`;
+    const action = placement.list().includes(pattern) ? "remove" : "add";
+    placement.change(action, pattern, "by the simulator").catch((error: unknown) => {
+      // Another member may have removed the rule.
+      if (!(error instanceof CremaError || error instanceof RangeError)) throw error;
+    });
+    return `${action} ${pattern}, requested through ${life.name}`;
+  },
+};

@@ -3,7 +3,7 @@
  * encodings of Redis 7.0, and reads every encoding since Redis 2.6.
  */
 
-import { isExpiringHash } from "../store/collections/hash.ts";
+import { type Hash, isExpiringHash } from "../store/collections/hash.ts";
 import { SortedSet } from "../store/collections/sorted-set.ts";
 import { Stream } from "../store/collections/stream.ts";
 import { TextList } from "../store/collections/text-list.ts";
@@ -13,7 +13,7 @@ import { hashKind } from "../store/values/hash.ts";
 import { finish, PIECE_MEMBERS, type Work } from "../store/work.ts";
 import { DumpBudget, OversizedDump } from "./dump-budget.ts";
 import { dialectOfDump, sealing, unsealing } from "./dump-footer.ts";
-import { EXPIRING_HASH, EXPIRING_HASH_VERSION, expiringHashPieces } from "./expiring-hash-dump.ts";
+import { bytesOfNumber } from "./little-endian.ts";
 import { lengthText, stringText } from "./rdb-encoding.ts";
 import { DamagedDump, RdbReader } from "./rdb-reader.ts";
 import { readValue } from "./read-value.ts";
@@ -127,4 +127,31 @@ const number = new DataView(new ArrayBuffer(8));
 function doubleText(value: number): string {
   number.setFloat64(0, value, true);
   return String.fromCharCode(...new Uint8Array(number.buffer));
+}
+
+// Writes a hash whose fields expire, in the encoding that Redis has read since 7.4.
+
+const EXPIRING_HASH = 24;
+/** The first RDB version that has it. */
+const EXPIRING_HASH_VERSION = 12;
+
+/** The earliest expiry, the number of fields, and for each its expiry relative to that (plus 1; 0: none), its name and its value. */
+function* expiringHashPieces(hash: Hash): Generator<string, void> {
+  let firstMs = Number.MAX_SAFE_INTEGER;
+  for (const pairs of hash.inPieces()) {
+    for (let at = 0; at < pairs.length; at += 2)
+      firstMs = Math.min(firstMs, hash.momentOf(pairs[at] as string) ?? firstMs);
+    yield "";
+  }
+  yield bytesOfNumber(firstMs, 8) + lengthText(hash.size);
+  for (const pairs of hash.inPieces()) {
+    let text = "";
+    for (let at = 0; at < pairs.length; at += 2) {
+      const field = pairs[at] as string;
+      const momentMs = hash.momentOf(field);
+      text += lengthText(momentMs === undefined ? 0 : momentMs - firstMs + 1);
+      text += stringText(field) + stringText(pairs[at + 1] as string);
+    }
+    yield text;
+  }
 }

@@ -6,10 +6,12 @@
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
 import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
+import { keyOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
+import { textFromBinary } from "../../network/wire/binary-text.ts";
 import type { EmbeddedApi } from "../../requests/contracts/request-api.ts";
 import { IncrementalQueries } from "../../storage/replica/incremental-queries.ts";
 import { queryLimitError } from "../../storage/replica/request-limits.ts";
@@ -17,6 +19,7 @@ import { waitForStreams } from "../../storage/shard/cross-shard/stream-waits.ts"
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
+import { querySpec } from "../../storage/shard/query-table.ts";
 import { needsOtherShards, type Reply, refusal } from "../../storage/shard/reply.ts";
 import type { CopyRules } from "../../storage/shard/scripts/script-runner.ts";
 import {
@@ -32,7 +35,6 @@ import {
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
 import type { Conditions } from "./conditions.ts";
 import { type CrossShardReadDeps, readAcrossCopy } from "./cross-shard-reads.ts";
-import { refusalOfKeys } from "./held-keys.ts";
 
 export interface RequestDeps extends CrossShardReadDeps {
   readonly clock: Clock;
@@ -281,4 +283,31 @@ export class ReplicaRequests implements EmbeddedApi {
     const { prefixes } = this.#deps;
     return prefixes && refusalOfKeys(prefixes, query);
   }
+}
+
+// A replica of some prefixes cannot tell whether another key exists, so it refuses to read one.
+
+/** The error for a query that names a key outside `prefixes`, or a pattern that only such keys can match; otherwise null. */
+function refusalOfKeys(prefixes: readonly string[], query: Query): CremaError | null {
+  if (isHeld(prefixes, query)) return null;
+  const held = prefixes.map(textFromBinary).join(", ");
+  return new CremaError(
+    "CREMA_NOT_REPLICATED",
+    `this replica holds only keys that begin with ${held}: read others from the cluster`,
+  );
+}
+
+function isHeld(prefixes: readonly string[], query: Query): boolean {
+  const holds = (name: string): boolean => prefixes.some((prefix) => keyOf(name).startsWith(prefix));
+  if (query.type === "of-database" || query.type === "uncounted") return isHeld(prefixes, query.query);
+  if (query.type === "scan" || query.type === "keys") {
+    const [start = ""] = (query.pattern ?? "").split(/[*?[\\]/, 1);
+    return holds(start) || prefixes.some((prefix) => prefix.startsWith(start));
+  }
+  const names: string[] = [];
+  querySpec(query).carry(query, { key: (name) => void names.push(name), value: () => {} }, SHARD_COMMANDS);
+  if (query.type === "call")
+    for (const at of SHARD_COMMANDS.find(query.args[0] ?? "")?.findPatterns?.(query.args) ?? [])
+      names.push(query.args[at]?.split("*", 1)[0] ?? "");
+  return names.every(holds);
 }

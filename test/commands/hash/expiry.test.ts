@@ -3,7 +3,7 @@ import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts
 import { Random } from "../../../src/foundation/base/random.ts";
 import { ExpiredFirst } from "../../../src/storage/shard/cache-machine.ts";
 import { Hash } from "../../../src/storage/store/collections/hash.ts";
-import { KeyEventNames } from "../../../src/streams/changes/key-event-names.ts";
+import { KeyEventNames } from "../../../src/streams/changes/keyspace-events.ts";
 import { ErrorReply } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { drained, outside, restored } from "../../shard/shard-driver.ts";

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { FAULTS } from "../../../src/storage/shard/reply.ts";
-import { KeyEventNames } from "../../../src/streams/changes/key-event-names.ts";
+import { KeyEventNames } from "../../../src/streams/changes/keyspace-events.ts";
 import { ErrorReply } from "../../server/resp-client.ts";
 import { openRespDoor } from "../../server/resp-fixture.ts";
 import { ScriptReplica } from "../../support/script-replica.ts";

@@ -40,7 +40,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A stalled disk counts as working until a client's write waits for it.",
     edits: [
       {
-        file: "src/fleet/status/health/write-probe.ts",
+        file: "src/fleet/status/health/health-reports.ts",
         find: "() => resolve(STALLED)",
         replace: "() => resolve(standing.diskStalled ? STALLED : null)",
       },

@@ -23,7 +23,7 @@ export const SLOW_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "hold-does-not-grow",
     "A member that is slow again and again gets its leaderships back after the same short time.",
-    "src/fleet/cluster/responsiveness/hold-back.ts",
+    "src/fleet/cluster/responsiveness/responsiveness.ts",
     "Math.min(2 * this.#holdMs, HOLD_MAX_MS)",
     "Math.min(this.#holdMs, HOLD_MAX_MS)",
   ),

@@ -12,7 +12,7 @@ import { assert, unreachable } from "../../../src/foundation/base/assert.ts";
 import { type NodeId, randomBootNonce, randomNodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { EventQueue } from "../../../src/sim/event-queue.ts";
-import { HistoryHash } from "../../../src/sim/history-hash.ts";
+import { HistoryHash } from "../../../src/sim/trace.ts";
 import { type FleetMail, FleetMember, type Slowness } from "./fleet-member.ts";
 import { DEFAULT_FLEET_OPTIONS, type SwimFleetOptions } from "./fleet-options.ts";
 import { unwarned } from "./unwarned.ts";

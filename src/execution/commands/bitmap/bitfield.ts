@@ -10,10 +10,10 @@ import { valueBytes } from "../../../storage/shard/growth.ts";
 import { BIT_OFFSET_TOO_LARGE } from "../../../storage/shard/metering/limit-replies.ts";
 import { copySteps } from "../../../storage/shard/metering/prices.ts";
 import { ErrorReply, FAULTS, type Reply, refusal } from "../../../storage/shard/reply.ts";
-import { stringBytesMax } from "../../../storage/shard/string-values.ts";
+import { type Patch, stringBytesMax } from "../../../storage/shard/string-values.ts";
+import type { StringValue } from "../../../storage/store/value-table.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
-import { BitPatch } from "./bit-patch.ts";
 
 const OFFSET_INVALID = refusal("ERR bit offset is not an integer or out of range");
 const TYPE_INVALID = refusal(
@@ -181,4 +181,49 @@ function doStep(patch: BitPatch, { operation, signed, width, offset, operand, ov
   patch.write(offset, width, next);
   if (operation === "SET") return narrowInt64(old);
   return narrowInt64(signed ? BigInt.asIntN(width, next) : BigInt.asUintN(width, next));
+}
+
+/** Collects writes of bits beside a string, which stays unchanged. Reads see them. */
+class BitPatch {
+  readonly #value: StringValue;
+  readonly #changed = new Map<number, number>();
+
+  constructor(value: StringValue) {
+    this.#value = value;
+  }
+
+  /** The unsigned number in `width` bits from `offset`; behind the end there are zeros. */
+  read(offset: number, width: number): bigint {
+    const first = Math.floor(offset / 8);
+    const last = Math.floor((offset + width - 1) / 8);
+    let bits = 0n;
+    for (let at = first; at <= last; at++) bits = (bits << 8n) | BigInt(this.#byteAt(at));
+    return BigInt.asUintN(width, bits >> BigInt(last * 8 + 7 - (offset + width - 1)));
+  }
+
+  write(offset: number, width: number, value: bigint): void {
+    let left = BigInt.asUintN(width, value);
+    for (let at = offset + width - 1; at >= offset; at--, left >>= 1n) {
+      const byte = Math.floor(at / 8);
+      const mask = 0x80 >> (at % 8);
+      const old = this.#byteAt(byte);
+      this.#changed.set(byte, (left & 1n) === 1n ? old | mask : old & ~mask);
+    }
+  }
+
+  /** The bytes that differ from the string, in ascending order. */
+  patches(): Patch[] {
+    return [...this.#changed]
+      .filter(([offset, byte]) => byte !== this.#storedByteAt(offset))
+      .sort(([left], [right]) => left - right)
+      .map(([offset, byte]) => ({ offset, bytes: String.fromCharCode(byte) }));
+  }
+
+  #byteAt(at: number): number {
+    return this.#changed.get(at) ?? this.#storedByteAt(at);
+  }
+
+  #storedByteAt(at: number): number {
+    return at < this.#value.length ? this.#value.charCodeAt(at) : 0;
+  }
 }

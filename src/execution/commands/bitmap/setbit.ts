@@ -4,10 +4,9 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { VALUE_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import { BIT_OFFSET_TOO_LARGE } from "../../../storage/shard/metering/limit-replies.ts";
 import { defineCommand, oneKey } from "../define-command.ts";
-import type { ReplyForm } from "../replies/reply-forms.ts";
-import { integerForm } from "../replies/reply-forms.ts";
+import { integerForm, type ReplyForm } from "../replies/reply-forms.ts";
 import { STRING_LIMIT } from "../shared/differences.ts";
-import { BIT_OFFSET_INVALID, parseBitOffset } from "./bit-offset.ts";
+import { clamped, parseInteger } from "../shared/number-arguments.ts";
 
 export const SETBIT = defineCommand({
   name: "setbit",
@@ -72,3 +71,15 @@ export const GETBIT = defineCommand({
     context.readKey(key, { type: "get-range", key, first: at, last: at }, BIT_FORMS[offset % 8] as ReplyForm);
   },
 });
+
+// Positions of bits, as SETBIT and GETBIT read them.
+
+const BIT_OFFSET_MAX = 2 ** 32 - 1;
+
+const BIT_OFFSET_INVALID = "ERR bit offset is not an integer or out of range";
+
+/** null: none that any value could have. */
+function parseBitOffset(text: string): number | null {
+  const offset = clamped(parseInteger(text) ?? -1);
+  return offset >= 0 && offset <= BIT_OFFSET_MAX ? offset : null;
+}

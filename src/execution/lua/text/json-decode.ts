@@ -7,7 +7,6 @@ import { numeralSteps } from "../runtime/prices.ts";
 import type { LuaTable, LuaUserdata, LuaValue } from "../runtime/value.ts";
 import type { JsonSettings } from "./json-settings.ts";
 import { TextBuilder } from "./text-builder.ts";
-import { utf8 } from "./utf8.ts";
 
 const SPACES = /[ \t\n\r]*/y;
 /** A zero byte ends the text, as in C. */
@@ -240,4 +239,19 @@ export class JsonDecoder {
 
 function error(what: string, at: number): Token {
   return { kind: "error", what, value: undefined, at };
+}
+
+/** One character as UTF-8, in a binary string. */
+function utf8(code: number): string {
+  if (code < 0x80) return String.fromCharCode(code);
+  if (code < 0x800) return String.fromCharCode(0xc0 | (code >> 6), 0x80 | (code & 0x3f));
+  if (code < 0x10000) {
+    return String.fromCharCode(0xe0 | (code >> 12), 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f));
+  }
+  return String.fromCharCode(
+    0xf0 | (code >> 18),
+    0x80 | ((code >> 12) & 0x3f),
+    0x80 | ((code >> 6) & 0x3f),
+    0x80 | (code & 0x3f),
+  );
 }

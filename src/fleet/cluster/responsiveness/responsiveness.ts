@@ -11,10 +11,9 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { PeerLinks } from "../../../network/transport/peer-links.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import { SLOW_CAUSES, type Slowness } from "../cluster-map.ts";
+import { SLOW_CAUSES, type SlowCause, type Slowness } from "../cluster-map.ts";
 import { HORIZONS, type Horizon } from "./delay-history.ts";
 import { DelayMeter } from "./delay-meter.ts";
-import { HoldBack } from "./hold-back.ts";
 import { causeName } from "./slow-text.ts";
 import { type Delays, slowVerdict } from "./slow-verdict.ts";
 
@@ -129,5 +128,36 @@ export class Responsiveness {
     if (slowness?.cause === before?.cause && slowness?.isRecovering === before?.isRecovering) return;
     this.#slowness = slowness;
     this.#deps.onChange(slowness, this.#reason);
+  }
+}
+
+/** A member counts as slow for this long after the last verdict, which comes two seconds after its last slow one. */
+const SLOW_MS = 8_000;
+const HOLD_MIN_MS = 5_000;
+const HOLD_MAX_MS = 600_000;
+/** After leading this long without a relapse, the next hold is the shortest again. */
+const FORGIVEN_AFTER_MS = 1_800_000;
+
+/** How long a member stays without leaderships after it was found slow. The time doubles whenever it is slow again after leading. */
+export class HoldBack {
+  #cause: SlowCause | null = null;
+  #holdMs = HOLD_MIN_MS;
+  #slowUntilMs = Number.NEGATIVE_INFINITY;
+  #heldUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** `isOngoing`: the delay is frequent. Otherwise it was a stall that has ended, and only the hold begins. */
+  foundSlow(cause: SlowCause, isOngoing: boolean, nowMs: number): void {
+    const ledForMs = nowMs - this.#heldUntilMs;
+    if (ledForMs >= FORGIVEN_AFTER_MS) this.#holdMs = HOLD_MIN_MS;
+    else if (ledForMs >= 0) this.#holdMs = Math.min(2 * this.#holdMs, HOLD_MAX_MS);
+    if (isOngoing || nowMs >= this.#slowUntilMs) this.#cause = cause;
+    if (isOngoing) this.#slowUntilMs = nowMs + SLOW_MS;
+    this.#heldUntilMs = nowMs + SLOW_MS + this.#holdMs;
+  }
+
+  /** undefined: the member may lead. */
+  stateAt(nowMs: number): Slowness | undefined {
+    if (this.#cause === null || nowMs >= this.#heldUntilMs) return undefined;
+    return { cause: this.#cause, isRecovering: nowMs >= this.#slowUntilMs };
   }
 }

@@ -1,10 +1,10 @@
 /** Layer 4 of a node: routes requests to replicas, changes to watchers and feeds, and messages to subscribers. */
 
+import { eraOf } from "../../../consensus/raft/forced.ts";
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import { groupOfShard } from "../../../foundation/base/ids.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { CacheApi } from "../../../library/api/cache-api.ts";
@@ -13,8 +13,8 @@ import { ServiceRegistry } from "../../../library/services/service-registry.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
 import { answerUser } from "../../../requests/client-access/change-rights.ts";
 import { ConnectedClients } from "../../../requests/client-access/connected-clients.ts";
-import type { Member } from "../../../requests/contracts/member.ts";
-import { otherMembers } from "../../../requests/contracts/member.ts";
+import { type Member, otherMembers } from "../../../requests/contracts/member.ts";
+import type { ShardLogs } from "../../../requests/pubsub/logged/logged-messages.ts";
 import { PubSub } from "../../../requests/pubsub/pubsub.ts";
 import { CrossShardExecutor } from "../../../requests/routing/cross-shard/executor.ts";
 import { Forwarding } from "../../../requests/routing/forwarding.ts";
@@ -32,6 +32,7 @@ import { Watches } from "../../../streams/changes/watches.ts";
 import { likelyReplicas } from "../../cluster/cluster-map.ts";
 import { ancestorsOf } from "../../cluster/settings/restore-state.ts";
 import { scriptStepsOf } from "../../cluster/settings/script-steps.ts";
+import { servingVersion } from "../../cluster/split-commands.ts";
 import { inZone } from "../../cluster/zone-members.ts";
 import type { ShardMap } from "../../placement/shard-map.ts";
 import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
@@ -40,7 +41,6 @@ import type { BaseLayer } from "./base-layer.ts";
 import type { ConsensusLayer } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
 import type { ListenerSlot } from "./listener-slot.ts";
-import { shardLogsOf } from "./shard-logs.ts";
 
 export interface RequestLayer {
   readonly forwarding: Forwarding;
@@ -212,5 +212,45 @@ export function createRequestLayer({
     messages,
     messageApi,
     services,
+  };
+}
+
+/** Gives the delivery of logged messages its view of the node's replicas and of the cluster map. */
+function shardLogsOf(
+  node: Pick<
+    BaseLayer & ConsensusLayer,
+    "nodeId" | "clock" | "version" | "control" | "shards" | "leaders" | "log"
+  >,
+  acknowledgedIndex: (shard: ShardId) => number,
+): ShardLogs {
+  const { nodeId: self, clock, version, control, shards, leaders } = node;
+  return {
+    self,
+    clock,
+    version,
+    acknowledgedIndex,
+    warn: (text) => node.log("warn", text),
+    leaderOf: (shard) => leaders.get(groupOfShard(shard)).leader,
+    replicas: (shard) => likelyReplicas(control.map, shard),
+    shards() {
+      const { map } = control;
+      if (map === null) return null;
+      const isChanging = map.split?.isDoubling === true || map.split?.mergePhase === "halving";
+      return { layoutVersion: servingVersion(map), isChanging };
+    },
+    replicaOf(shard) {
+      const [group, machine] = [shards.group(shard), shards.machine(shard)];
+      if (group === undefined || machine === undefined || !shards.canReadLocally(shard)) return null;
+      const { sequence, appliedIndex: index, layoutVersion } = machine.cache;
+      const { appliedAfter } = machine;
+      return {
+        sequence,
+        index,
+        layoutVersion,
+        appliedAfter,
+        era: eraOf(group.raft.term),
+        isLeader: group.isReadyLeader,
+      };
+    },
   };
 }

@@ -7,13 +7,13 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Relays } from "../../../network/transport/relay/relays.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { askMembers } from "../../../requests/contracts/ask-members.ts";
+import type { Member, StandingView } from "../../../requests/contracts/member.ts";
 import { type Finding, isProblemKind } from "../../../requests/contracts/problems.ts";
 import { MEMBER_TROUBLES, type MemberTroubleKind } from "../../../requests/contracts/status.ts";
 import { findingsOfOldMember, linkProblemsFor } from "../legacy/old-findings.ts";
 import type { MemberMetrics } from "../member-metrics.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
 import { type ReadinessView, servingObstacle } from "./readiness.ts";
-import { WriteProbe, type WriteProbeDeps } from "./write-probe.ts";
 
 const CALL = Object.freeze({ method: "node.health", needs: SINCE.relays });
 const POLL_MS = 1_000;
@@ -131,4 +131,49 @@ function findingIn(item: unknown): readonly Finding[] {
 
 function stringsIn(list: unknown): readonly string[] {
   return Array.isArray(list) ? list.filter((item) => typeof item === "string") : [];
+}
+
+// Whether this node's log store can acknowledge a write now. An idle node would not notice a stalled disk, so this tries one.
+
+/** Leaves time to respond to the member that has asked. */
+const CONFIRM_MS = 500;
+/** Limits the writes that health checks cause. */
+const REUSE_MS = 1_000;
+const STALLED = "its disk does not confirm writes";
+
+interface WriteProbeDeps extends Pick<Member, "clock" | "lifecycle"> {
+  readonly standing: StandingView;
+  readonly membership: { testWrite(): Promise<void> | null };
+}
+
+/** Has at most one write in progress. */
+class WriteProbe {
+  readonly #node: WriteProbeDeps;
+  #result: Promise<string | null> = Promise.resolve(null);
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: WriteProbeDeps) {
+    this.#node = node;
+  }
+
+  /** Why the store cannot acknowledge a write; null if it can. A disk that is only nearly full still can. */
+  async obstacle(): Promise<string | null> {
+    const { clock, lifecycle, standing, membership } = this.#node;
+    if (standing.storeFailure !== null) return "its log store has failed";
+    if (standing.diskFull !== null && !standing.takesRemovals) return "its disk is full";
+    if (clock.nowMs() < this.#validUntilMs) return this.#result;
+    const write = lifecycle.isEnding || standing.diskFull !== null ? null : membership.testWrite();
+    if (write === null) return standing.diskStalled ? STALLED : null;
+    const startedAtMs = clock.nowMs();
+    this.#validUntilMs = Number.POSITIVE_INFINITY;
+    this.#result = new Promise((resolve) => {
+      const timer = clock.setTimer(CONFIRM_MS, () => resolve(STALLED));
+      void write.then(() => {
+        timer.cancel();
+        this.#validUntilMs = startedAtMs + REUSE_MS;
+        resolve(null);
+      });
+    });
+    return this.#result;
+  }
 }

@@ -1,6 +1,6 @@
 /** In a worker: its end of the channel to the parent, and what the node and its servers need to know of the other workers. */
 import { randomBytes } from "node:crypto";
-import type { Server } from "node:net";
+import type { Server, Socket } from "node:net";
 import type { Address } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
@@ -8,7 +8,6 @@ import type { ShutdownStep, WorkerPlace } from "../../../foundation/ports/worker
 import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../requests/contracts/other-workers.ts";
 import { storedMachineId } from "../../../storage/disk/worker-folders.ts";
 import { listen } from "../../server/listen.ts";
-import { closeSurplusConnections } from "./connection-limit.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
 
 /** For the other workers to release their clients, beyond the time that their drain may take. */
@@ -142,4 +141,25 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
   async #answer({ id, name, params }: Extract<ToWorker, { type: "question" }>): Promise<void> {
     this.send({ type: "answer", id, result: await this.#handlers.get(name)?.(params as never) });
   }
+}
+
+// The connection limit of a port that workers share.
+
+/**
+ * Closes connections beyond `server.maxConnections`. `node:cluster` would instead return them to the parent, which offers them to
+ * the workers again and again while the client waits.
+ */
+export function closeSurplusConnections(server: Server): void {
+  const limit = server.maxConnections;
+  if (!Number.isFinite(limit)) return;
+  server.maxConnections = Number.POSITIVE_INFINITY;
+  let open = 0;
+  server.on("connection", (socket: Socket) => {
+    if (open >= limit) {
+      socket.destroy();
+      return;
+    }
+    open++;
+    socket.once("close", () => open--);
+  });
 }

@@ -5,8 +5,12 @@
 
 import { isSizeLimit } from "../../../execution/commands/replies/error-text.ts";
 import { type ReplyForm, replyArray } from "../../../execution/commands/replies/reply-forms.ts";
+import { scriptForm } from "../../../execution/commands/replies/script-reply.ts";
+import { assert } from "../../../foundation/base/assert.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
+import { ANY_SHARD } from "../../../foundation/base/ids.ts";
+import { sha1 } from "../../../foundation/base/sha1.ts";
 import { isFurtherLimit, rolledBack } from "../../../storage/shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, TransactionCondition } from "../../../storage/shard/shard-api.ts";
@@ -14,7 +18,7 @@ import { extraTimeMs } from "../../../storage/shard/transactions/extra-time.ts";
 import { refusalInExec } from "../access-check.ts";
 import { commandFootprint } from "../pipeline/request-footprint.ts";
 import { Request, type RequestOwner } from "../request.ts";
-import { recordListing } from "./listings.ts";
+import { orderOf } from "../scripts/script-orders.ts";
 import { isPublish, Publications } from "./publications.ts";
 import { RecordedSteps } from "./recorded-steps.ts";
 import type { QueuedCommand } from "./transaction.ts";
@@ -143,4 +147,21 @@ function run(request: Request): void {
   if (refusal !== null) request.refuse(refusal);
   else if (request.spec.listsKeys === true) recordListing(request);
   else request.run();
+}
+
+// KEYS, SCAN and RANDOMKEY in a transaction. Its steps are fixed before any is answered, but these commands ask until they have enough. So each
+// becomes one step that is a script, which sees the earlier writes of the transaction while all shards are locked.
+
+const source = "return redis.pcall(unpack(ARGV))";
+const NAME = sha1(source);
+
+/** Adds the step for `request` to its transaction. */
+function recordListing(request: Request): void {
+  const order = orderOf(request, NAME, true, ["eval", source, "0", ...request.sent]);
+  assert(order !== null, "a script without keys has a shard");
+  request.writeOn(
+    ANY_SHARD,
+    { type: "run-script", source, order: { ...order, tells: undefined } },
+    scriptForm,
+  );
 }

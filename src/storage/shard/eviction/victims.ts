@@ -16,7 +16,7 @@ import type { VolatilePolicy } from "../../../foundation/base/eviction-policy.ts
 import { isCheckpointKey } from "../../../foundation/base/import-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { cooled, USES_MAX, usesOf, withoutUses } from "../../store/heat.ts";
-import type { Entry } from "../../store/keyspace.ts";
+import type { Entry, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
@@ -25,7 +25,6 @@ import { ClockHand } from "./clock-hand.ts";
 import { ExpiringHand } from "./expiring-hand.ts";
 import { MAIN_HAND, PROBATION_HAND } from "./ghosts.ts";
 import { RECENT_EPOCHS } from "./key-usage.ts";
-import { ProbationHand } from "./probation-hand.ts";
 
 /** Keys that a volatile policy compares for one victim. */
 const SAMPLE_KEYS_MAX = 32;
@@ -254,4 +253,51 @@ export function retentionOf(key: string, entry: Entry): Retention {
   const value = entry.value as string;
   if (key.startsWith("rate:") && RATE_LIMIT_STATE.test(value)) return "spared";
   return guardedKeyOf(key) !== null && value === LOADING ? "spared" : "evictable";
+}
+
+/** A hand without a place starts this share of the shard before the end of probation, which is enough for the first evictions. */
+const START_SHARE = 1 / 32;
+
+/**
+ * Visits each key once, when it ceases to be among the newest of its shard. Keys lie in order of creation, so those ahead of this hand are the
+ * small queue of S3-FIFO, and no key has to move. Its place is a revision, which stays valid through splits and flushes.
+ */
+class ProbationHand {
+  /** Keys created up to this revision have passed; null: the hand has no place yet. */
+  #passedRevision: number | null = null;
+  #dueRevision = 0;
+  #cursor: KeyCursor | null = null;
+  key = "";
+  entry: Entry | undefined = undefined;
+
+  /** Begins a choice of victims, in which the hand stays out of the newest `share` of the keys. */
+  begin(keyspace: Keyspace, share: number): void {
+    this.#passedRevision ??= keyspace.revisionBeforeNewest(share + START_SHARE);
+    this.#dueRevision = keyspace.revisionBeforeNewest(share);
+    this.#cursor = keyspace.cursor(this.#passedRevision);
+  }
+
+  /** Moves to the next key whose probation is over, and sets `key` and `entry`. Returns false if there is none. */
+  next(): boolean {
+    const cursor = this.#cursor;
+    if (cursor === null || !cursor.next() || cursor.entry.createdRevision > this.#dueRevision) {
+      this.end();
+      return false;
+    }
+    this.key = cursor.key;
+    this.entry = cursor.entry;
+    this.#passedRevision = cursor.entry.createdRevision;
+    return true;
+  }
+
+  /** Drops its references to the keys. */
+  end(): void {
+    this.#cursor = null;
+    this.entry = undefined;
+  }
+
+  /** Forgets its place, so that keys which another leader or policy has kept are not put on probation again. */
+  reset(): void {
+    this.#passedRevision = null;
+  }
 }

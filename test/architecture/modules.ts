@@ -42,7 +42,7 @@ export const AREAS: Readonly<Record<string, string>> = Object.freeze({
   requests: "client-access routing traffic contracts pubsub",
   keyspaces: "eventual-api eventual crdt",
   execution: "scripts commands access lua",
-  storage: "replica disk shard rdb store",
+  storage: "replica disk log-files shard rdb store",
   consensus: "host raft swim",
   network: "discovery net transport wire",
   foundation: "logging scheduler ports base",
@@ -79,7 +79,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster. Of `api/cache-api.ts` it imports one type.
   local: system(
-    `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts wire/binary-text.ts wire/crc32c.ts
+    `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts disk/unref-clock.ts log-files wire/binary-text.ts wire/crc32c.ts
      api/computed/load-scope.ts api/computed/load-wait.ts ports/clock.ts wire/packed-values.ts store base`,
   ),
   keyv: system("base/system-error.ts", "node:events"),
@@ -120,7 +120,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   ),
   "crema-cache": deterministic("api changes contracts base"),
   "read-replica": deterministic(
-    "client changes replica contracts cluster scheduler ports scripts commands/command-table.ts wire shard store placement base",
+    "client changes replica log-files contracts cluster scheduler ports scripts commands/command-table.ts wire shard store placement base",
     "node:buffer",
   ),
   client: deterministic(
@@ -178,13 +178,17 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   config: deterministic("cluster/seeds/seed-provider.ts base"),
   net: system("transport/name-cache.ts ports wire base"),
-  disk: system("eventual/storage.ts ports wire raft/entry.ts raft/tombstone.ts base", "node:* level lmdb"),
+  disk: system(
+    "eventual/storage.ts log-files ports wire raft/entry.ts raft/tombstone.ts base",
+    "node:* level lmdb",
+  ),
   cluster: deterministic("host transport scheduler ports wire raft placement base"),
   eventual: deterministic("transport ports wire store/memory-cost.ts placement crdt base"),
   pubsub: deterministic("transport ports wire placement/layout-version.ts placement/shard-tree.ts base"),
   host: deterministic("transport scheduler ports wire shard/entry-steps.ts raft swim base"),
   transport: deterministic("scheduler ports wire base"),
   logging: deterministic("scheduler ports base"),
+  "log-files": pure("ports/clock.ts"),
   scheduler: pure("ports"),
   ports: pure("raft base"),
   // Scripts run on every replica.

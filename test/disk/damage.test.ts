@@ -20,7 +20,7 @@ import { Random } from "../../src/foundation/base/random.ts";
 import { DEFAULT_DISK_OPTIONS } from "../../src/storage/disk/disk-options.ts";
 import { LevelDatabase } from "../../src/storage/disk/level-database.ts";
 import { LevelLogStore } from "../../src/storage/disk/level-log-store.ts";
-import { LOG_END_FILE } from "../../src/storage/disk/log-end.ts";
+import { LOG_END_FILE } from "../../src/storage/disk/mark-file.ts";
 import { amount } from "../support/amount.ts";
 import { LevelSubject } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";

@@ -31,7 +31,7 @@ import { errorCode } from "../../foundation/base/system-error.ts";
 import type { StoreFormat } from "../../foundation/ports/log-store.ts";
 import { syncFolder } from "./checkpoint-files.ts";
 import { DiskNoteFile } from "./disk-note-file.ts";
-import { LOG_END_FILE } from "./log-end.ts";
+import { LOG_END_FILE } from "./mark-file.ts";
 import { makePrivateFolder } from "./private-folder.ts";
 import { storeError } from "./store-error.ts";
 

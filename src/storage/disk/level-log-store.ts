@@ -5,6 +5,7 @@
  *
  * Invariant: a record is dropped, and a file removed, only after the record that replaces it is as durable as any.
  */
+
 import { dirname, join } from "node:path";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import type { Tombstone } from "../../consensus/raft/tombstone.ts";
@@ -34,12 +35,13 @@ import {
 } from "../../network/wire/log-store/store-record.ts";
 import { EVERY_RECORD, type Replayed } from "../../network/wire/log-store/store-replay.ts";
 import { voteCells } from "../../network/wire/vote-codec.ts";
+import { LogEnd } from "../log-files/log-end.ts";
 import { CheckpointFiles, KeptFile } from "./checkpoint-files.ts";
 import type { DiskOptions } from "./disk-options.ts";
 import { FreeSpace } from "./free-space.ts";
 import { LateSync } from "./late-sync.ts";
 import type { RecordDatabase } from "./level-database.ts";
-import { LOG_END_FILE, LogEnd } from "./log-end.ts";
+import { LOG_END_FILE, type NodeMark, NodeMarkFile } from "./mark-file.ts";
 import { isFile } from "./named-checkpoints.ts";
 import { finishReplay, readLog } from "./read-log.ts";
 import { RecordQueue } from "./record-queue.ts";
@@ -48,6 +50,7 @@ import { RESTATED_BYTES_MAX } from "./space-plan.ts";
 import { logError } from "./store-error.ts";
 import { DEFAULT_TIDY_LIMITS, StoreSize, type TidyLimits } from "./store-size.ts";
 import { SyncMark } from "./sync-mark.ts";
+import { UNREF_CLOCK } from "./unref-clock.ts";
 
 export interface LevelLogStoreParts {
   readonly database: RecordDatabase;
@@ -75,7 +78,8 @@ export class LevelLogStore implements LogStore {
   /** Beside the log: what it may not wait for. */
   readonly #slots: SlotFile;
   readonly #mark: SyncMark;
-  readonly #end: LogEnd;
+  readonly #markFile: NodeMarkFile;
+  readonly #end: LogEnd<NodeMark>;
   /** null: everything is synced before it is confirmed. */
   readonly #lateSync: LateSync | null;
   readonly #newVotes = new NewVotes();
@@ -109,7 +113,8 @@ export class LevelLogStore implements LogStore {
     this.#space = new FreeSpace(parts.logPath, options.minFreeDiskBytes, onLow, () => this.#size.tidy());
     this.#slots = new SlotFile(join(parts.logPath, "synced"));
     this.#mark = new SyncMark(parts.logPath, this.#slots);
-    this.#end = new LogEnd(join(dirname(parts.logPath), LOG_END_FILE), (message) => log("warn", message));
+    this.#markFile = new NodeMarkFile(join(dirname(parts.logPath), LOG_END_FILE));
+    this.#end = new LogEnd(this.#markFile, UNREF_CLOCK, (message) => log("warn", message));
     this.#lateSync = this.#lateSyncOf(parts);
     this.#queue = new RecordQueue({
       database: parts.database,
@@ -161,7 +166,7 @@ export class LevelLogStore implements LogStore {
         log,
       });
       const replayed = await finishReplay(replay, this.#database, (file) => this.#size.damageOf(file));
-      await this.#end.verify(replayed.node?.nodeId ?? null, replay.index.lastSequence);
+      await this.#markFile.verify(replayed.node?.nodeId ?? null, replay.index.lastSequence);
       this.#index = replay.index;
       this.#sequence = replay.index.lastSequence;
       this.#node = replayed.node;
@@ -258,6 +263,7 @@ export class LevelLogStore implements LogStore {
       await this.#database.close();
       await this.#slots.close();
       await this.#end.close();
+      await this.#markFile.close();
     }
   }
 
@@ -290,7 +296,7 @@ export class LevelLogStore implements LogStore {
   }
 
   #synced(sequence: number): void {
-    if (this.#node !== null) this.#end.advance(this.#node.nodeId, sequence);
+    if (this.#node !== null) this.#end.advance({ node: this.#node.nodeId, sequence });
   }
 
   #append(changes: readonly StoreChange[], done: StoreDone): void {

@@ -4,6 +4,7 @@
  * Only consistent batches are logged, so every prefix of a log is a consistent copy. Whatever interrupts a log (a shard that is sent
  * again, a failed write, a slow disk) ends it, and the next consistent batch begins a new generation. The stream never waits for the disk.
  */
+
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -11,11 +12,13 @@ import type { Files } from "../../foundation/ports/files.ts";
 import { FrameSplitter } from "../../network/wire/changes/change-frame.ts";
 import { WireError } from "../../network/wire/wire-error.ts";
 import type { LogLevel } from "../../requests/contracts/node-events.ts";
+import { GenerationFiles } from "../../storage/log-files/generation-files.ts";
+import { LogEnd } from "../../storage/log-files/log-end.ts";
 import { encodeBatch } from "../changes/stream/batch-codec.ts";
 import type { StreamBatch } from "../changes/stream/stream-batch.ts";
+import { type CopyExtent, CopyMarkFile } from "./mark-file.ts";
 import type { ReplicaCopy, SourceFacts } from "./replica-copy.ts";
 import { describeCopy, loadFrame, snapshotOf } from "./stored-copy.ts";
-import { StoredEnd } from "./stored-end.ts";
 
 /** The pause between two synced writes to a log. */
 const FLUSH_MS = 100;
@@ -33,6 +36,11 @@ const GENERATION_BASE_BYTES = 16 * 1024 * 1024;
 /** A snapshot that is less than this many times as long as its log is written without pauses, up to a limit for each turn. */
 const SNAPSHOT_PACE = 4;
 const HURRIED_PIECES_MAX = 16;
+
+const FILES = new GenerationFiles(
+  ["draft", "snapshot", "log"],
+  (kind, generation) => `${generation}.${kind}`,
+);
 
 export interface StoreDeps {
   readonly files: Files;
@@ -68,7 +76,8 @@ export class ReplicaStore {
   /** Why the loaded copy is older than the one that was stored; null if it is not, or has caught up since. */
   loss: string | null = null;
   readonly #deps: StoreDeps;
-  readonly #end: StoredEnd;
+  readonly #markFile: CopyMarkFile;
+  readonly #end: LogEnd<CopyExtent>;
   #current: Generation | null = null;
   /** Its snapshot is being written. Meanwhile both logs get all batches. */
   #next: Generation | null = null;
@@ -80,7 +89,8 @@ export class ReplicaStore {
 
   constructor(deps: StoreDeps) {
     this.#deps = deps;
-    this.#end = new StoredEnd(deps.files);
+    this.#markFile = new CopyMarkFile(deps.files);
+    this.#end = new LogEnd(this.#markFile, deps.clock, (message) => deps.log("warn", message));
   }
 
   get isCurrent(): boolean {
@@ -91,21 +101,18 @@ export class ReplicaStore {
   async load(check: () => void): Promise<number> {
     const { files, log } = this.#deps;
     const names = await files.list();
-    const numbers = names
-      .filter((name) => /^\d+\.snapshot$/.test(name))
-      .map((name) => Number.parseInt(name, 10));
-    const generation = new Generation(Math.max(0, ...numbers));
+    const generation = new Generation(Math.max(0, ...FILES.generations(names, "snapshot")));
     this.#lastNumber = generation.number;
     let asOfMs = 0;
     if (generation.number !== 0) {
-      const snapshot = await this.#read(`${generation.number}.snapshot`, check);
+      const snapshot = await this.#read(FILES.nameOf("snapshot", generation.number), check);
       if (snapshot.damage !== null || snapshot.asOfMs === null)
         throw new CremaError(
           "CREMA_STORE_DAMAGED",
           `${files.path}/${generation.number}.snapshot is damaged (${snapshot.damage ?? "truncated"}): empty the data directory to copy the source again`,
         );
       generation.excessBytes = Math.max(0, snapshot.bytes - this.#deps.copy.size.bytes);
-      const logName = `${generation.number}.log`;
+      const logName = FILES.nameOf("log", generation.number);
       const tail = names.includes(logName) ? await this.#read(logName, check) : null;
       generation.snapshotBytes = snapshot.bytes;
       generation.logBytes = tail?.bytes ?? 0;
@@ -119,7 +126,10 @@ export class ReplicaStore {
       this.#current = generation;
       asOfMs = tail?.asOfMs ?? snapshot.asOfMs;
     }
-    this.loss = this.#end.lossIn(names, { generation: generation.number, logBytes: generation.logBytes });
+    this.loss = this.#markFile.lossIn(names, {
+      generation: generation.number,
+      logBytes: generation.logBytes,
+    });
     if (this.loss !== null) log("error", this.loss);
     await this.#removeAllBut(generation);
     return asOfMs;
@@ -198,7 +208,7 @@ export class ReplicaStore {
       while (generation.queue.length > 0) {
         generation.queuedBytes = 0;
         const bytes = Buffer.concat(generation.queue.splice(0));
-        await files.append(`${generation.number}.log`, bytes);
+        await files.append(FILES.nameOf("log", generation.number), bytes);
         generation.syncedBytes += bytes.length;
         await this.#markEnd(generation);
         await new Promise<void>((resolve) => clock.setTimer(FLUSH_MS, resolve));
@@ -215,7 +225,7 @@ export class ReplicaStore {
     const { files, clock, copy, prefixes } = this.#deps;
     const next = new Generation(++this.#lastNumber);
     const snapshot = snapshotOf(copy, prefixes, batch);
-    const draft = `${next.number}.draft`;
+    const draft = FILES.nameOf("draft", next.number);
     const dataBytes = copy.size.bytes;
     this.#next = next;
     try {
@@ -234,7 +244,7 @@ export class ReplicaStore {
         writtenBytes = next.snapshotBytes;
       }
       await files.append(draft, Buffer.concat(pieces));
-      await files.rename(draft, `${next.number}.snapshot`);
+      await files.rename(draft, FILES.nameOf("snapshot", next.number));
       next.excessBytes = Math.max(0, next.snapshotBytes - dataBytes);
       const previous = this.#current;
       this.#current = next;
@@ -255,14 +265,13 @@ export class ReplicaStore {
   /** A mark that shows a loss stays until the loss is repaired, so that a restart finds it again. */
   async #markEnd(generation: Generation): Promise<void> {
     if (generation !== this.#current || this.loss !== null) return;
-    await this.#end.advance({ generation: generation.number, logBytes: generation.syncedBytes });
+    await this.#end.advanceNow({ generation: generation.number, logBytes: generation.syncedBytes });
   }
 
   async #removeAllBut(kept: Generation | null): Promise<void> {
     const { files } = this.#deps;
-    for (const name of await files.list())
-      if (/^\d+\.(draft|snapshot|log)$/.test(name) && Number.parseInt(name, 10) !== kept?.number)
-        await files.remove(name);
+    for (const name of FILES.select(await files.list(), (each) => each !== kept?.number))
+      await files.remove(name);
   }
 
   #failed(generation: Generation, why: unknown): void {

@@ -29,7 +29,7 @@ export function load(engine: Engine, directory: StoreDirectory): Loaded {
   const snapshots = directory.generations("snapshot");
   const logs = directory.generations("log");
   if (snapshots.length === 0 && logs.length === 0) {
-    directory.logEnd.verify(null);
+    directory.markFile.verify(null);
     return startEmpty(directory);
   }
   const { base, snapshotBytes, failures } = loadNewestSnapshot(engine, directory, snapshots);
@@ -43,7 +43,7 @@ export function load(engine: Engine, directory: StoreDirectory): Loaded {
     logBytes += previous.position;
   }
   const { path, header, position } = previous as FrameReader;
-  directory.logEnd.verify({ generation: newest, salt: header.salt, syncedBytes: position });
+  directory.markFile.verify({ generation: newest, salt: header.salt, syncedBytes: position });
   for (const { path } of failures) {
     process.emitWarning(`${path} is damaged; the store was loaded from earlier files`, {
       code: "CREMA_STORE_DAMAGED",

@@ -70,7 +70,7 @@ export class Persistence implements Journal {
     this.#settings = settings;
     this.#reserve = new ReserveFile(directory.reservePath);
     this.#log = loaded.log;
-    directory.logEnd.advance(this.#log);
+    directory.logEnd.advanceNow(this.#log);
     this.#base = loaded.base;
     this.#snapshotBytes = loaded.snapshotBytes;
     this.#logBytes = loaded.logBytes;
@@ -120,7 +120,7 @@ export class Persistence implements Journal {
       this.#dropSnapshot();
       const previous = this.#log;
       this.#log = this.#directory.clear(previous);
-      this.#directory.logEnd.advance(this.#log);
+      this.#directory.logEnd.advanceNow(this.#log);
       previous.close();
       this.#reserve.shrink(reserveBytesFor(0, 0));
     } catch (error) {
@@ -408,7 +408,7 @@ export class Persistence implements Journal {
     try {
       previous.close();
       syncDirectoryOf(log.path);
-      this.#directory.logEnd.advance(log);
+      this.#directory.logEnd.advanceNow(log);
     } catch (error) {
       throw this.#fail(error);
     }

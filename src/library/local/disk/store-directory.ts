@@ -9,6 +9,7 @@
  *   reserve         space for logging deletions on a full disk
  *   cleared         only during `clear`: all logs and snapshots are void
  */
+
 import {
   closeSync,
   existsSync,
@@ -26,10 +27,13 @@ import {
 import { dirname, join, resolve } from "node:path";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { isIncidentalFile } from "../../../foundation/base/incidental-files.ts";
+import { UNREF_CLOCK } from "../../../storage/disk/unref-clock.ts";
+import { GenerationFiles } from "../../../storage/log-files/generation-files.ts";
+import { LogEnd } from "../../../storage/log-files/log-end.ts";
 import type { Part } from "../store-types.ts";
 import { LOCK_NAME, lockDirectory } from "./directory-lock.ts";
 import { FrameFile, syncDirectoryOf, TEMPORARY_SUFFIX } from "./frame-file.ts";
-import { LogEndFile } from "./log-end-file.ts";
+import { type LogExtent, StoreMarkFile } from "./mark-file.ts";
 
 const PRODUCT = "crema-node/local";
 const FORMAT = 1;
@@ -43,20 +47,30 @@ export const FIRST_GENERATION = 1;
 
 export type FileKind = "log" | "snapshot";
 
+const FILES = new GenerationFiles<FileKind>(
+  ["snapshot", "log"],
+  (kind, generation) => `${kind}-${String(generation).padStart(8, "0")}`,
+);
+
 export class StoreDirectory {
   readonly path: string;
-  readonly logEnd: LogEndFile;
+  readonly markFile: StoreMarkFile;
+  readonly logEnd: LogEnd<LogExtent>;
   readonly #unlock: () => void;
 
   private constructor(path: string, unlock: () => void) {
     this.path = path;
-    this.logEnd = new LogEndFile(join(path, "high-water"));
+    this.markFile = new StoreMarkFile(join(path, "high-water"));
+    this.logEnd = new LogEnd(this.markFile, UNREF_CLOCK, (message) =>
+      process.emitWarning(message, { code: "CREMA_STORE_UNWRITABLE" }),
+    );
     this.#unlock = unlock;
   }
 
   release(): void {
     try {
       this.logEnd.close();
+      this.markFile.close();
     } finally {
       this.#unlock();
     }
@@ -83,7 +97,7 @@ export class StoreDirectory {
   }
 
   pathOf(kind: FileKind, generation: number): string {
-    return join(this.path, `${kind}-${String(generation).padStart(8, "0")}`);
+    return join(this.path, FILES.nameOf(kind, generation));
   }
 
   get reservePath(): string {
@@ -92,23 +106,19 @@ export class StoreDirectory {
 
   /** Ascending. */
   generations(kind: FileKind): number[] {
-    const pattern = new RegExp(`^${kind}-(\\d+)$`);
-    const numbers = readdirSync(this.path).flatMap((name) => pattern.exec(name)?.[1] ?? []);
-    return numbers.map(Number).sort((left, right) => left - right);
+    return FILES.generations(readdirSync(this.path), kind);
   }
 
-  /** Deletes the files before a generation. Snapshots go first, so that none is left without its logs. */
+  /** Deletes the files before a generation. */
   removeBefore(generation: number): void {
-    for (const kind of ["snapshot", "log"] as const)
-      for (const old of this.generations(kind)) if (old < generation) rmSync(this.pathOf(kind, old));
+    for (const name of FILES.select(readdirSync(this.path), (each) => each < generation))
+      rmSync(join(this.path, name));
   }
 
   /** The size of all logs and complete snapshots. */
   measure(): number {
-    const paths = (["snapshot", "log"] as const).flatMap((kind) =>
-      this.generations(kind).map((generation) => this.pathOf(kind, generation)),
-    );
-    return paths.reduce((sum, path) => sum + statSync(path).size, 0);
+    const names = FILES.select(readdirSync(this.path), () => true);
+    return names.reduce((sum, name) => sum + statSync(join(this.path, name)).size, 0);
   }
 
   freeBytes(): number {

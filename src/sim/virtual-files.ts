@@ -1,7 +1,7 @@
 /** The `Files` port on a simulated disk, which outlives the processes that use it. */
 import { CremaError } from "../foundation/base/errors.ts";
 import type { Random } from "../foundation/base/random.ts";
-import type { Clock } from "../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../foundation/ports/clock.ts";
 import type { Files } from "../foundation/ports/files.ts";
 
 const DELAY_MS_MAX = 40;
@@ -19,8 +19,7 @@ export class VirtualFiles {
   /** The files as the process of `clock` sees them. If it is killed during an append, the file keeps a part of it. */
   of(clock: Clock): Files {
     const files = this.#files;
-    const delay = (): Promise<void> =>
-      new Promise((resolve) => clock.setTimer(this.#random.nextBelow(DELAY_MS_MAX), resolve));
+    const delay = (): Promise<void> => sleep(clock, this.#random.nextBelow(DELAY_MS_MAX));
     return {
       path: "virtual",
       list: () => delay().then(() => [...files.keys()]),

@@ -21,7 +21,7 @@ import {
   SYSTEM_GROUP,
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { StoredPast } from "../../foundation/ports/log-store.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
@@ -379,7 +379,7 @@ export class ControlPlane {
       if (result.reason !== "stale-boot" || clock.nowMs() >= deadlineMs) {
         throw new CremaError("CREMA_ID_CONFLICT", `node ${node} cannot be drained: ${result.message}`);
       }
-      await new Promise<void>((resolve) => clock.setTimer(DRAIN_RETRY_MS, resolve));
+      await sleep(clock, DRAIN_RETRY_MS);
     }
   }
 

@@ -5,7 +5,7 @@
  */
 import { sameAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { findMember } from "./cluster-map.ts";
 import type { ControlPlane } from "./control-plane.ts";
 import { leadershipFlags } from "./leadership-flags.ts";
@@ -57,7 +57,7 @@ export class Relocation {
         if (!(error instanceof CremaError)) throw error;
       }
       // The map that says so is on its way here.
-      await new Promise<void>((resolve) => clock.setTimer(PAUSE_MS, resolve));
+      await sleep(clock, PAUSE_MS);
     }
     this.#telling = false;
   }

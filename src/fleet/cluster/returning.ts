@@ -4,7 +4,9 @@
  * tell: the map it founds names the life that endorsed it. Nothing waits for that: its replicas vote and serve meanwhile,
  * for when a whole fleet comes back there is nobody to ask.
  */
+
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
@@ -75,7 +77,7 @@ export class Returning {
       this.#asking = false;
     }
     if (this.#closed || this.done) return;
-    const pauseMs = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** Math.min(this.#attempts++, 8));
+    const pauseMs = backoffMs(PAUSE_MIN_MS, PAUSE_MAX_MS, this.#attempts++);
     const jitteredMs = pauseMs * (0.75 + this.#parts.random.nextFloat() / 2);
     this.#timer = this.#parts.clock.setTimer(jitteredMs, () => void this.#attempt());
   }

@@ -2,7 +2,7 @@
  * What this node's store says of itself: the cluster version that somebody has to speak who opens it. Raised before the node
  * writes what older programs cannot read, so that they refuse the whole store with a clear word instead of stumbling over a record.
  */
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { StoreFormat } from "../../foundation/ports/log-store.ts";
 
 /** A full disk has no space for it either: it is tried again for ever. */
@@ -44,7 +44,7 @@ export class StoreVersion {
         await this.#format?.raise(version);
       } catch (error) {
         this.#log(`failed to record cluster version ${version} in the store: ${String(error)}`);
-        await new Promise<void>((resolve) => void this.#clock.setTimer(RETRY_MS, resolve));
+        await sleep(this.#clock, RETRY_MS);
       }
     }
   }

@@ -8,7 +8,7 @@ import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { ByteWriter } from "../../network/wire/byte-writer.ts";
 import { WireError } from "../../network/wire/wire-error.ts";
@@ -76,7 +76,7 @@ export class SystemGroup {
         last = error;
         ambiguous ||= error.ambiguous;
       }
-      await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
+      await sleep(clock, RETRY_MS);
     }
     throw new CremaError("CREMA_NO_LEADER", "the system group has no reachable leader", {
       retryable: true,

@@ -12,7 +12,7 @@ import { formatAddress } from "../../foundation/base/address.ts";
 import { type ClusterVersion, firstRelease } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { ClusterMap, MapMember } from "./cluster-map.ts";
 import type { SystemGroup } from "./system-group.ts";
 
@@ -127,7 +127,7 @@ export class Upgrade {
     const { clock } = this.#parts;
     while (!condition()) {
       if (clock.nowMs() >= deadlineMs) return false;
-      await new Promise<void>((resolve) => void clock.setTimer(LOOK_EVERY_MS, resolve));
+      await sleep(clock, LOOK_EVERY_MS);
     }
     return true;
   }

@@ -13,3 +13,8 @@ export interface Clock {
   /** Calls `callback` at the end of this turn of the event loop, after the I/O that is ready now. */
   defer(callback: () => void): void;
 }
+
+/** Resolves after `delayMs` on the given clock. */
+export function sleep(clock: Pick<Clock, "setTimer">, delayMs: number): Promise<void> {
+  return new Promise((resolve) => void clock.setTimer(delayMs, resolve));
+}

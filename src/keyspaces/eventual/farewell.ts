@@ -2,7 +2,9 @@
  * Copies the records of a node that is ending to members that stay. Each branch goes to its next owners. If none of them confirms, any other member
  * takes it and hands it on later. Nothing is removed here.
  */
+
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import { type Collection, isStored } from "./collection.ts";
 import { type Delivered, Delivery, eachBranch, isConfirmed, recordsOfBranch } from "./delivery.ts";
 import { BRANCHES } from "./owners.ts";
@@ -145,7 +147,7 @@ export class Farewell {
   }
 
   #pause(): Promise<void> {
-    return new Promise((resolve) => this.#parts.node.clock.setTimer(RETRY_MS, resolve));
+    return sleep(this.#parts.node.clock, RETRY_MS);
   }
 }
 

@@ -3,6 +3,8 @@
  * one does the same, so a repair goes one way only, and a lost one is made up for by the next. Who did not answer is asked again soon; and so is everybody
  * when something was missed, for that may have come by a detour.
  */
+
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
@@ -76,7 +78,7 @@ export class Repair {
   /** Something may be missing here, or be in the wrong place: this replica is compared with all others soon. */
   suspect(): void {
     this.#isBehind = true;
-    this.#lookAfter(Math.min(RETRY_MS, FOLLOW_UP_MS * 2 ** this.#followUps));
+    this.#lookAfter(backoffMs(FOLLOW_UP_MS, RETRY_MS, this.#followUps));
   }
 
   /** Something was written here that belongs elsewhere: whoever holds that has been told, and is asked soon whether it has arrived. */

@@ -32,10 +32,3 @@ export function openWatch({ cache, watches }: DataSource, prefix: string, option
   const open = (): Watch => watches.watch(prefix, options);
   return cache.connecting?.defer(options?.signal, open) ?? open();
 }
-
-/** Resolves after `delayMs`. */
-export function sleep(clock: Pick<Clock, "setTimer">, delayMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.setTimer(delayMs, resolve);
-  });
-}

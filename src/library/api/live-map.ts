@@ -7,13 +7,15 @@
  */
 
 import { type AbortSignalLike, addAbortListener } from "../../foundation/base/abort-signal.ts";
+import { Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import { binaryFromBytes } from "../../network/wire/binary-text.ts";
 import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";
-import { type DataSource, openWatch, sleep } from "./data-source.ts";
+import { type DataSource, openWatch } from "./data-source.ts";
 import { keysUnder } from "./key-walk.ts";
 import { freezeDeeply } from "./near/frozen-values.ts";
 import type { Decode } from "./typed-watch.ts";
@@ -203,12 +205,13 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
 
   async #follow(first: Promise<WatchChange | CremaError | null>): Promise<void> {
     let pending: typeof first | null = first;
-    for (let pauseMs = RESTART_MS_MIN; !this.#isClosed; pauseMs = Math.min(RESTART_MS_MAX, 2 * pauseMs)) {
+    const backoff = new Backoff(RESTART_MS_MIN, RESTART_MS_MAX);
+    while (!this.#isClosed) {
       try {
         let change = await (pending ?? (await this.#start(true)).first);
         for (; change !== null; change = await this.#nextChange()) {
           if (change instanceof CremaError) throw change;
-          pauseMs = RESTART_MS_MIN;
+          backoff.reset();
           // A shard that is cleared does not name its keys, so the map reads them again.
           if (change.type === "clear") break;
           await this.#apply(change);
@@ -222,7 +225,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
       this.#state = "loading";
       void this.#watch?.return?.();
       this.#watch = null;
-      await sleep(this.#deps.source().clock, pauseMs);
+      await sleep(this.#deps.source().clock, backoff.next());
     }
   }
 

@@ -18,7 +18,7 @@ import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep, type Timer } from "../../foundation/ports/clock.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { Identity } from "../../network/wire/handshake-codec.ts";
@@ -119,7 +119,7 @@ export class MapFollower {
         }
       }
       const pauseMs = reasons.size === 0 ? FIRST_LIST_MS : PAUSE_MS;
-      if (this.#map === null) await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+      if (this.#map === null) await sleep(clock, pauseMs);
     }
     this.#poller.setPace("off");
     this.#report(null);

@@ -2,7 +2,9 @@
  * Keeps a listener alive while the system has no descriptor or memory for a new connection. Node.js would try to accept it again at once and
  * for ever, and do nothing else; so the port is closed for a moment, each time for longer, and then opened again.
  */
+
 import { type AddressInfo, type ListenOptions, Server } from "node:net";
+import { Backoff } from "../../foundation/base/backoff.ts";
 
 const SHORTAGES: ReadonlySet<unknown> = new Set(["EMFILE", "ENFILE", "ENOMEM", "ENOBUFS", "EAGAIN"]);
 const PAUSE_MS_MIN = 100;
@@ -12,7 +14,7 @@ export class Accepting {
   readonly #server: Server;
   readonly #options: ListenOptions;
   readonly #log: (message: string) => void;
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
   #reason: string | undefined;
   #timer: NodeJS.Timeout | null = null;
   #ended = false;
@@ -26,7 +28,7 @@ export class Accepting {
     this.#log = log;
     server.on("error", (error: NodeJS.ErrnoException) => this.#failed(error));
     server.on("connection", () => {
-      this.#pauseMs = PAUSE_MS_MIN;
+      this.#backoff.reset();
       this.#reason = undefined;
     });
   }
@@ -53,7 +55,6 @@ export class Accepting {
     this.#timer = setTimeout(() => {
       this.#timer = null;
       this.#server.listen(this.#options);
-    }, this.#pauseMs);
-    this.#pauseMs = Math.min(PAUSE_MS_MAX, this.#pauseMs * 2);
+    }, this.#backoff.next());
   }
 }

@@ -2,7 +2,9 @@
  * The outgoing link to one peer: dialled when somebody needs it, kept while it works, dialled again with growing
  * patience when it fails. Never more than one connection at a time.
  */
+
 import { type Address, sameAddress } from "../../foundation/base/address.ts";
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
@@ -237,7 +239,7 @@ export class PeerLink {
   /** min(max, min * 2^failures), drawn from its upper half. */
   #backoffMs(): number {
     const { backoffMinMs, backoffMaxMs } = this.#context.options;
-    const ceilingMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(this.#failures, 30));
+    const ceilingMs = backoffMs(backoffMinMs, backoffMaxMs, this.#failures);
     return ceilingMs * (0.5 + this.#random.nextFloat() / 2);
   }
 

@@ -2,8 +2,10 @@
  * All connections of one node: an outgoing link per peer, the incoming ones of others, and the doors through which
  * calls and bulk streams come. Requests go out on the outgoing link; answers travel back on the channel they came on.
  */
+
 import { type Address, formatAddress, sameAddress } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -281,7 +283,7 @@ export class PeerLinks {
   /** How long to wait before dialling again after `failures` attempts: exponential, drawn from the upper half. */
   backoffMs(failures: number): number {
     const { backoffMinMs, backoffMaxMs } = this.options;
-    const ceilingMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** Math.min(failures, 30));
+    const ceilingMs = backoffMs(backoffMinMs, backoffMaxMs, failures);
     return ceilingMs * (0.5 + this.random.nextFloat() / 2);
   }
 

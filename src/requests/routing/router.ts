@@ -16,7 +16,7 @@ import {
   shardOfGroup,
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { limitError, queryLimitError } from "../../storage/replica/request-limits.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
@@ -423,8 +423,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** Resolves when everything that aborted calls took has been put back, or after `timeoutMs`. For an orderly close. */
   async finishPutBacks(timeoutMs: number): Promise<void> {
     const deadlineMs = this.nowMs() + timeoutMs;
-    while (this.nowMs() < deadlineMs && this.#waits.owesPutBack)
-      await new Promise<void>((resolve) => this.#clock.setTimer(SWEEP_MS, resolve));
+    while (this.nowMs() < deadlineMs && this.#waits.owesPutBack) await sleep(this.#clock, SWEEP_MS);
   }
 
   /** The sessions that are open, by shard. */

@@ -3,6 +3,7 @@
  * connection. Nobody else waits for it, nor does the node.
  */
 
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import { textFromBinary } from "../../network/wire/binary-text.ts";
 import type { Request } from "./request.ts";
 
@@ -29,7 +30,7 @@ export function signIn(request: Request, name: string, password: string, then: (
 
 /** How late a wrong password is answered, at every door. `before`: others in a row that came over the same connection. */
 export function wrongPasswordDelayMs(before: number): number {
-  return Math.min(DELAY_MS * 2 ** before, DELAY_MS_MAX);
+  return backoffMs(DELAY_MS, DELAY_MS_MAX, before);
 }
 
 /** Whether a password alone means nothing, because none is set for who gives no name. */

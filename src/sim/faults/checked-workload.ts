@@ -1,7 +1,9 @@
 /** A workload on the data API that records what its callers were told and checks that at the end of a run. */
+
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { CallOptions } from "../../requests/contracts/call-options.ts";
 import type { Program } from "../program.ts";
 import { drawDurationMs } from "./fault.ts";
@@ -55,6 +57,6 @@ export async function eventually(
   for (;;) {
     const wrong = await find();
     if (wrong === null || process.nowMs() > endMs) return wrong;
-    await new Promise<void>((resolve) => process.setTimer(POLL_MS, resolve));
+    await sleep(process, POLL_MS);
   }
 }

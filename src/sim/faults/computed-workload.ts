@@ -7,7 +7,7 @@
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { sleep } from "../../library/api/data-source.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { Namespace } from "../../library/api/namespace.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, drawImpatience, outcomeOf } from "./checked-workload.ts";

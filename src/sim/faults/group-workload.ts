@@ -6,9 +6,8 @@
 
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { listOf, textOf } from "../../library/api/collections/collection.ts";
-import { sleep } from "../../library/api/data-source.ts";
 import type { Program } from "../program.ts";
 import { abortAfter, type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import { drawDurationMs } from "./fault.ts";

@@ -6,7 +6,8 @@
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
-import { type DataSource, sleep } from "../../library/api/data-source.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
+import type { DataSource } from "../../library/api/data-source.ts";
 import { Lock, type LockOptions } from "../../library/api/locks/lock.ts";
 import { lockName, semaphoreName } from "../../storage/shard/locks/key-leases.ts";
 import type { Fleet } from "../fleet.ts";

@@ -2,9 +2,11 @@
  * Programs that send bursts of writes and reads on one key without waiting for replies, through any change of leader. The writes that succeed
  * must be applied in the order in which they were sent, and a read must see those that were sent before it.
  */
+
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
@@ -48,7 +50,7 @@ export class PipelineWorkload implements CheckedWorkload {
       for (const burst of bursts) {
         for (const isWrite of burst)
           calls.push({ isWrite, outcome: outcomeOf(perform(program, key, isWrite)) });
-        await new Promise<void>((resolve) => program.process.setTimer(pauseMs, resolve));
+        await sleep(program.process, pauseMs);
       }
       const violation = await findDisorder(calls);
       if (violation !== null) this.#violations.set(key, `${key} on ${program.name}: ${violation}`);

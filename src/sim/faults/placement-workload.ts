@@ -2,8 +2,10 @@
  * Members add and remove placement rules, while programs with maps of any age write, read and delete keys that the rules match. The keys
  * are short-lived, so that some changes succeed and others race with a write.
  */
+
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { Program } from "../program.ts";
 import { type CheckedWorkload, outcomeOf } from "./checked-workload.ts";
 import type { ProgramStep } from "./program-faults.ts";
@@ -59,7 +61,7 @@ export class PlacementWorkload implements CheckedWorkload {
     );
     if (!(written instanceof CremaError)) {
       for (const key of keys) this.#present.add(key);
-      await new Promise<void>((resolve) => process.setTimer(holdMs, resolve));
+      await sleep(process, holdMs);
       for (const key of keys) await outcomeOf(this.#expect(program, key));
     }
     for (const key of [...keys, ...this.#leftOver.splice(0, 2)]) {

@@ -2,7 +2,9 @@
  * Clients that push to lists and others that wait for what comes, some of which go away before it does. Each element is pushed once, so each has to
  * reach one client, or still be there.
  */
+
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { FleetLife } from "../machine.ts";
 import { answered, ask, clientsFault, type Work } from "./asking-clients.ts";
 import { type Fault, isUp } from "./fault.ts";
@@ -58,7 +60,7 @@ export class WaitingBooks {
   async reckon(life: FleetLife): Promise<string | null> {
     if ((await this.#differences(life)) === null) return this.#wrong;
     // What was taken for a client that was refused returns when its node has asked for no news for a while.
-    await new Promise<void>((resolve) => life.node.clock.setTimer(RETURNS_WITHIN_MS, resolve));
+    await sleep(life.node.clock, RETURNS_WITHIN_MS);
     this.#wrong ??= await this.#differences(life);
     return this.#wrong;
   }

@@ -1,5 +1,7 @@
 /** Programs open a node each, call `join` with any lists at any times, and then leave in any order while they are busy. */
+
 import { CremaError } from "../../foundation/base/errors.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";
@@ -28,7 +30,7 @@ export async function playJoiningPrograms(episode: Episode): Promise<void> {
   const withinMs = pick(random, CALLS_WITHIN_MS);
   const calls = programs.map(async (machine) => {
     const named = isSameList ? known : random.shuffle([...known]).slice(random.nextBelow(known.length));
-    await new Promise<void>((resolve) => fleet.clock.setTimer(random.nextFloat() * withinMs, resolve));
+    await sleep(fleet.clock, random.nextFloat() * withinMs);
     return join(episode, machine, named, mustResolve);
   });
   const results = Promise.all(calls);

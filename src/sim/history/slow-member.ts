@@ -5,6 +5,7 @@
 
 import { findMember, SLOW_CAUSES, type SlowCause, type Slowness } from "../../fleet/cluster/cluster-map.ts";
 import { type GroupId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import { whatIsUneven } from "../balance.ts";
 import { stallRepeatedly } from "../faults/slow-faults.ts";
 import type { FleetLife } from "../machine.ts";
@@ -151,7 +152,7 @@ async function latencies(
     const at = times.push(Number.POSITIVE_INFINITY) - 1;
     const send = (): Promise<unknown> =>
       at % 2 === 0 ? node.cache.put(key, "x") : node.cache.consistentGet(key);
-    const sent = new Promise<void>((resolve) => process.setTimer(0, resolve)).then(send);
+    const sent = sleep(process, 0).then(send);
     requests.push(
       sent.then(() => {
         times[at] = fleet.nowMs - beganMs;

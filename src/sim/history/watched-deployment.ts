@@ -2,6 +2,8 @@
  * Programs watch while every machine is replaced gracefully, and while the shards split and merge. The checker `lasting-watches` requires
  * that no watch ends or misses a change, and that live maps converge. One prefix changes all the time, and one only at the end.
  */
+
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { LiveMap } from "../../library/api/live-map.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { whatIsMissing } from "../calm.ts";
@@ -85,7 +87,7 @@ class CounterWriter {
     for (let turn = 0; !this.#isStopped; turn++) {
       // Other checkers judge failed requests.
       await Promise.allSettled([cache.increment(BUSY + (turn % COUNTERS))]);
-      await new Promise<void>((resolve) => process.setTimer(WRITE_EVERY_MS, resolve));
+      await sleep(process, WRITE_EVERY_MS);
     }
   }
 }

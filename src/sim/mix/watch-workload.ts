@@ -1,6 +1,8 @@
 /** Programs watch a prefix and increment counters under it. A watch must report every count once and in order, or end with an error. */
+
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { type CheckedWorkload, eventually, outcomeOf } from "../faults/checked-workload.ts";
 import type { ProgramStep } from "../faults/program-faults.ts";
@@ -55,7 +57,7 @@ export class WatchWorkload implements CheckedWorkload {
       if (count instanceof CremaError) break;
       acknowledged.add(`${key} ${count}`);
       this.#onUse();
-      await new Promise<void>((resolve) => process.setTimer(pauseMs, resolve));
+      await sleep(process, pauseMs);
     }
     this.#waiting.set(prefix, program);
     if (acknowledged.size > 0) await outcomeOf(this.#read(watch, acknowledged));

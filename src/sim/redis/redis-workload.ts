@@ -6,6 +6,7 @@
 import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
 import { DATABASES } from "../../foundation/base/databases.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import { BY_PROGRAM } from "../../requests/contracts/settings-api.ts";
 import type { RespLimits } from "../../runtime/server/resp-options.ts";
 import type { Reply } from "../../streams/import/resp/reply-parser.ts";
@@ -108,7 +109,7 @@ export class RedisWorkload {
   /** Waits for all replies, and reads everything back through `life`. */
   async audit(life: Life): Promise<void> {
     await Promise.all(this.#inFlight);
-    await new Promise<void>((resolve) => life.process.setTimer(2 * FIELD_TTL_MS_MAX, resolve));
+    await sleep(life.process, 2 * FIELD_TTL_MS_MAX);
     const connection = this.#connect(life);
     const shared = [...this.#counters.audit(), expecting(`HGETALL ${EXPIRING_HASH}`, [])];
     await this.#exchange(connection, null, shared);
@@ -159,7 +160,7 @@ export class RedisWorkload {
       if (this.#isStopped || keys.isUnknown || !connection.isOpen) break;
       await this.#exchange(connection, keys, [...prelude.splice(0), ...this.#drawPipeline(keys, seen)]);
       if (signIn.length > 0) onUse("users");
-      await new Promise<void>((resolve) => fleet.clock.setTimer(random.nextFloat() * thinkMs, resolve));
+      await sleep(fleet.clock, random.nextFloat() * thinkMs);
     }
     if (keys.isUnknown) this.#histories.delete(keys);
     else this.#idle.push(keys);

@@ -2,7 +2,9 @@
  * A client keeps writing while every node of its in-memory cluster dies and a new cluster is founded at the same addresses, with any
  * number of shards. The client must rejoin and carry nothing over: no write, watch or lock.
  */
+
 import { CremaError } from "../../foundation/base/errors.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import type { RejoinedEvent } from "../../library/client/rejoining-client.ts";
 import { type ClientProgram, clientProgram } from "../program.ts";
 import type { Scenario } from "./scenario.ts";
@@ -79,7 +81,7 @@ function keepWriting(
     for (let count = 0; !isStopped; count++) {
       const [key, isLate] = [`once:${writer}:${count}`, hasRejoined()];
       increments.push({ key, isLate, outcome: await cache.increment(key).then(() => "applied", outcomeOf) });
-      await new Promise<void>((resolve) => process.setTimer(world.drawMs(WRITE_EVERY_MS), resolve));
+      await sleep(process, world.drawMs(WRITE_EVERY_MS));
     }
   };
   const writers = Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));

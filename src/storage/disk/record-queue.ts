@@ -7,6 +7,8 @@
  * are written again under the same keys. Nothing is confirmed meanwhile. So is a system that is short of descriptors or memory. Any other
  * failure is final.
  */
+
+import { backoffMs } from "../../foundation/base/backoff.ts";
 import type { Votes } from "../../network/wire/log-store/lasting-changes.ts";
 import { type LateSync, mayPass } from "./late-sync.ts";
 import type { RecordDatabase, StoredRecord } from "./level-database.ts";
@@ -284,7 +286,7 @@ export class RecordQueue {
   }
 
   #pauseAfterAttempt(): Promise<void> {
-    return this.#pause(Math.min(ATTEMPT_PAUSE_MS_MAX, SPACE_POLL_MS * 2 ** this.#attempts++));
+    return this.#pause(backoffMs(SPACE_POLL_MS, ATTEMPT_PAUSE_MS_MAX, this.#attempts++));
   }
 
   /** Ends early when the queue is closed. */

@@ -21,7 +21,7 @@ import {
   type ShardId,
   shardId,
 } from "../../foundation/base/ids.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
 import type { Bulk } from "../../network/transport/bulk.ts";
 import {
@@ -256,7 +256,7 @@ export class Backups {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#parts.clock.setTimer(ms, resolve));
+    return sleep(this.#parts.clock, ms);
   }
 }
 

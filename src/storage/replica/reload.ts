@@ -1,6 +1,6 @@
 /** What DEBUG asks of the replicas on this node, to find mistakes in how they are kept. */
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { ShardMachine } from "./shard-machine.ts";
 
 /** Nobody is served meanwhile. */
@@ -16,7 +16,7 @@ export async function reloadReplicas(groups: MultiRaft, clock: Clock): Promise<s
   // Those who wait for one have their answer from the machine that they asked.
   while (machinesOf(groups).some(({ cache }) => cache.hasTransactions)) {
     if (clock.nowMs() >= untilMs) return "transactions are in progress, try again";
-    await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+    await sleep(clock, LOOK_EVERY_MS);
   }
   return reload(machinesOf(groups));
 }

@@ -4,6 +4,7 @@
  */
 
 import { isRestoring, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
+import { Backoff } from "../../foundation/base/backoff.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
@@ -42,7 +43,7 @@ export class AutomaticBackups {
   #isReleased = false;
   #dueAtMs = 0;
   #polledAtMs = 0;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   #restoreFailure: string | null = null;
 
   constructor(node: FoundingNode, calls: Rpc, stores: BackupStores) {
@@ -201,7 +202,7 @@ export class AutomaticBackups {
     work
       .run()
       .catch((error: unknown) => {
-        if (node.clock.nowMs() - startedAtMs > RETRY_MS_MAX) this.#retryMs = RETRY_MS_MIN;
+        if (node.clock.nowMs() - startedAtMs > RETRY_MS_MAX) this.#backoff.reset();
         if (this.#task === task) this.#retryLater(what, error);
       })
       .finally(() => {
@@ -212,8 +213,7 @@ export class AutomaticBackups {
 
   #retryLater(what: string, error: unknown): void {
     const reason = this.#report(what, error);
-    this.#dueAtMs = this.#node.clock.nowMs() + this.#retryMs;
-    this.#retryMs = Math.min(RETRY_MS_MAX, this.#retryMs * 2);
+    this.#dueAtMs = this.#node.clock.nowMs() + this.#backoff.next();
     this.#restoreFailure = reason;
     this.mapChanged();
   }

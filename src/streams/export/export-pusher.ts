@@ -2,11 +2,13 @@
  * The connect mode of the TCP export. Of the nodes that name a collector, the one that holds a lock connects to it. The collector says
  * where to continue, so the cluster keeps no position, and a second connection during a takeover can only repeat changes.
  */
+
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, type SecureContextOptions } from "node:tls";
 import { formatAddress } from "../../foundation/base/address.ts";
+import { Backoff } from "../../foundation/base/backoff.ts";
 import type { AdminApi } from "../../requests/contracts/admin-api.ts";
 import type { Collector } from "../../runtime/config/export-options.ts";
 import type { Logger } from "../../runtime/server/logger.ts";
@@ -38,7 +40,7 @@ export interface PusherDeps {
 export class ExportPusher {
   readonly #deps: PusherDeps;
   readonly #closing = new AbortController();
-  #retryMs: number = RETRY_MS.min;
+  readonly #backoff = new Backoff(RETRY_MS.min, RETRY_MS.max);
   /** The last failure that was logged. It is not logged again until a connection has worked. */
   #reported = "";
   #failedAtMs = 0;
@@ -65,7 +67,7 @@ export class ExportPusher {
       // Before the node has joined, there is no lock to ask for.
       if (this.#deps.admin.clusterId !== null)
         await this.#takeTurn(signal).catch((error: Error) => this.#report(error));
-      await sleep(this.#retryMs, undefined, { signal }).catch(() => {});
+      await sleep(this.#backoff.delayMs, undefined, { signal }).catch(() => {});
     }
   }
 
@@ -91,7 +93,7 @@ export class ExportPusher {
       openChanges: (options, rights) => admin.openChanges(options, rights),
       admit: () => access.configured(),
       onStarted: () => {
-        this.#retryMs = RETRY_MS.min;
+        this.#backoff.reset();
         this.#reported = "";
         logger.info({ collector: formatAddress(collector) }, "pushing the change stream");
       },
@@ -122,7 +124,7 @@ export class ExportPusher {
   }
 
   #report({ message: reason }: Error): void {
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
+    this.#backoff.next();
     this.#failedAtMs = performance.now();
     if (this.#closing.signal.aborted || reason === this.#reported) return;
     this.#reported = reason;

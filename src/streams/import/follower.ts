@@ -7,7 +7,7 @@ import { Census } from "./census.ts";
 import type { CheckpointWriter } from "./checkpoint.ts";
 import { ImportFailed, Unavailable } from "./failures.ts";
 import { ReplicationLink, ReplicationRefused, type StreamPosition } from "./replication-link.ts";
-import { Backoff, type Client } from "./resp/client.ts";
+import { type Client, Outage } from "./resp/client.ts";
 import { addressOf } from "./resp/endpoint.ts";
 import type { Selection } from "./selection.ts";
 import { SnapshotLoader } from "./snapshot-loader.ts";
@@ -98,20 +98,20 @@ export class Follower {
 
   async #follow(): Promise<never> {
     const { session } = this.#target;
-    for (let backoff: Backoff | null = null; ; ) {
+    for (let outage: Outage | null = null; ; ) {
       try {
-        if (this.#link !== null || backoff !== null) await this.#source.refresh();
+        if (this.#link !== null || outage !== null) await this.#source.refresh();
         await this.#replicate();
       } catch (error) {
         // The outage begins anew if the link had worked.
-        if (backoff === null || this.state !== "connecting") {
-          backoff = new Backoff();
+        if (outage === null || this.state !== "connecting") {
+          outage = new Outage();
           if (error instanceof Unavailable && !session.signal.aborted)
             session.notify(`${error.message}; reconnecting`);
         }
         this.state = "connecting";
         this.#link?.close();
-        await backoff.after(error, session);
+        await outage.waitToRetry(error, session);
       }
     }
   }

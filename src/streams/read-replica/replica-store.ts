@@ -7,7 +7,7 @@
 
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Clock } from "../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { Files } from "../../foundation/ports/files.ts";
 import { FrameSplitter } from "../../network/wire/changes/change-frame.ts";
 import { WireError } from "../../network/wire/wire-error.ts";
@@ -211,7 +211,7 @@ export class ReplicaStore {
         await files.append(FILES.nameOf("log", generation.number), bytes);
         generation.syncedBytes += bytes.length;
         await this.#markEnd(generation);
-        await new Promise<void>((resolve) => clock.setTimer(FLUSH_MS, resolve));
+        await sleep(clock, FLUSH_MS);
       }
     } catch (error) {
       // Nothing may follow a write that is missing.

@@ -4,7 +4,9 @@
  * Two rules must never break: nothing is founded while a seed says that a cluster exists, and nothing is founded
  * without a majority of the seed list behind one value.
  */
+
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { type ClusterId, randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
@@ -293,7 +295,7 @@ export class Founding {
     if (this.#phase !== "joining") return;
     this.#phase = "probing";
     this.#announced = null;
-    const pauseMs = Math.min(JOIN_PAUSE_MAX_MS, JOIN_PAUSE_MIN_MS * 2 ** Math.min(this.#joinsTried - 1, 10));
+    const pauseMs = backoffMs(JOIN_PAUSE_MIN_MS, JOIN_PAUSE_MAX_MS, this.#joinsTried - 1);
     this.#joinAtMs = nowMs + Math.ceil(pauseMs * (0.75 + this.#random.nextFloat() / 2));
     this.#reports.waiting(`a cluster was found but has not admitted this node yet: ${reason}`);
     this.advance(nowMs);

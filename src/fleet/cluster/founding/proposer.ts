@@ -8,8 +8,10 @@
  *
  * @see Paxos Made Simple §2.2-2.4
  */
+
 import { formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
+import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
@@ -40,7 +42,7 @@ const RANK_JITTER_MS = 50;
 /** Another proposer has this long, and up to twice as long, before this node proposes against it. */
 const HOLD_BACK_MS = 500;
 const BACKOFF_MS = 200;
-const BACKOFF_DOUBLINGS_MAX = 3;
+const BACKOFF_MS_MAX = 1_600;
 
 export interface FoundingProposerParts {
   readonly self: MemberIdentity;
@@ -334,7 +336,7 @@ export class FoundingProposer {
   #lose(nowMs: number): void {
     this.stop();
     const { random } = this.#parts;
-    const pauseMs = BACKOFF_MS * 2 ** Math.min(this.#lostBallots, BACKOFF_DOUBLINGS_MAX);
+    const pauseMs = backoffMs(BACKOFF_MS, BACKOFF_MS_MAX, this.#lostBallots);
     this.#lostBallots++;
     this.#holdUntilMs = Math.max(this.#holdUntilMs, nowMs + pauseMs + random.nextBelow(pauseMs));
   }

@@ -25,7 +25,7 @@ import {
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { WireError } from "../../../network/wire/wire-error.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
@@ -203,7 +203,7 @@ export class Recovery {
       } catch (error) {
         if (!(error instanceof CremaError) || clock.nowMs() >= deadlineMs) throw error;
       }
-      await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+      await sleep(clock, LOOK_EVERY_MS);
     }
   }
 
@@ -268,7 +268,7 @@ export class Recovery {
     for (const deadlineMs = clock.nowMs() + REPAIR_WAIT_MS; clock.nowMs() < deadlineMs; ) {
       const shared = map()?.shared;
       if (repairStateOf(shared).recovered.size === 0 || shared?.restore.has(OBSTACLE)) return;
-      await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+      await sleep(clock, LOOK_EVERY_MS);
     }
   }
 
@@ -398,7 +398,7 @@ export class Recovery {
         throw new CremaError("CREMA_TIMEOUT", `${open.map(nameOf).join(", ")} still without a leader`, {
           retryable: true,
         });
-      await new Promise<void>((resolve) => clock.setTimer(LOOK_EVERY_MS, resolve));
+      await sleep(clock, LOOK_EVERY_MS);
       await onWaiting?.(open);
     }
   }

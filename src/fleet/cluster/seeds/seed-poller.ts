@@ -2,12 +2,14 @@
  * Polls seed providers and keeps the last good answer of each. Every pause is jittered, so that a fleet that starts together does not call
  * its platform in step, and grows while a provider fails. A provider has at most one call in progress, which ends in bounded time.
  */
+
 import {
   type Address,
   formatAddress,
   isWildcardHost,
   parseAddress,
 } from "../../../foundation/base/address.ts";
+import { backoffMs } from "../../../foundation/base/backoff.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import { ListingHistory } from "./listing-history.ts";
@@ -17,7 +19,7 @@ export const LIST_TIMEOUT_MS = 10_000;
 /** Of a longer list the first addresses in sorted order are used, which are the same on all machines. */
 export const LISTED_MAX = 1_000;
 const INTERVAL_MS = Object.freeze({ fast: 2_000, slow: 30_000 });
-const BACKOFF_DOUBLINGS_MAX = 3;
+const BACKOFF_INTERVALS_MAX = 8;
 /** Every pause varies by this fraction, either way. */
 const JITTER = 0.25;
 
@@ -149,8 +151,8 @@ export class SeedPoller {
     if (this.#isClosed || this.#pace === "off") return;
     const pace = clock.nowMs() < this.#fastUntilMs ? "fast" : this.#pace;
     const intervalMs = each.provider.intervalMs ?? INTERVAL_MS[pace];
-    const backoff = 2 ** Math.min(each.failures, BACKOFF_DOUBLINGS_MAX);
-    const pauseMs = intervalMs * backoff * (1 - JITTER + 2 * JITTER * random.nextFloat());
+    const meanMs = backoffMs(intervalMs, BACKOFF_INTERVALS_MAX * intervalMs, each.failures);
+    const pauseMs = meanMs * (1 - JITTER + 2 * JITTER * random.nextFloat());
     each.timer = clock.setTimer(
       Math.max(0, each.endedAtMs + pauseMs - clock.nowMs()),
       () => void this.#poll(each),

@@ -5,7 +5,7 @@
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { MapSpread } from "../map-spread.ts";
 import type { SystemGroup } from "../system-group.ts";
@@ -76,7 +76,7 @@ export class SettingsWriter {
           retryable: true,
           ambiguous: true,
         });
-      await new Promise<void>((resolve) => clock.setTimer(POLL_MS, resolve));
+      await sleep(clock, POLL_MS);
       if (!isNewEnough(map())) spread.ask();
     }
   }

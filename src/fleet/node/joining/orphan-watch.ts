@@ -11,6 +11,7 @@ import type { Address } from "../../../foundation/base/address.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ClusterId } from "../../../foundation/base/ids.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { Member } from "../../../requests/contracts/member.ts";
 import { findMember, type MapMember } from "../../cluster/cluster-map.ts";
@@ -128,7 +129,7 @@ export async function speaksForNoCluster(
       if (!(error instanceof CremaError)) throw error;
       // A node that gives up its cluster closes its connections, and opens its port again.
       if (error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;
-      await new Promise<void>((resolve) => clock.setTimer(ASK_PAUSE_MS, resolve));
+      await sleep(clock, ASK_PAUSE_MS);
     }
   }
 }

@@ -3,8 +3,10 @@
  * dead member from an unreachable one, but here the parent process has seen the worker exit, and its state is gone with it. A shard
  * continues from its standby if it has one, otherwise from the backup, or empty. Nothing is done while any other member is unreachable.
  */
+
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
 import type { Member } from "../../../requests/contracts/member.ts";
 import { findMember } from "../../cluster/cluster-map.ts";
 
@@ -42,7 +44,7 @@ export class LostWorkers {
           `recovery from a lost worker is retried: ${error.message}`,
         );
       }
-      await new Promise<void>((resolve) => clock.setTimer(CHECK_EVERY_MS, resolve));
+      await sleep(clock, CHECK_EVERY_MS);
     }
     this.#isChecking = false;
   }

@@ -2,9 +2,11 @@
  * One attempt of this process to obtain a value, shared by the callers that want it meanwhile. It waits while another program loads the key, and
  * otherwise takes the guard, runs the loader of the call that began it, and stores the result.
  */
+
+import { backoffMs } from "../../../foundation/base/backoff.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
 import { bytesFromBinary } from "../../../network/wire/binary-text.ts";
 import { binaryOf } from "../cache-values.ts";
-import { sleep } from "../data-source.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";
 import { type Content, type Look, look, type Place, valueFor } from "./computed-lookup.ts";
@@ -97,7 +99,7 @@ export class LoadFlight<Value> {
     const lease = new LoadLease(requests, keys.value.key);
     let seen = first;
     let isLeased = false;
-    for (let pollMs = POLL_MS_MIN; ; ) {
+    for (let polls = 0; ; ) {
       if (!seen.isLoading && !isLeased) {
         this.#stale = seen.found;
         const guard = await LoadGuard.take(requests, keys, seen.valueVersion, seen.guardVersion);
@@ -105,8 +107,7 @@ export class LoadFlight<Value> {
         isLeased = guard !== null;
       } else {
         batch.skip(this.#place.name);
-        await sleep(requests.source.clock, pollMs);
-        pollMs = Math.min(POLL_MS_MAX, pollMs * 2);
+        await sleep(requests.source.clock, backoffMs(POLL_MS_MIN, POLL_MS_MAX, polls++));
         isLeased &&= await lease.isTaken();
       }
       this.#abandon.signal.throwIfAborted();

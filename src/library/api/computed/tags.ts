@@ -17,6 +17,7 @@ import {
 } from "../../../foundation/base/computed-keys.ts";
 import { CremaError, isOutOfSpace } from "../../../foundation/base/errors.ts";
 import { afterWrites } from "../../../foundation/base/partial-writes.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
 import { binaryFromText, textFromBinary } from "../../../network/wire/binary-text.ts";
 import {
   CALL_OPTIONS,
@@ -25,7 +26,7 @@ import {
   readOptions,
 } from "../../../requests/contracts/call-options.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
-import { type DataSource, sleep } from "../data-source.ts";
+import type { DataSource } from "../data-source.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 
 /** Keys that are removed in one transaction. */

@@ -2,6 +2,8 @@
  * Takes a lock in a cluster that has no lock table yet, in the same way as release 0.2.0: the holder stores a lease key, and waiters poll.
  * @see shard/locks/key-leases.ts for how the table treats such holders after the upgrade
  */
+
+import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { binaryFromText } from "../../../network/wire/binary-text.ts";
@@ -47,7 +49,7 @@ export async function takeKeyLock(
   if (!wait.waits && (await freeOf(source, keys)).length === 0) return null;
   const line = isOrdered ? await WaitingLine.join(source, lineKey) : null;
   try {
-    for (let pollMs = POLL_MS_MIN; ; pollMs *= 2) {
+    for (let polls = 0; ; polls++) {
       const isFirst = (await line?.isFirst()) ?? true;
       if (wait.reason !== null) throw wait.reason;
       if (isFirst && router.allows(SINCE.lockTable)) return "upgraded";
@@ -55,7 +57,7 @@ export async function takeKeyLock(
       const lease = await takeOne(source, isFirst ? await freeOf(source, keys) : [], ttlMs);
       if (lease !== null || !wait.waits) return lease;
       wait.foundTaken();
-      await wait.pause(Math.min(pollMs, isFirst ? POLL_FIRST_MS_MAX : POLL_MS_MAX));
+      await wait.pause(backoffMs(POLL_MS_MIN, isFirst ? POLL_FIRST_MS_MAX : POLL_MS_MAX, polls));
     }
   } finally {
     await line?.leave();

@@ -7,10 +7,10 @@
 import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { Timer } from "../../../foundation/ports/clock.ts";
+import { sleep, type Timer } from "../../../foundation/ports/clock.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { ChangeFlow, ChangeSink, FlowSource } from "../../../streams/changes/watches.ts";
-import { sleep, type WatchedSource } from "../data-source.ts";
+import type { WatchedSource } from "../data-source.ts";
 
 /** What is kept near of a shard that this program has no replica of is never older. */
 export const NEAR_STALE_MS_MAX = 5_000;

@@ -6,12 +6,13 @@
  * later one therefore finds the earlier. A socket that refuses connections is left over from a crash and is deleted.
  * On Windows, a named pipe is exclusive by itself. `node:net` is loaded late, because most stores have no directory.
  */
+
 import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, symlinkSync } from "node:fs";
 import type { Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { errorCode } from "../../../foundation/base/system-error.ts";
 
@@ -29,7 +30,7 @@ export async function lockDirectory(directory: string): Promise<() => void> {
     if (release !== null) return release;
     if (attempt === ATTEMPTS)
       throw new CremaError("CREMA_STORE_LOCKED", `the directory ${directory} is in use by another store`);
-    await new Promise((resolve) => setTimeout(resolve, Math.random() * DELAY_MS_MAX));
+    await sleep(Math.random() * DELAY_MS_MAX);
   }
 }
 

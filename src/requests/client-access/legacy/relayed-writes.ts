@@ -5,7 +5,7 @@
 import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { ByteReader } from "../../../network/wire/byte-reader.ts";
 import { ByteWriter } from "../../../network/wire/byte-writer.ts";
@@ -80,8 +80,7 @@ export class RelayedWrites {
     const own = this.#relays.get(name)?.outcome;
     const outcome = await (own ??
       Promise.any(others.map((node) => this.#fetch(node, name))).catch(() => undefined));
-    if (outcome === undefined)
-      await new Promise<void>((resolve) => this.#clock.setTimer(UNKNOWN_PAUSE_MS, resolve));
+    if (outcome === undefined) await sleep(this.#clock, UNKNOWN_PAUSE_MS);
     return outcome;
   }
 

@@ -3,7 +3,7 @@
  * takes what has changed meanwhile. Keys that are too many, or may have been lost, are replaced by the order to forget everything.
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { Clock } from "../../../foundation/ports/clock.ts";
+import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Redirection } from "../../contracts/member-clients-api.ts";
 
 const WAITING_BYTES_MAX = 512 * 1024;
@@ -53,7 +53,7 @@ export class InvalidationRelay {
         if (!(error instanceof CremaError)) throw error;
         this.#waiting = null;
         this.#exists = mayReturn();
-        if (this.#exists) await new Promise<void>((resolve) => clock.setTimer(RETRY_MS, resolve));
+        if (this.#exists) await sleep(clock, RETRY_MS);
         if (!isActive()) break;
       }
       if (this.#exists) continue;

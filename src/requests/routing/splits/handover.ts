@@ -9,6 +9,8 @@
  *   count would include the keys of a child twice or never, and a transaction could hold the parent while it waits for the child.
  * @see docs/decisions/0062-splits-and-merges.md
  */
+
+import { Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
@@ -335,7 +337,7 @@ export class Handover {
   }
 
   /** Tells the shard of `lane` the layout, until it has reached it. */
-  #confirm(lane: ShardLane, pauseMs: number = PAUSE_MS.first): void {
+  #confirm(lane: ShardLane, backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)): void {
     const { clock, layout } = this.#deps;
     const { shard } = lane;
     if (this.#confirming.has(shard)) return;
@@ -345,9 +347,9 @@ export class Handover {
       const ask = (): void => {
         this.#confirming.delete(shard);
         if (layoutVersion !== layout.version) this.#drainSoon();
-        else if (this.#held.length > 0) this.#confirm(lane, Math.min(2 * pauseMs, PAUSE_MS.max));
+        else if (this.#held.length > 0) this.#confirm(lane, backoff);
       };
-      if (this.#confirming.has(shard)) this.#confirming.set(shard, clock.setTimer(pauseMs, ask));
+      if (this.#confirming.has(shard)) this.#confirming.set(shard, clock.setTimer(backoff.next(), ask));
     };
     const sink: ReplySink = {
       reply: (reply) => {

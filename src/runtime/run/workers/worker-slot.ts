@@ -1,4 +1,6 @@
 /** In the parent: one worker number, through the processes that have it one after the other. */
+
+import { Backoff } from "../../../foundation/base/backoff.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
 import type { Launch, MachineState, ToParent, ToWorker, WorkerState } from "./messages.ts";
 
@@ -57,7 +59,7 @@ export class WorkerSlot {
   hasLeft = false;
   #run: Run | null = null;
   #pause: NodeJS.Timeout | null = null;
-  #nextPauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
 
   constructor(number: number, hasData: boolean) {
     this.number = number;
@@ -98,7 +100,7 @@ export class WorkerSlot {
       },
       onExit: (exit) => {
         this.#run = null;
-        if (run.ageMs >= STABLE_MS) this.#nextPauseMs = PAUSE_MS_MIN;
+        if (run.ageMs >= STABLE_MS) this.#backoff.reset();
         listener.onExit(exit, run.state);
       },
     });
@@ -120,8 +122,7 @@ export class WorkerSlot {
 
   /** Calls `then` after a pause that doubles with each early exit. Returns its length. */
   pause(then: () => void): number {
-    const pauseMs = this.#nextPauseMs;
-    this.#nextPauseMs = Math.min(PAUSE_MS_MAX, pauseMs * 2);
+    const pauseMs = this.#backoff.next();
     this.#pause = setTimeout(() => {
       this.#pause = null;
       then();

@@ -22,6 +22,7 @@ import {
   shardId,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
 import type { LogStore } from "../../../foundation/ports/log-store.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
@@ -149,7 +150,7 @@ export class Quarantines {
       // The replica that salvages is the only one that can tell whether the skip has worked.
       if ([...replicas].some(([at, health]) => (source ?? at) === at && isPast(health))) return plan;
       if (node.lifecycle.isClosed || node.clock.nowMs() >= deadlineMs) break;
-      await new Promise<void>((resolve) => node.clock.setTimer(LOOK_EVERY_MS, resolve));
+      await sleep(node.clock, LOOK_EVERY_MS);
     }
     const message = `the skip of entry ${index} of shard ${shard} was proposed and has not taken effect yet; see 'crema status'`;
     throw new CremaError("CREMA_TIMEOUT", message, { ambiguous: true });

@@ -2,6 +2,8 @@
  * The backup work of the system leader during one term. It starts a new session whenever one fails, and deletes expired chains
  * independently of them, so that a full store gets room again. @see docs/decisions/0013-backups.md
  */
+
+import { Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BackupTarget } from "../../../foundation/ports/object-store.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
@@ -124,7 +126,8 @@ export class Archiver {
 
   async #keepWriting(): Promise<void> {
     const { node, health, ownership } = this.#deps;
-    for (let retryMs: number = RETRY_MS.min; !this.#isClosed; retryMs = Math.min(RETRY_MS.max, 2 * retryMs)) {
+    const backoff = new Backoff(RETRY_MS.min, RETRY_MS.max);
+    while (!this.#isClosed) {
       const session = new ArchiveSession(this.#deps);
       const startedAtMs = node.clock.nowMs();
       this.#session = session;
@@ -135,7 +138,8 @@ export class Archiver {
       this.isRefused = error instanceof LocationRefused;
       // The latest backup is another cluster's.
       if (this.isRefused && !ownership.isAdmitted) health.asOfMs = null;
-      if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY_MS.max) retryMs = RETRY_MS.min;
+      if ((health.asOfMs ?? startedAtMs) > startedAtMs + RETRY_MS.max) backoff.reset();
+      const retryMs = backoff.next();
       this.#isUrgent = false;
       await node.waitFor(() => this.#isClosed, RETRY_MS.min);
       const pauseMs =

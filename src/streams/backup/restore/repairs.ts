@@ -16,6 +16,7 @@ import {
   restoreSetting,
 } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
+import { Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
@@ -48,7 +49,7 @@ export class Repairs implements RestoreApi {
   #sinceMs = 0;
   #recoveredCount = 0;
   #dueAtMs = 0;
-  #retryMs = RETRY_MS_MIN;
+  readonly #backoff = new Backoff(RETRY_MS_MIN, RETRY_MS_MAX);
   #isAccepting = false;
 
   constructor(node: RestoringNode, stores: BackupStores) {
@@ -65,7 +66,7 @@ export class Repairs implements RestoreApi {
     if (hasGrown && this.#attempt !== null) this.#attempt.isClosed = true;
     if (!hasGrown && (this.#timer !== null || !this.#isPending)) return;
     this.#sinceMs = this.#node.clock.nowMs();
-    this.#retryMs = RETRY_MS_MIN;
+    this.#backoff.reset();
     this.#timer ??= this.#node.clock.setTimer(TICK_MS, () => this.#tick());
   }
 
@@ -118,8 +119,7 @@ export class Repairs implements RestoreApi {
           error instanceof CremaError && error.retryable ? "warn" : "error",
           `the repair of recovered shards failed and will be repeated: ${reasonOf(error)}`,
         );
-        this.#dueAtMs = clock.nowMs() + this.#retryMs;
-        this.#retryMs = Math.min(RETRY_MS_MAX, 2 * this.#retryMs);
+        this.#dueAtMs = clock.nowMs() + this.#backoff.next();
       })
       .finally(() => {
         attempt.isClosed = true;

@@ -7,7 +7,7 @@
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
-import type { Timer } from "../../../foundation/ports/clock.ts";
+import { sleep, type Timer } from "../../../foundation/ports/clock.ts";
 import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
 import type { Feed, FeedOptions } from "../../../requests/contracts/feed.ts";
 import { Crc64 } from "../../../storage/rdb/crc64.ts";
@@ -100,7 +100,7 @@ export class ClusterFeed implements Feed {
       } catch (error) {
         const isRefused = isAboutLeader(error) && !(error instanceof CremaError && error.ambiguous);
         if (!isRefused || this.#closed || clock.nowMs() >= deadlineMs) throw error;
-        await new Promise<void>((resolve) => void clock.setTimer(LEADER_POLL_MS, resolve));
+        await sleep(clock, LEADER_POLL_MS);
       }
     }
   }

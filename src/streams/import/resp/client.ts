@@ -1,5 +1,7 @@
 /** A client that repeats work on a new connection, trying each address of a server in turn. */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import { Backoff } from "../../../foundation/base/backoff.ts";
 import { ImportFailed, Refused, Unavailable } from "../failures.ts";
 import { type Command, Connection } from "./connection.ts";
 import type { Endpoint } from "./endpoint.ts";
@@ -19,20 +21,19 @@ const PAUSE_MS_MAX = 2_000;
 const SCAN_COUNT = "1000";
 
 /** The pauses between the attempts during one outage. */
-export class Backoff {
+export class Outage {
   readonly #startedAtMs = performance.now();
-  #pauseMs = PAUSE_MS_MIN;
+  readonly #backoff = new Backoff(PAUSE_MS_MIN, PAUSE_MS_MAX);
 
   /** Rethrows `error` unless it is worth another attempt. */
-  async after(error: unknown, { signal }: Session): Promise<void> {
+  async waitToRetry(error: unknown, { signal }: Session): Promise<void> {
     signal.throwIfAborted();
     if (!(error instanceof Unavailable)) throw error;
     if (performance.now() - this.#startedAtMs > OUTAGE_MS_MAX)
       throw new ImportFailed(`gave up after ${OUTAGE_MS_MAX / 60_000} minutes: ${error.message}`, {
         cause: error,
       });
-    await sleep(this.#pauseMs, undefined, { signal });
-    this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+    await sleep(this.#backoff.next(), undefined, { signal });
   }
 }
 
@@ -67,7 +68,7 @@ export class Client {
 
   /** Runs `work` until it does not throw `Unavailable`. It must be safe to repeat. */
   async attempt<Result>(work: (connection: Connection) => Promise<Result>): Promise<Result> {
-    for (let backoff: Backoff | undefined; ; ) {
+    for (let outage: Outage | undefined; ; ) {
       this.#connection ??= this.#open();
       const connecting = this.#connection;
       try {
@@ -81,8 +82,8 @@ export class Client {
           this.#isFailing = true;
           this.close();
         }
-        backoff ??= new Backoff();
-        await backoff.after(error, this.session);
+        outage ??= new Outage();
+        await outage.waitToRetry(error, this.session);
       }
     }
   }

@@ -1,4 +1,4 @@
-/** `--print-config`, with those checks of a start that need neither a file nor a port. */
+/** Implements `--print-config`. It also runs the startup checks that need neither a file nor a port. */
 import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
 import { portConflict } from "../../src/runtime/run/workers/worker-options.ts";
 import { escapeLines } from "../terminal/escaping.ts";
@@ -6,7 +6,7 @@ import { UsageError } from "../usage-error.ts";
 import { configText } from "./config-output.ts";
 import type { DaemonSettings } from "./settings.ts";
 
-/** Throws `UsageError`. */
+/** Prints the resolved settings and their warnings. Throws `UsageError` if the ports of workers conflict or the secret is invalid. */
 export function printConfig(settings: DaemonSettings): void {
   const { node, workers, warnings } = settings;
   const conflict = workers === "auto" || workers === 1 ? null : portConflict(node, workers);

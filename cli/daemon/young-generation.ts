@@ -15,7 +15,7 @@ const SEMI_SPACE_BYTES_MAX = 8 * MEBIBYTE;
 /** This is V8's default. */
 const GROWTH_FACTOR = 2;
 
-/** The part of V8 that is needed. */
+/** The operations of V8 that this file uses. Tests replace them. */
 export interface YoungGenerationControl {
   /** Returns the capacity of one semi-space. */
   semiSpaceBytes(): number;
@@ -32,7 +32,10 @@ const V8: YoungGenerationControl = {
   afterEachCollection: (listener) => new PerformanceObserver(listener).observe({ entryTypes: ["gc"] }),
 };
 
-/** Does nothing without a small limit, or if the operator has given Node.js a flag for the semi-spaces. */
+/**
+ * Keeps the semi-spaces from growing beyond 8 MiB. It does nothing if the node has no small memory limit, or if the operator has
+ * given Node.js a flag for the semi-spaces.
+ */
 export function limitYoungGeneration(
   maxMemoryBytes: number | undefined,
   flagsOfNode: readonly string[] = [...process.execArgv, process.env.NODE_OPTIONS ?? ""],

@@ -54,7 +54,7 @@ function activityCommand<Report extends object>(
   };
 }
 
-/** A user who may not read the status sees short ids instead of names. */
+/** Fetches the names of the nodes. A user who may not read the status sees short ids instead. */
 async function fetchLabels(cluster: ClusterHttp): Promise<NodeLabels> {
   try {
     return labelsOf(await cluster.status());

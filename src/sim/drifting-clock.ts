@@ -1,6 +1,7 @@
 /**
- * The clock by which a simulated node times its read leases. Leases tolerate a hundred times the drift that the checkers of expiry and
- * locks do, so this clock drifts apart from the other clocks of its process. Its wall clock drifts along, as on one crystal.
+ * The clock by which a simulated node times its read leases. Leases tolerate a hundred times the drift that the checkers of
+ * expiry and locks do, so this clock drifts apart from the other clocks of its process. Its wall clock drifts at the same rate,
+ * as if both used one oscillator.
  */
 import { CLOCK_RATIO_MAX, type LeaseClock } from "../consensus/raft/leases/lease-host.ts";
 import type { VirtualClock } from "./virtual-clock.ts";
@@ -15,7 +16,7 @@ export class DriftingClock implements LeaseClock {
   readonly #process: VirtualProcess;
   #rate: number;
   #originMs: number;
-  /** The time in earlier suspends, and the latest suspend. */
+  /** The total duration of all suspends before the latest one, which is in `#suspend`. */
   #suspendedMs = 0;
   #suspend = { fromMs: 0, forMs: 0 };
 
@@ -51,7 +52,7 @@ export class DriftingClock implements LeaseClock {
   }
 }
 
-/** Throws unless the fleet has `drawLeaseRate`. */
+/** Returns the lease clock of `node`. Throws if the fleet was started without `drawLeaseRate`. */
 export function driftingClockOf(node: {
   readonly groups: { readonly leases: { readonly clock: LeaseClock } };
 }): DriftingClock {

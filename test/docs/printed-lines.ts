@@ -2,7 +2,7 @@
  * The lines of a log that the documents show, made by what makes them in a node. A new sample needs its event here.
  */
 
-import { wayBack } from "../../src/fleet/status/loss-advice.ts";
+import { quorumLossAdvice } from "../../src/fleet/status/loss-advice.ts";
 import { nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import { LongTurnLog } from "../../src/foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../src/foundation/logging/request-log.ts";
@@ -22,7 +22,7 @@ export const PRINTED_LINES: readonly string[] = [
       { nodeId: nodeId("82ef140397ca04a7"), address: { host: "10.0.0.6", port: 7946 } },
       { nodeId: nodeId("1b24d01adf93bb5b"), address: { host: "10.0.0.7", port: 7946 } },
     ],
-    advice: wayBack({
+    advice: quorumLossAdvice({
       durable: true,
       options: { autoRecoverMs: 0 },
       control: { map: null },

@@ -1,4 +1,4 @@
-/** The clients, hottest keys and locks of the cluster. Each report needs its own right, so each can be refused alone. */
+/** Shows the clients, hottest keys and locks of the cluster. Each report needs its own right, so each can be refused alone. */
 import {
   type ActivityTables,
   clientTables,

@@ -9,7 +9,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 
-/** A larger skew is a problem. NTP keeps clocks within milliseconds. */
+/** A skew above this limit is reported as a problem. NTP normally keeps clocks within milliseconds. */
 export const SKEW_MS_MAX = 1_000;
 const PERIOD_MS = 1_000;
 /** Pongs that arrive closer together count once, because one suspension of this machine can distort all of them. */
@@ -21,7 +21,7 @@ export interface ClockSkewDeps {
   readonly clock: Clock;
   readonly self: NodeId;
   readonly links: Pick<PeerLinks, "ask" | "linkedPeers">;
-  /** The machine of a member; null for a node that is none. The workers of a machine share its clock. */
+  /** Returns the machine of a member, or null if the node is not a member. The workers of a machine share its clock. */
   readonly machineOf: (node: NodeId) => NodeId | null;
   /** Called when the problem begins, and with null when it ends. */
   readonly onChange: (problem: string | null) => void;
@@ -30,9 +30,15 @@ export interface ClockSkewDeps {
 /** How far this node's clock is ahead of one peer's. */
 interface Lead {
   readonly sampledAtMs: number;
-  /** The previous estimate, moved as little as the last pong requires. */
+  /**
+   * The current estimate. Each pong gives a lower and an upper bound, and the estimate moves only as far as needed to lie between
+   * them.
+   */
   readonly estimateMs: number;
-  /** What the last two estimates agree on; null before the first pong. */
+  /**
+   * The smaller in magnitude of the last two estimates, or 0 if their signs differ, so that one bad sample raises no alarm. It is
+   * null before the first pong.
+   */
   readonly confirmedMs: number | null;
 }
 
@@ -92,7 +98,10 @@ export class ClockSkew {
     if (hadProblem !== (this.problem !== null)) onChange(this.problem);
   }
 
-  /** Of two middle values the larger difference counts, so that both nodes of a pair report their disagreement. */
+  /**
+   * Returns the median offset from the clocks of all machines. If there are two middle values, it returns the one that is further
+   * from zero, so that both nodes of a pair report their disagreement.
+   */
   #medianLeadMs(): number {
     const { self, machineOf } = this.#deps;
     const byMachine = new Map<NodeId, number>();

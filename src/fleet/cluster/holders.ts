@@ -1,6 +1,7 @@
 /**
- * Which members of the cluster map hold data. A member of weight 0 has no replica and no vote, and counts in no majority. If it had
- * replicas before its weight became 0, placement treats it as draining until others have them, and it then stays a member.
+ * Determines which members of the cluster map hold data. A member of weight 0 has no replica and no vote, and counts in no
+ * majority. If it had replicas before its weight became 0, placement treats it as draining until others have them, and it then
+ * stays a member.
  */
 import type { NodeId } from "../../foundation/base/ids.ts";
 import {
@@ -13,7 +14,7 @@ import {
 
 const holders = new WeakMap<ClusterMap, readonly MapMember[]>();
 
-/** The state of `member` for placement. */
+/** Returns the state that placement assumes for `member`. A live member of weight 0 counts as draining. */
 export function placementState({ state, weight }: MapMember): MapMemberState {
   return weight === 0 && state === "alive" ? "draining" : state;
 }

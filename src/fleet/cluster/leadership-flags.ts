@@ -1,4 +1,4 @@
-/** `avoidsLeadership` and `slowness` of a member as four bits, which are 0 for an ordinary member. */
+/** Encodes `avoidsLeadership` and `slowness` of a member as four bits, which are 0 for an ordinary member. */
 import { type MemberIdentity, SLOW_CAUSES } from "./cluster-map.ts";
 
 const CAUSE_MASK = 3;
@@ -14,7 +14,7 @@ export function leadershipFlags({ avoidsLeadership, slowness }: Flagged): number
   );
 }
 
-/** null if {@link leadershipFlags} never returns `flags`. */
+/** Decodes the result of {@link leadershipFlags}. Returns null for an invalid combination of bits. */
 export function fromLeadershipFlags(flags: number): Flagged | null {
   const cause = SLOW_CAUSES[(flags & CAUSE_MASK) - 1];
   const flagged: Flagged = {

@@ -6,14 +6,14 @@ import { remoteKeyspaces } from "../../keyspaces/eventual-api/remote-keyspaces.t
 import { holdersIn } from "../cluster/holders.ts";
 import type { ClusterNode } from "./cluster-node.ts";
 
-/** `current` returns the present instance of the node. */
+/** Returns the keyspace API of a node. `current` returns the present instance of the node. */
 export function keyspacesOf(current: () => ClusterNode): KeyspaceApi {
   const local = new LocalKeyspaces(current);
   if (current().options.weight > 0) return local;
   const remotes = new WeakMap<ClusterNode, KeyspaceApi>();
   const choose = (): KeyspaceApi => {
     const node = current();
-    // The local keyspaces report why a node serves nothing.
+    // A node that cannot serve also uses the local keyspaces, because they reject with the right error.
     if (
       node.holdsKeyspaces() ||
       node.control.map === null ||
@@ -39,7 +39,10 @@ export function keyspacesOf(current: () => ClusterNode): KeyspaceApi {
   });
 }
 
-/** Those that gossip hears come first, and among them those in the zone of the node. */
+/**
+ * Returns the members with data in the order in which to try them. Members that gossip reports alive come first, and among them
+ * those in this node's zone.
+ */
 function holdersToAsk({ control, gossip, options }: ClusterNode): readonly NodeId[] {
   const distance = ({ nodeId, zone }: { nodeId: NodeId; zone: string }): number =>
     (gossip.member(nodeId)?.state === "alive" ? 0 : 2) + (zone === options.zone ? 0 : 1);

@@ -52,7 +52,7 @@ export interface SweepingNode extends ServingMember {
   readonly splits: SplitDriver;
   readonly autoSplit: AutoSplit;
   readonly oldClients: { look(): void };
-  readonly orphanWatch: { look(): void };
+  readonly orphanWatch: { poll(): void };
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
 }
 
@@ -122,8 +122,8 @@ export class NodeSweep {
     this.#locks.look();
     this.#tags.look();
     this.#rules.look();
-    this.#node.splits.look();
-    this.#node.autoSplit.look();
+    this.#node.splits.reconcile();
+    this.#node.autoSplit.reconcile();
     this.#node.oldClients.look();
     moves.look();
     this.#node.memberEvents.releaseDue();
@@ -132,7 +132,7 @@ export class NodeSweep {
     this.#node.ownActivity.poll();
     this.checkReadiness();
     this.#node.outages.look();
-    this.#node.orphanWatch.look();
+    this.#node.orphanWatch.poll();
     const successor = otherClusters.sweep();
     if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }

@@ -1,15 +1,17 @@
 /**
- * One number that orders the layouts of a cluster. Their number of shards does not: 8 can become 4, and 8 again. Until the first merge
- * the version is that number, which is what releases without merges send in its place.
+ * A layout version is a number that grows with every split and merge. The number of shards cannot order layouts, because 8 shards
+ * can become 4 and then 8 again. Until the first merge, the version equals the number of shards, which is what releases without
+ * merges send in its place.
+ *
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
 
 const HALVING_STEP = 2 * SHARDS_MAX;
-/** Each halving needs a range of Raft terms of its own. @see base/generations.ts */
+/** The number of halvings is limited, because each needs a range of Raft terms of its own. @see base/generations.ts */
 export const HALVINGS_MAX = 2 ** 20;
 
-/** `halvings`: how often the cluster has halved its shards. */
+/** Returns the layout version of a cluster that has `shardCount` shards, and has halved its shards `halvings` times. */
 export function layoutVersionOf(halvings: number, shardCount: number): number {
   return halvings * HALVING_STEP + shardCount;
 }

@@ -20,21 +20,24 @@ import {
   type Usage,
 } from "./usage.ts";
 
-/** The fill at which growing data splits its shards. The rest takes the writes that arrive while replicas move. */
+/**
+ * Shards split when growing data fills this fraction of a machine's memory limit. The remaining memory takes the writes that
+ * arrive while replicas move.
+ */
 export const SPLIT_FILL = 0.5;
 /** More shards must lower the fill by this factor, because each of them costs throughput. */
 export const GAIN_MIN = 1.15;
-/** The share of its time from which an event loop counts as saturated. */
+/** An event loop counts as saturated when it is busy for at least this fraction of the time. */
 export const SATURATED = 0.85;
 /** A placement in which some copy finds no machine is rated like one with this fill. */
 const LACKING_FILL = 1.2;
-/** A split aims at this share of the fill that has caused it. */
+/** A split aims to bring the fill down to this fraction of the threshold that triggered it. */
 const AIMED_SHARE = 0.8;
 /** More shards than this for each machine spread the data no better. */
 const SHARDS_PER_MACHINE_MAX = 8;
-/** A quarter of the keys that a shard can hold. */
+/** Shards split above this number of keys, which is a quarter of what a shard can hold. */
 const SPLIT_KEYS = 2_000_000;
-/** A shard with this many times its size or keys splits without waiting. */
+/** Shards that exceed the size or key threshold by this factor split without waiting. */
 const URGENT_FACTOR = 2;
 /** Each doubling of the shards costs up to this factor of throughput, by `npm run bench:horizontal`. */
 const DOUBLING_COST = 1.3;
@@ -57,17 +60,17 @@ export interface ShardLimits {
 /** A snapshot of the fleet. `members` and `current` name machines. */
 export interface Fleet extends PlanInput {
   readonly sizes: FleetSizes;
-  /** The data has grown since the members last changed. */
+  /** Whether the data has grown since the members last changed. */
   readonly isGrowing?: boolean;
 }
 
-/** What decides about splits and merges, beside the fleet. */
+/** The inputs for decisions about splits and merges, other than the fleet itself. */
 export interface ReshardPolicy extends ShardLimits {
   /** The fewest shards that merges can reach. */
   readonly fewestShards: number;
-  /** Some shard was split off after a merge. */
+  /** Whether some shard was split off after a merge. */
   readonly hasRelapsed?: boolean;
-  /** A leader is saturated with requests that a split would divide, and other members have time. */
+  /** Whether a leader is saturated with requests that a split would divide, while other members have spare processor time. */
   readonly isSaturated?: boolean;
   /** The share of its time that the busiest member has recently worked. */
   readonly busy?: number;
@@ -75,20 +78,20 @@ export interface ReshardPolicy extends ShardLimits {
 
 /** A number of shards that the cluster should have. */
 export interface Resharding {
-  /** It may exceed `shardsMax`, so that the caller can report that limit. */
+  /** The proposed number of shards. It may exceed `shardsMax`, so that the caller can report that limit. */
   readonly shards: number;
   readonly cause: "minimum" | "memory" | "loss" | "size" | "load" | "surplus";
-  /** The cause as a sentence for people. */
+  /** A human-readable description of the cause. */
   readonly reason: string;
-  /** The planner must have proposed it for this long before it begins. */
+  /** The change begins only after the planner has kept proposing it for this long. */
   readonly waitMs: number;
 }
 
 /** The result of {@link planFleet}. Everything but the placement is computed when it is asked for. */
 export interface FleetPlan extends SizedPlan {
-  /** How the data would fit if the machines of one of the `losses` went now, before any planned move. */
+  /** Predicts, for each set of machines in `losses`, how the data would fit if those machines failed now, before any planned move. */
   fitsAfter(losses: readonly (readonly NodeId[])[]): readonly Fit[];
-  /** The splits that the fleet needs; if it needs none, the merges that it allows. */
+  /** Returns the splits that the fleet needs. If it needs none, returns the merges that it allows. */
   reshardings(policy: ReshardPolicy): readonly Resharding[];
   /** Whether `count` shards would hold the present data without a reason to split. */
   suffices(count: number, limits: ShardLimits): boolean;
@@ -159,8 +162,9 @@ function splitsOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
 }
 
 /**
- * Merged shards must stay clear of every reason for a split even if their data doubles. Shards that add no processors merge soon. Shards
- * that do, and all shards of a cluster that has had to split again after a merge, wait for a whole daily cycle of low load.
+ * Returns the possible merges. The merged shards must have no reason to split even if their data doubles. A merge begins soon if
+ * the extra shards do not spread the load over more processors. If they do, or if the cluster has had to split again after a
+ * merge, the load must first stay low for `--merge-after`, which is meant to cover a daily cycle.
  */
 function mergesOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readonly Resharding[] {
   const { shardsMin, fewestShards, splitAfterMs, mergeAfterMs, busy = 0 } = policy;
@@ -191,7 +195,7 @@ function mergesOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
   return merges;
 }
 
-/** The factor by which most of `count` shards exceed `--split-size` or their number of keys. */
+/** Returns the factor by which the median of `count` shards exceeds `--split-size` or the key threshold. */
 function sizeExcess(sizes: FleetSizes, count: number, { splitSizeBytes }: ShardLimits): number {
   const { bytes, entries } = medianShard(sizesAt(sizes, count));
   return Math.max(bytes / splitSizeBytes, entries / SPLIT_KEYS);
@@ -242,12 +246,18 @@ class Layouts {
     return this.countForMemory(count) === null && this.countForLoss(count) === null;
   }
 
-  /** The number of shards that would give the data more memory than `count` shards; null if those are under half full. */
+  /**
+   * Returns a number of shards that would let the data use more of the fleet's memory than `count` shards do. Returns null if no
+   * machine is over half full, or if no number is clearly better.
+   */
   countForMemory(count: number): number | null {
     return this.#betterCount(count, "now");
   }
 
-  /** The number of shards with which the data would fit better after the loss of any one machine; null if it fits with `count`. */
+  /**
+   * Returns the number of shards with which the data would fit better after the loss of any one machine; null if it fits with
+   * `count`.
+   */
   countForLoss(count: number): number | null {
     return this.#alive.length > this.#fleet.replicationFactor ? this.#betterCount(count, "after-loss") : null;
   }
@@ -263,7 +273,10 @@ class Layouts {
     return 2 * count <= SHARDS_MAX && busiestShare(count) >= DOUBLING_COST * busiestShare(2 * count);
   }
 
-  /** A lower bound for the peak of any number of shards: the data is divided ideally, but its largest group of keys stays together. */
+  /**
+   * Returns a lower bound for the fill of the fullest machine, whatever the number of shards. It assumes that the data is divided
+   * ideally, except that its largest group of keys stays together.
+   */
   lowestPeak(when: When): number {
     const { sizes, replicationFactor } = this.#fleet;
     const members = this.#largestFirst(when).map((member) => ({ ...member, weight: 1 }));
@@ -275,7 +288,10 @@ class Layouts {
     return Math.max(0, ...fills, last === undefined ? 0 : this.#fillOf(last.id, largestGroup(sizes)));
   }
 
-  /** An upper bound for the peak of `count` shards: each machine has its full quota, and every shard is as large as the largest. */
+  /**
+   * Returns an upper bound for the fill of the fullest machine with `count` shards. It assumes that each machine has its full
+   * quota of replicas, and that every shard is as large as the largest.
+   */
   #highestPeak(count: number, when: When): number {
     const { sizes } = this.#fleet;
     const largest = sizesAt(sizes, count).reduce((most, size) => ({
@@ -291,8 +307,8 @@ class Layouts {
   }
 
   /**
-   * The fewest shards, by doubling `count`, whose peak is well below the threshold for a split or nearly as low as that of any number.
-   * null unless they are clearly better than `count`, or make data fit that does not fit now.
+   * Doubles `count` until the fill of the fullest machine is well below the split threshold, or nearly as low as it can get, and
+   * returns that number. Returns null unless the result is clearly better than `count`, or makes data fit that does not fit now.
    */
   #betterCount(count: number, when: When): number | null {
     const { machines } = this.#fleet.sizes;
@@ -302,7 +318,7 @@ class Layouts {
       when === "now" ? severity(this.placement(shards).fit) : this.peakAfterLoss(shards);
     const improves = (from: number, to: number): boolean =>
       from > threshold && (to * GAIN_MIN <= from || (from > 1 && to <= FULL));
-    // The bounds save most plans, which take long in a large fleet.
+    // The cheap bounds are checked first, because planning a placement is slow in a large fleet.
     const lowest = this.lowestPeak(when);
     if (!improves(this.#highestPeak(count, when), lowest) || !improves(peakOf(count), lowest)) return null;
     const workers = this.#alive.reduce((sum, { id }) => sum + (machines.get(id)?.workers ?? 1), 0);
@@ -322,7 +338,7 @@ class Layouts {
     return tried.find((shards) => suits(shards, best)) ?? null;
   }
 
-  /** The living machines; after a loss, all but the largest. */
+  /** Returns the live machines, largest first. For `after-loss`, the largest one is left out. */
   #largestFirst(when: When): Fleet["members"] {
     return this.#alive
       .toSorted((left, right) => this.#fillOf(left.id, this.#total) - this.#fillOf(right.id, this.#total))
@@ -334,7 +350,10 @@ class Layouts {
     return fillOf(size, limit, reserved);
   }
 
-  /** A child begins on the machines of its parent, and a merged shard stays on those of its parent. */
+  /**
+   * Returns the planner's input for `count` shards. A child begins on the machines of its parent, and a merged shard stays on
+   * those of its parent.
+   */
   #inputAt(count: number): PlanInput {
     const fleet = this.#fleet;
     if (count === fleet.shards) return fleet;

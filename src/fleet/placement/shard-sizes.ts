@@ -15,7 +15,7 @@ import {
 /** A sample that accounts for less than this share of its shard has missed some large keys. */
 const EXPLAINED_MIN = 0.5;
 
-/** The sizes of `count` shards, where `count` results from doubling or halving the present number. */
+/** Predicts the sizes of `count` shards, where `count` results from doubling or halving the present number. */
 export function sizesAt({ shards, samples }: Pick<FleetSizes, "shards" | "samples">, count: number): Usage[] {
   const sizes: Usage[] = Array.from({ length: count }, () => NO_USAGE);
   const add = (position: number, size: Usage): void => {
@@ -51,8 +51,9 @@ export function medianShard(sizes: readonly Usage[]): Usage {
 }
 
 /**
- * The groups of the sample, and one more for large keys that the sample has missed. Those keys count as indivisible only as far as they
- * make the shard larger than a `typical` one, because many large keys would have spread over all shards.
+ * Returns the indivisible groups of keys in the sample, and one more for large keys that the sample has missed. Those keys count
+ * as indivisible only as far as they make the shard larger than a `typical` one, because many large keys would have spread over
+ * all shards.
  */
 function groupsOf(
   shard: number,

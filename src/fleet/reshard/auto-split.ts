@@ -1,9 +1,11 @@
 /**
- * `--shards auto`: the leader of the system group measures the cluster, asks the planner, and sets the target of a split or a merge, as
- * `crema reshard` would. It never changes a split that is in progress, nor anything that is paused. It ends a merge that has to wait, or that no longer fits.
+ * Implements `--shards auto`. The leader of the system group measures the cluster, consults the planner, and sets the target of a
+ * split or merge, as `crema reshard` would. It never changes a running split or anything that is paused. It cancels a merge that
+ * is blocked, or whose result would no longer hold the data.
  *
- * The mode belongs to the cluster. Until it is set, a founder's flag sets it, and so do the flags of all members. Before cluster version 5
- * it cannot be stored, and every live member needs the flag. From version 6 the limits are stored too, and outlive the members that name them.
+ * The mode is a cluster setting. It is first stored when a founder has the flag, or when all members have it. Before cluster
+ * version 5 it cannot be stored, so every live member needs the flag. From version 6 the limits are stored too, and stay in
+ * effect after the members that set them have left.
  */
 
 import { SINCE } from "../../foundation/base/cluster-version.ts";
@@ -29,11 +31,11 @@ import { isMerging, mayDouble, splitOf } from "../cluster/split-commands.ts";
 import type { Resharding as Proposal, ShardLimits } from "../placement/planner.ts";
 import type { Usage } from "../placement/usage.ts";
 import {
+  combineLimits,
   decodeGrowthReport,
   encodeGrowthReport,
   type GrowthReport,
   type MemberLimits,
-  mostCautious,
 } from "./growth-report.ts";
 import type { LoadMeter } from "./load-meter.ts";
 import { ReshardTimer } from "./reshard-timer.ts";
@@ -41,9 +43,12 @@ import type { Resharding } from "./resharding.ts";
 import type { SplitDriver } from "./split-driver.ts";
 
 const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
-/** Between two measurements. Each asks every member, and a bulk load fills a small node within seconds. Planning takes longer with more shards. */
+/**
+ * The interval between two measurements. It is short, because a bulk load fills a small node within seconds. It grows with the
+ * members, which are all queried, and with the shards, which make planning slower.
+ */
 const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000, perShard: 8 });
-/** After a merge that could not begin or go on. */
+/** The delay before a blocked or cancelled merge is tried again. */
 const MERGE_RETRY_MS = 10_000;
 
 export interface AutoSplitDeps {
@@ -68,8 +73,11 @@ export class AutoSplit {
     deps.calls.handle(GROWTH_CALL.method, () => encodeGrowthReport(this.#ownReport(), this.#ledSizes()));
   }
 
-  /** Called ten times a second. */
-  look(): void {
+  /**
+   * Starts a round of measurements if one is due and this node leads the system group. A founder first stores the mode. This runs
+   * every 100 ms.
+   */
+  reconcile(): void {
     const { clock, control, nodeId } = this.#node;
     const { map } = control;
     if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
@@ -80,12 +88,15 @@ export class AutoSplit {
       perShard * map.shardCount;
     const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
     if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
-      this.#run(this.#store(map, mostCautious([this.#ownReport().limits])));
+      this.#run(this.#store(map, combineLimits([this.#ownReport().limits])));
     else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
       this.#run(this.#round(map, null));
   }
 
-  /** Begins a split if the shards are about to get `sizes`, and those call for it. Resolves with whether it did. */
+  /**
+   * Begins a split ahead of time if the shards are about to grow to `sizes` and would then need one. Resolves with whether a
+   * split has begun.
+   */
   async prepareFor(sizes: readonly Usage[]): Promise<boolean> {
     const { map } = this.#node.control;
     if (map?.shardCount !== sizes.length || map.split !== undefined) return false;
@@ -117,7 +128,10 @@ export class AutoSplit {
       });
   }
 
-  /** `expected`: sizes to judge by instead of the present ones. Resolves with whether a split has begun. */
+  /**
+   * Measures the cluster, and begins a split or merge if one is due. If `expected` is given, those sizes replace the measured
+   * ones. Resolves with whether a split has begun.
+   */
   async #round(map: ClusterMap, expected: readonly Usage[] | null): Promise<boolean> {
     const { nodeId, clock, control } = this.#node;
     const [responses, usage] = await Promise.all([
@@ -132,7 +146,7 @@ export class AutoSplit {
     ]);
     const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
     reports.set(nodeId, this.#ownReport());
-    const limits = mostCautious(
+    const limits = combineLimits(
       [...reports.values()].flatMap((report) => report.limits ?? []),
       shardLimitsOf(map),
     );
@@ -181,7 +195,7 @@ export class AutoSplit {
     }
   }
 
-  /** A merge that waits would keep the cluster from splitting. */
+  /** Cancels the running merge if it is blocked or the data has grown, because the cluster cannot split while a merge is pending. */
   async #reviewMerge(map: ClusterMap, usage: FleetUsage, limits: ShardLimits): Promise<void> {
     const { control, options, clock } = this.#node;
     const { target, mergePhase } = splitOf(map);

@@ -1,6 +1,8 @@
 /**
- * The leader of a merging child fills its parent's copy, keeps it up to date, and has the parent absorb it once the child has retired.
- * The parent remembers how far the copy has come, so the next leader of either shard continues there.
+ * In a merge, the leader of the child shard copies its keys to the parent shard and keeps that copy up to date. Once the child
+ * has retired, which means that it accepts no more writes, the leader tells the parent to absorb the copy. The parent stores the
+ * progress, so a new leader of either shard can resume.
+ *
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -21,7 +23,10 @@ import type { ChangeServer } from "../../streams/changes/stream/change-server.ts
 import { type BatchContent, isWalked, nextStep, startOfCopy } from "./copy-batches.ts";
 
 const OPERATION_TIMEOUT_MS = 5_000;
-/** Between two steps of a complete copy. What changes in this time is copied while the requests of both shards wait. */
+/**
+ * The pause between two updates of a complete copy. It is short, because the changes of the last pause are copied while the
+ * requests of both shards wait.
+ */
 const STEP_PAUSE_MS = 10;
 /** An idle child sends an empty batch this often, and so learns if the copy was lost. */
 const IDLE_MS = 1_000;
@@ -34,16 +39,16 @@ export interface SendingNode extends Pick<Member, "clock" | "log" | "lifecycle">
   readonly router: { readonly writes: ShardWrites };
 }
 
-/** One halving, as it concerns one pair of shards. */
+/** Describes the merge of one child with its parent. */
 export interface PairMerge extends Pick<BeginCopyOp, "halvings" | "mapVersion" | "placement"> {
-  /** Of the parent after the merge. */
+  /** The placement of the parent after the merge. */
   readonly merged: ShardPlacement;
-  /** Requests no longer go to the child. */
+  /** Whether the cluster map already routes the child's requests to the parent. */
   readonly isHalving: boolean;
 }
 
 export class ChildSender {
-  /** The parent has every key, as it was a moment ago. */
+  /** Whether the parent has received every key. The latest changes may still be missing. */
   isCopied = false;
   readonly #node: SendingNode;
   readonly #shard: ShardId;
@@ -54,7 +59,7 @@ export class ChildSender {
   #ticket = 0;
   #batches = 0;
 
-  /** `currentMerge`: null if this node no longer leads the child, or the merge is over. */
+  /** `currentMerge` must return null once this node no longer leads the child, or the merge is over. */
   constructor(node: SendingNode, shard: ShardId, cache: CacheMachine, currentMerge: () => PairMerge | null) {
     this.#node = node;
     this.#shard = shard;
@@ -62,7 +67,10 @@ export class ChildSender {
     this.#currentMerge = currentMerge;
   }
 
-  /** Resolves when this sender is no longer needed. It asks on after the merge, because a forced recovery can set the parent back. */
+  /**
+   * Copies the child until this sender is no longer needed. It keeps polling the parent after the copy has been absorbed, because
+   * a forced recovery can roll the parent back.
+   */
   async run(): Promise<void> {
     for (let merge = this.#merge; merge !== null; merge = this.#merge) {
       let isAbsorbed = false;
@@ -101,7 +109,7 @@ export class ChildSender {
     if (begun === "absorbed" || begun === "busy" || log === null || this.#merge === null)
       return begun === "absorbed";
     const status = begun === null ? null : log.statusOf(begun);
-    // A forced recovery has set the child back, and the copy is what is left of its keys.
+    // If a forced recovery has rolled the child back, the parent's copy is the best remaining version of its keys.
     if (begun !== null && (status === "ahead" || status === "forked") && merge.isHalving && isWalked(begun))
       return this.#finish(merge, "salvage");
     if (begun !== null && status !== "held") begun = await this.#begin(merge, false);
@@ -109,7 +117,7 @@ export class ChildSender {
     return (await this.#copy(merge, begun)) && this.#finish(merge, "absorb");
   }
 
-  /** Returns the position of the copy; null if it is empty. */
+  /** Begins or resumes the copy on the parent. Returns its position, or null if the copy is empty. */
   async #begin(
     { halvings, mapVersion, placement }: PairMerge,
     resumes: boolean,
@@ -164,7 +172,7 @@ export class ChildSender {
     ): Promise<boolean> => {
       const group = this.#node.shards.group(this.#shard);
       if (group === undefined || this.#merge === null) return false;
-      // Rounded down, so that no key ends early.
+      // The time is rounded down, so that no key expires early.
       const nowMs = Math.floor(group.machineClock.nowMs());
       const epochMs = Math.round(this.#cache.clockMarks?.epochMs ?? 0);
       const head = {

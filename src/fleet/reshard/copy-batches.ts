@@ -1,6 +1,8 @@
 /**
- * What the parent of a merging shard is sent next. Each step brings the copy to the present state of the child, for the keys that the walk
- * has passed, and walks on. So no snapshot is held open, and a key that changes often is sent once per step.
+ * Builds the batches that a merging child sends to its parent. A walk visits the child's keys in the order of their creation.
+ * Each step first sends the changes to keys that were already copied, and then continues the walk. No snapshot has to stay open,
+ * and a key that changes often is sent once per step.
+ *
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { shardId } from "../../foundation/base/ids.ts";
@@ -17,24 +19,27 @@ import type { Entry } from "../../storage/store/keyspace.ts";
 import { collectionKindOf, kindOf, plainBytesOf } from "../../storage/store/value-table.ts";
 import type { ChangeLog } from "../../streams/changes/stream/change-log.ts";
 
-/** Applying a batch takes a few milliseconds. */
+/** The target size of a batch, chosen so that applying one takes a few milliseconds. */
 const BATCH_BYTES = 256 * 1024;
-/** Counted for each record beside its key and value, so that a batch has at most 2,000 of them. */
+/**
+ * The overhead that is counted for each record in addition to its key and value. It limits the number of small records in a
+ * batch.
+ */
 const RECORD_BYTES = 128;
 /** A string up to this length is sent whole, whichever command changed it. */
 const WHOLE_STRING_BYTES_MAX = 1_024;
-/** Records in a copy have no origin. */
+/** A placeholder for the shard and sequence number of a change record, which a copy does not use. */
 const ORIGIN = Object.freeze({ shard: shardId(0), sequence: 0 });
 
 export type BatchContent = Pick<CopyBatch, "records" | "deadlines" | "sideRecords">;
 
-/** A record, and the machine time at which its key ends if it has an expiry. */
+/** A record, and the machine time at which its key expires. The time is 0 for a key without expiry. */
 type Item = readonly [record: ChangeRecord, deadlineMs: number];
 
 export interface CopyStep {
-  /** At least one. They do not change with the shard. */
+  /** The batches to send, of which there is at least one. Later writes to the shard do not affect them. */
   readonly batches: Iterable<BatchContent>;
-  /** Of the copy after the last batch. */
+  /** The position of the copy after the last batch. */
   readonly position: CopyPosition;
 }
 
@@ -47,7 +52,10 @@ export function isWalked({ walkedTo, walkEnd }: CopyPosition): boolean {
   return walkedTo >= walkEnd;
 }
 
-/** `log` must hold the mark of `from`. The last step of a retired shard includes what it holds beside its keys. */
+/**
+ * Returns the next step of a copy that is at `from`. `log` must still hold the changes since then. The last step of a retired
+ * shard also carries its other state, such as scripts, locks and waiters.
+ */
 export function nextStep(cache: CacheMachine, log: ChangeLog, from: CopyPosition): CopyStep {
   const items = changesSince(cache, log, from);
   const walkedTo = walk(cache, from, items);
@@ -58,7 +66,7 @@ export function nextStep(cache: CacheMachine, log: ChangeLog, from: CopyPosition
 
 function changesSince(cache: CacheMachine, log: ChangeLog, from: CopyPosition): Item[] {
   const items: Item[] = [];
-  /** null: the key is sent whole. */
+  /** The records to replay for each changed key, or null if the key is sent whole. */
   const changed = new Map<string, (CommandRecord | ExpireRecord)[] | null>();
   for (const record of recordsSince(log, from.sequence)) {
     if (record.type === "clear") items.push([{ ...record, keys: null }, 0]);

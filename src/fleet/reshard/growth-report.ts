@@ -7,19 +7,22 @@ import type { MemberLoad } from "./load-meter.ts";
 
 /** The options of `--shards auto` that one member has. */
 export interface MemberLimits extends ShardLimits {
-  /** The member has `--shards auto`. Otherwise only its values that differ from the defaults count. */
+  /** Whether the member has `--shards auto`. Without that flag, only those of its limits count that differ from the defaults. */
   readonly hasFlag: boolean;
 }
 
 export interface GrowthReport {
-  /** null: a member of an earlier release without `--shards auto`. */
+  /** The member's limits, or null for a member of an earlier release without `--shards auto`. */
   readonly limits: MemberLimits | null;
-  /** null: a member of an earlier release. */
+  /** The member's load, or null for a member of an earlier release. */
   readonly load: MemberLoad | null;
 }
 
-/** Of the limits that members name, those that split latest and least. A limit that no member names keeps its `stored` value. */
-export function mostCautious(all: readonly MemberLimits[], stored?: ShardLimits): ShardLimits {
+/**
+ * Combines the limits of all members by taking the lowest `shardsMax` and the highest value of every other limit. A limit that no
+ * member sets keeps its `stored` value.
+ */
+export function combineLimits(all: readonly MemberLimits[], stored?: ShardLimits): ShardLimits {
   const given = (name: keyof ShardLimits): readonly number[] => {
     const standard = SHARD_OPTIONS[name].default;
     const values = all.flatMap((member) => (member.hasFlag || member[name] !== standard ? member[name] : []));
@@ -34,7 +37,10 @@ export function mostCautious(all: readonly MemberLimits[], stored?: ShardLimits)
   };
 }
 
-/** Earlier releases take limits in the first field for the flag. They split by `ledSizes`, the bytes and keys of the shards led here. */
+/**
+ * Encodes a report so that earlier releases can read it too. They assume that a member has `--shards auto` if the first field
+ * holds limits. They decide about splits from `ledSizes`, the bytes and keys of the shards that this node leads.
+ */
 export function encodeGrowthReport(
   { limits, load }: GrowthReport,
   ledSizes: readonly (readonly [bytes: number, keys: number])[],
@@ -54,7 +60,7 @@ export function encodeGrowthReport(
   ];
 }
 
-/** Throws `WireError`. */
+/** Decodes a report of this or an earlier release. Throws `WireError` if it is malformed. */
 export function decodeGrowthReport(value: unknown): GrowthReport {
   const [withFlag, , limits = withFlag, loadRow = null] = listOf(value);
   const [busy, isDivisible] = loadRow === null ? [] : listOf(loadRow);

@@ -1,4 +1,7 @@
-/** How busy this node is, and whether a split would divide that load. Requests are sampled only while it is a saturated leader. */
+/**
+ * Measures how busy this node is, and whether a split would divide that load. Requests are sampled only while it is a saturated
+ * leader.
+ */
 import { fitsKeyLimit } from "../../foundation/base/databases.ts";
 import { SHARDS_MAX, type ShardId } from "../../foundation/base/ids.ts";
 import type { Member } from "../../requests/contracts/member.ts";
@@ -12,22 +15,25 @@ import { querySpec } from "../../storage/shard/query-table.ts";
 import { SATURATED } from "../placement/planner.ts";
 import { type HashModulo, ShardMap } from "../placement/shard-map.ts";
 
-/** The event loop's share is measured over at least this time. */
+/** The event loop's utilisation is measured over at least this time. */
 const WINDOW_MS_MIN = 400;
 const SAMPLE_REQUESTS = 128;
 /** A node that needs longer for a sample is busy with something other than requests. */
 const SAMPLE_MS_MAX = 5_000;
-/** Consecutive requests come from one connection, so only every so many are sampled. */
+/** Only one in this many requests is sampled, because consecutive requests tend to come from one connection. */
 const STRIDE = 16;
-/** The larger half of the busiest shard may keep this share of its requests. */
+/** A split divides the load only if no resulting shard gets more than this fraction of the busiest shard's requests. */
 const LARGER_HALF_MAX = 0.75;
-/** The share of the requests that may come to span shards, where each costs several times as much. */
+/** A split may turn at most this fraction of the requests into cross-shard requests, which cost several times as much. */
 const SPANNING_MAX = 0.05;
 
 export interface MemberLoad {
-  /** The share of the time in which its event loop was not waiting. */
+  /** The fraction of the time in which the member's event loop was busy. */
   readonly busy: number;
-  /** It leads a shard, and twice as many shards would divide its requests. Known only while it is saturated. */
+  /**
+   * Whether the member leads a shard, and doubling the shards would divide its requests. It is false unless the member is
+   * saturated.
+   */
   readonly isDivisible: boolean;
 }
 
@@ -43,7 +49,7 @@ export class LoadMeter {
   readonly #deps: LoadMeterDeps;
   #last: { readonly atMs: number; readonly busyMs: number; readonly load: MemberLoad };
   #sample: RequestSample | null = null;
-  /** By the last sample. */
+  /** The result of the last finished sample. */
   #wasDivisible = false;
 
   constructor(deps: LoadMeterDeps) {
@@ -51,7 +57,7 @@ export class LoadMeter {
     this.#last = { atMs: deps.clock.nowMs(), busyMs: deps.busyMs(), load: { busy: 0, isDivisible: false } };
   }
 
-  /** The load since the previous call. */
+  /** Returns the load since the previous call. */
   measure(): MemberLoad {
     const { clock, groups } = this.#deps;
     const [atMs, busyMs, last] = [clock.nowMs(), this.#deps.busyMs(), this.#last];
@@ -59,14 +65,17 @@ export class LoadMeter {
     const busy = Math.min(1, (busyMs - last.busyMs) / (atMs - last.atMs));
     const leads = [...groups.groups()].some(({ id, isLeader }) => id !== 0 && isLeader);
     const isSaturated = leads && busy >= SATURATED;
-    if (isSaturated) this.#wasDivisible = this.#verdict(atMs) ?? this.#wasDivisible;
+    if (isSaturated) this.#wasDivisible = this.#evaluateSample(atMs) ?? this.#wasDivisible;
     const isDivisible = isSaturated && this.#wasDivisible;
     this.#last = { atMs, busyMs, load: { busy, isDivisible } };
     return this.#last.load;
   }
 
-  /** Of the last sample, after which the next begins; null while one is being taken. */
-  #verdict(nowMs: number): boolean | null {
+  /**
+   * Returns whether the last sample found the load divisible, and starts the next sample. Returns null while a sample is still
+   * being taken.
+   */
+  #evaluateSample(nowMs: number): boolean | null {
     const { control, shards, commands, hashModulo } = this.#deps;
     const { map } = control;
     const sample = this.#sample;
@@ -85,7 +94,7 @@ export class LoadMeter {
   }
 }
 
-/** Where some requests would go in the `doubled` layout. */
+/** Counts to which shards a sample of requests would go if the shards were doubled. */
 export class RequestSample implements RequestListener {
   readonly beganMs: number;
   readonly #doubled: ShardMap;

@@ -1,4 +1,4 @@
-/** What keeps the next halving from beginning or going on. */
+/** Finds the reasons why the next halving of the shards cannot begin or continue. */
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
 import { fleetUsage } from "../cluster/capacity/fleet-usage.ts";
@@ -9,7 +9,10 @@ import { mayHalve } from "../cluster/split-commands.ts";
 import { USAGE_UNITS } from "../placement/usage.ts";
 import type { SplitReport } from "./split-reports.ts";
 
-/** The share of its limits that a member may use with the copies, when they begin and while they are made. */
+/**
+ * The fraction of its memory limits that a member may use, including the copies of the children. It is lower before copying
+ * begins than during it.
+ */
 const FILL_MAX = Object.freeze({ beginning: 0.9, copying: 0.95 });
 
 export function mergeObstacles(
@@ -25,7 +28,10 @@ export function mergeObstacles(
   ];
 }
 
-/** Each replica of a parent holds a copy of the child beside all that its member has. A member beyond its limit would then evict keys. */
+/**
+ * Describes the members and shards that lack the memory for a merge. Each replica of a parent temporarily holds a copy of the
+ * child too, and a member that exceeded its limit that way would evict keys.
+ */
 export function memoryShortages(
   map: ClusterMap,
   usages: ReadonlyMap<NodeId, MemberUsage>,

@@ -1,4 +1,4 @@
-/** Has the replicas of this node play their part in the merge that the cluster map announces. */
+/** Executes the merge that the cluster map announces on the replicas of this node. */
 import { type ShardId, shardId, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { Member } from "../../requests/contracts/member.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
@@ -10,9 +10,15 @@ import { ruleStateOf } from "../cluster/settings/rule-state.ts";
 import { settledHalvings } from "../cluster/split-commands.ts";
 import { ChildSender, type PairMerge, type SendingNode } from "./child-sender.ts";
 
-/** A live consumer of the change stream asks about each of its shards more often. */
+/**
+ * A consumer of the change stream counts as gone after this time without a request. A live consumer polls each of its shards more
+ * often.
+ */
 const CONSUMER_SILENCE_MS = 4_000;
-/** A consumer that has not read a retired child within this time takes a snapshot instead, unless it slows the writers. */
+/**
+ * A retired child is kept this long for consumers that have not read its last changes; they need a snapshot afterwards. A
+ * consumer that applies backpressure to writers is waited for without a limit.
+ */
 const CONSUMER_WAIT_MS = 60_000;
 
 export interface MergingNode extends Member, SendingNode {
@@ -24,7 +30,7 @@ export class ReplicaMerges {
   readonly #senders = new Map<ShardId, ChildSender>();
   /** Shards with an operation in flight. */
   readonly #proposed = new Set<ShardId>();
-  /** Shards with a step of their union queued. */
+  /** The merged shards for which a background step is queued that combines the keys of parent and child. */
   readonly #uniting = new Set<ShardId>();
   /** When the map began the present halving, on the monotonic clock. */
   #halvingSinceMs: number | null = null;
@@ -38,8 +44,11 @@ export class ReplicaMerges {
     return this.#halvingSinceMs === null ? 0 : this.#node.clock.nowMs() - this.#halvingSinceMs;
   }
 
-  /** Called ten times a second, and when the map has changed. */
-  look(): void {
+  /**
+   * Proposes the next merge step for each shard that this node leads. It runs every 100 ms, and after a change of the cluster
+   * map.
+   */
+  reconcile(): void {
     const { control, clock, groups } = this.#node;
     const { map } = control;
     if (map === null) return;
@@ -49,7 +58,7 @@ export class ReplicaMerges {
     for (const { id } of [...groups.groups()]) if (id !== 0) this.#advance(map, shardOfGroup(id));
   }
 
-  /** Whether the replica of `shard` that leads here is ready for the next step of the merge. */
+  /** Whether `shard`, which this node leads, is ready for the next step of the merge. */
   isReady(shard: ShardId): boolean {
     const { control, shards, changeServer, clock } = this.#node;
     const { map } = control;
@@ -81,7 +90,7 @@ export class ReplicaMerges {
       .finally(() => this.#senders.delete(shard));
   }
 
-  /** null unless this node leads `child`, and the map merges it. */
+  /** Returns the merge of `child` with its parent. Returns null unless this node leads the child and the map is merging it. */
   #mergeOf(child: ShardId): PairMerge | null {
     const { control, shards } = this.#node;
     const { map } = control;
@@ -101,7 +110,7 @@ export class ReplicaMerges {
     const group = this.#node.shards.group(shard);
     if (group === undefined || this.#proposed.has(shard)) return;
     this.#proposed.add(shard);
-    // The next look repeats a proposal that was lost.
+    // If the proposal is lost, the next call of `reconcile` repeats it.
     const ended = (): void => {
       this.#proposed.delete(shard);
       this.#senders.get(shard)?.wake();
@@ -119,7 +128,7 @@ export class ReplicaMerges {
   }
 }
 
-/** What the leader of `shard` has to propose; null: nothing. */
+/** Returns the operation that the leader of `shard` must propose next, or null if there is none. */
 function nextOperation(
   map: ClusterMap,
   shard: ShardId,
@@ -133,7 +142,8 @@ function nextOperation(
     return { type: "merge", role: "retire", halvings: halvings + 1, placement, child, ticket: 0 };
   }
   if (state.halvings < halvings) {
-    // Only a forced recovery makes a leader miss a halving. Splits that it has missed too follow.
+    // A leader can miss a halving only through a forced recovery. If it has also missed splits, it catches up with those
+    // afterwards.
     const own = Math.min(splitter.count || (map.foundingShards ?? map.shardCount), map.shardCount);
     const placement = placementAt(map, shard, shard < own ? own : map.shardCount);
     return { type: "merge", role: "salvage", halvings, placement, child, ticket: 0 };

@@ -1,12 +1,21 @@
-/** Adds time to the planner's proposals for splits and merges: it averages the load, and lets a proposal pass once it has lasted. */
+/**
+ * Keeps brief peaks from causing splits and merges. It averages the load over time, and accepts a proposal of the planner only
+ * after the planner has repeated it for its waiting time.
+ */
 import { type Resharding, type ReshardPolicy, SATURATED, type ShardLimits } from "../placement/planner.ts";
 import type { MemberLoad } from "./load-meter.ts";
 
-/** A split brings in processors only if the members are on average at most this busy, in relation to the busiest. */
+/**
+ * A split for load helps only if other members have spare time. The average load must be at most this fraction of the saturated
+ * member's load.
+ */
 const SPARE_RATIO = 0.8;
 /** Load is averaged over this time, or over this share of `--merge-after` if that is shorter. A brief peak thus does not restart the wait. */
 const AVERAGING = Object.freeze({ msMax: 60_000, share: 0.1 });
-/** A split still counts as proposed throughout if it was missing for this share of its wait, or for one slow round of measurements. */
+/**
+ * The wait for a split survives a short gap in the proposals. The gap may last this fraction of the wait, or `msMin` if that is
+ * longer, which allows for one slow round of measurements.
+ */
 const SPLIT_GAP = Object.freeze({ share: 0.2, msMin: 2_000 });
 /** After so long without a measurement, the load in between is unknown, and the wait for a merge begins again. */
 const MERGE_GAP_MS = 600_000;
@@ -41,7 +50,7 @@ export class ReshardTimer {
     return { busy: this.#busy, isSaturated };
   }
 
-  /** Of the `proposals` that have lasted for their wait, the one that changes `shardCount` most; null if there is none. */
+  /** Returns the proposal that changes `shardCount` most among those whose waiting time is over, or null if there is none. */
   due(shardCount: number, proposals: readonly Resharding[], nowMs: number): Resharding | null {
     const running = [...this.#waits].filter(([, { expiresMs }]) => nowMs <= expiresMs);
     const before = new Map(running);

@@ -22,14 +22,17 @@ import {
 } from "./split-reports.ts";
 
 const REPORT_CALL = { method: "node.splits", needs: SINCE.shardSplits };
-/** Between two rounds of reports, for each member. */
+/** The pause between two rounds of reports is this time multiplied by the number of members. */
 const PAUSE_PER_MEMBER_MS = 5;
-/** A map that stays older than a local shard for this long was set back by a forced recovery. The system group's leader knows at once. */
+/**
+ * If the map's layout stays older than that of a local shard for this long, a forced recovery has rolled the map back. The leader
+ * of the system group need not wait, because its map is never stale.
+ */
 const OUTDATED_MAP_MS = 10_000;
 const PROPOSAL_TIMEOUT_MS = 5_000;
-/** For watches to read the last changes of the children. */
+/** The children are kept for this long after they were absorbed, so that watches can read their last changes. */
 const SETTLING_MS = 1_000;
-/** Between two looks at a merge that has to wait. */
+/** The pause between two checks of a blocked merge. */
 const OBSTACLE_PAUSE_MS = 1_000;
 
 /** What a member reports of its clients. */
@@ -57,13 +60,13 @@ export class SplitDriver {
     calls.handle(REPORT_CALL.method, () => encodeSplitReport(this.#ownReport()));
   }
 
-  /** Of this node, and of the other members that respond. */
+  /** Returns the reports of this node and of the other members that respond. */
   async gatherReports(): Promise<readonly SplitReport[]> {
     const responses = await askMembers(this.#node, this.#calls, REPORT_CALL);
     return [this.#ownReport(), ...responses.map(([, report]) => decodeSplitReport(report))];
   }
 
-  /** How many pairs are ready for the next step of the merge, and what it waits for. */
+  /** Returns how many pairs are ready for the next step of the merge, and what it waits for. */
   async mergeProgress(
     map: ClusterMap,
   ): Promise<{ readonly pairsReady: number; readonly obstacles: readonly string[] }> {
@@ -78,16 +81,22 @@ export class SplitDriver {
     };
   }
 
-  /** Requests wait from the moment that the map halves, so the replicas do not wait for the next look. */
+  /**
+   * Advances the local merges right after a change of the map. Requests are blocked from the moment that the map halves, so
+   * waiting for the next periodic call would delay them.
+   */
   mapChanged(): void {
-    this.#node.clock.defer(() => this.#node.lifecycle.isClosed || this.#merges.look());
+    this.#node.clock.defer(() => this.#node.lifecycle.isClosed || this.#merges.reconcile());
   }
 
-  /** Called ten times a second. */
-  look(): void {
+  /**
+   * Advances the splits and merges of the local replicas. On the leader of the system group, it also proposes the next step for
+   * the cluster map. It runs every 100 ms.
+   */
+  reconcile(): void {
     const { control, clock, shards } = this.#node;
     const { map } = control;
-    this.#merges.look();
+    this.#merges.reconcile();
     this.replicas.look();
     if (map === null || this.#isBusy) return;
     const nowMs = clock.nowMs();
@@ -130,7 +139,8 @@ export class SplitDriver {
     if (phase === undefined) return step("copy");
     if (2 * pairsReady < map.shardCount) return;
     if (phase === "copying") return step("halve");
-    // Only a child can tell whether it has applied a write that is still being repeated.
+    // The children stay for one request timeout, because only a child can tell whether it has applied a write that is still being
+    // retried.
     if (this.#absorbed.layoutVersion !== layoutVersion)
       this.#absorbed = { layoutVersion, atMs: clock.nowMs() };
     if (
@@ -164,7 +174,7 @@ export class SplitDriver {
   }
 }
 
-/** The next step of a map that is older than the shards, which have `layoutVersion`. */
+/** Returns the command that brings an outdated map one step closer to the shards, which are at `layoutVersion`. */
 function catchUp(map: ClusterMap, layoutVersion: number): MapCommand {
   if (halvingsIn(layoutVersion) > (map.halvings ?? 0)) return { type: "follow-layout", layoutVersion };
   if (map.split?.mergePhase === "halving")

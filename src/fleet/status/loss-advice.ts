@@ -1,5 +1,6 @@
 /**
- * What somebody should do when members that are needed do not answer: said in the log, in errors, and where a node says that it is not ready.
+ * Builds the advice for an operator when required members do not respond. It appears in the log, in errors and in readiness
+ * responses.
  */
 
 import { formatAddress } from "../../foundation/base/address.ts";
@@ -7,8 +8,8 @@ import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Member } from "../../requests/contracts/member.ts";
 import { quorumLoss } from "../../requests/routing/group-quorum.ts";
 
-/** How a majority comes back, in a few words. */
-export function wayBack(node: Member): string {
+/** Returns short advice on how to regain a lost majority. */
+export function quorumLossAdvice(node: Member): string {
   const { options } = node;
   const advice = manualRemedy(node);
   if (options.autoRecoverMs === 0) return advice;
@@ -17,7 +18,10 @@ export function wayBack(node: Member): string {
   return `--auto-recover rebuilds the shards after ${options.autoRecoverMs / 1_000} s if the system group has a majority; otherwise ${advice}`;
 }
 
-/** Why the cluster cannot admit members, and what to do; null unless the system group has lost its majority. */
+/**
+ * Explains why the cluster cannot admit members, and what to do about it. Returns null unless the system group has lost its
+ * majority.
+ */
 export function lostSystemMajority(node: Member): string | null {
   const loss = quorumLoss(node, SYSTEM_GROUP);
   if (loss === null) return null;
@@ -38,7 +42,7 @@ export function lostSystemMajority(node: Member): string | null {
 
 const OMITTED_NAMED_MAX = 5;
 
-/** The problem of a trusted seed provider that does not list the running members at `addresses`. */
+/** Describes the problem of a trusted seed provider that does not list the running members at `addresses`. */
 export function omissionText(addresses: readonly string[]): string {
   const more =
     addresses.length > OMITTED_NAMED_MAX ? ` and ${addresses.length - OMITTED_NAMED_MAX} more` : "";

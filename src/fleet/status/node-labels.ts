@@ -1,14 +1,18 @@
 /**
- * What people see in place of a node id: the node's `--name`. Without one it is the shortest beginning of the id that is unique among all ids
- * in sight, as git does it. Equal names are told apart as `web(5f3a)`. A worker is called by its machine and its number, as `web/2`.
+ * Chooses the label that is shown in place of a node id. The label is the node's `--name`. A node without a name gets the
+ * shortest unique prefix of its id, like a git commit. Nodes with the same name are shown as `web(5f3a)`, and workers as their
+ * machine and number, such as `web/2`.
  */
 import type { ClusterStatus, MemberStatus } from "../../requests/contracts/status.ts";
 
 const LABEL_CHARACTERS_MIN = 4;
-/** A command that the reader may copy, or else an id that is not part of a path or a longer word. */
+/**
+ * Matches a node id that is not part of a path or a longer word. It also matches whole `crema` commands, so that the ids in them
+ * are not replaced and the commands can still be copied.
+ */
 const COMMAND_OR_ID = /crema (?:leave|recover) [^';]*|(?<![\w/-])[0-9a-f]{16}(?![\w/-])/g;
 
-/** The name of a member that was given none is empty, or its address. */
+/** The fields from which a label is built. A member without `--name` has an empty name, or its address as its name. */
 export type LabelledMember = Pick<MemberStatus, "name" | "address" | "worker"> & { readonly nodeId: string };
 
 /** A text in which names have replaced node ids. */
@@ -21,7 +25,7 @@ export interface NamedText {
 export class NodeLabels {
   readonly #characters: number;
   readonly #workers: ReadonlyMap<string, MemberStatus["worker"]>;
-  /** By the id of a machine, or of a node that is alone on its machine. */
+  /** The names by machine id. A node without workers uses its own id as its machine id. */
   readonly #names = new Map<string, string>();
 
   constructor(nodeIds: Iterable<string>, members: readonly LabelledMember[] = []) {
@@ -40,7 +44,7 @@ export class NodeLabels {
       if (uses.get(name) !== 1) this.#names.set(id, `${name}(${this.shortId(id)})`);
   }
 
-  /** The name, or else the short id. */
+  /** Returns the node's name, or its short id if it has no name. */
   of(nodeId: string): string {
     return this.#nameOf(nodeId) ?? this.shortId(nodeId);
   }

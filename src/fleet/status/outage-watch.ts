@@ -14,7 +14,7 @@ import type { MissingMember, NodeEvent } from "../../requests/contracts/node-eve
 import { quorumLoss } from "../../requests/routing/group-quorum.ts";
 import { findMember } from "../cluster/cluster-map.ts";
 import { shardsOf } from "../placement/shard-map.ts";
-import { wayBack } from "./loss-advice.ts";
+import { quorumLossAdvice } from "./loss-advice.ts";
 import { type OutageNews, Outages, type Trouble } from "./outages.ts";
 
 const LOOK_EVERY_MS = 1_000;
@@ -107,7 +107,7 @@ export class OutageWatch {
       missing,
       advice:
         missing.length > 0
-          ? wayBack(this.#node)
+          ? quorumLossAdvice(this.#node)
           : "check the logs of their voters and the network between them",
     };
   }

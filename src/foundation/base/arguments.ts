@@ -4,7 +4,10 @@
  */
 
 const NEGATIVE_WORD = /^\s*(false|no|off|0|null|undefined)\s*$/i;
-/** Matches the default text of objects, and the replacement of bytes that are not UTF-8. Different values share both. */
+/**
+ * Matches the default string form of objects, and the replacement character for invalid UTF-8. Either would map different values
+ * to the same key.
+ */
 const AMBIGUOUS_TEXT = /\[object \w+\]|\uFFFD/;
 
 /** Returns a number, or the number in a string. Throws `RangeError` for anything else, including NaN. */

@@ -9,12 +9,15 @@ import { copyBytes } from "./argument-bytes.ts";
 import { assert } from "./assert.ts";
 
 export const CHUNK_BYTES = 16 * 1024;
-/** The spare chunks can take what one compaction of the longest log releases. */
+/** The pool of spare chunks is large enough to hold everything that one compaction of the longest log releases. */
 const SPARE_CHUNKS_MAX = (12 * 1024 * 1024) / CHUNK_BYTES;
 
 const spareChunks: DataView[] = [];
 
-/** A position counts the bytes that were pushed before it, so it stays valid until its byte is dropped. */
+/**
+ * A queue of bytes that are addressed by position. A position counts the bytes that were pushed before it, so it stays valid
+ * until its byte is dropped.
+ */
 export class ByteQueue {
   readonly #chunks: DataView[] = [];
   /** The position at which the first chunk begins. */

@@ -1,6 +1,8 @@
 /**
- * A merge ends the group of a shard, and a later split founds another under the same id. The high part of a term tells such generations
- * apart. So every term of the new group is above all terms of the old one, and hints that are ordered by term need no other field.
+ * A merge ends the group of a shard, and a later split founds another under the same id. The high bits of a Raft term hold the
+ * generation, which distinguishes these groups. Every term of the new group is therefore above all terms of the old one, and
+ * hints that are ordered by term need no other field.
+ *
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { type Term, term } from "./ids.ts";
@@ -11,7 +13,7 @@ export function generationOf(at: number): number {
   return Math.floor(at / GENERATION_TERM_STEP);
 }
 
-/** `at` as if its group were of generation 0. */
+/** Returns the term `at` without its generation. */
 export function termWithinGeneration(at: number): number {
   return at % GENERATION_TERM_STEP;
 }

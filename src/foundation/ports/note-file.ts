@@ -1,15 +1,15 @@
 /**
- * One small text that a machine keeps for its node, apart from the log store. It outlives the node's id and, on a disk, the process,
- * and it stays when the store is archived.
+ * A small text file that a machine keeps outside the log store. It survives a change of the node's id and the archiving of the
+ * store. On a disk, it also survives a restart.
  */
 export interface NoteFile {
-  /** The latest text that was saved or found at the start; null: none. */
+  /** The text that was last saved or was found at startup, or null if there is none. */
   readonly text: string | null;
   /** Replaces the text at once. It is durable when the promise resolves, and before the store is archived or closed. */
   save(text: string): Promise<void>;
 }
 
-/** A note that ends with its owner. */
+/** A note that is kept only in memory. */
 export class VolatileNoteFile implements NoteFile {
   text: string | null = null;
 

@@ -1,4 +1,7 @@
-/** The entrance of the typed API for eventual keyspaces: records each call on data. A key counts as `keyspace/key`, as in ACL rules. */
+/**
+ * Wraps the typed API of eventual keyspaces, and records each data call in the request meter. A key counts as `keyspace/key`, as
+ * in ACL rules.
+ */
 import { rethrowForCaller } from "../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -10,7 +13,7 @@ import {
 } from "../../requests/traffic/request-meter.ts";
 import type { KeyspaceApi } from "./keyspace-api.ts";
 
-/** null: administration and watches, which are not counted. */
+/** Says whether each method counts as a read or a write. Administration and watches have null, and are not counted. */
 const KINDS: Readonly<Record<keyof KeyspaceApi, "read" | "write" | null>> = Object.freeze({
   get: "read",
   entries: "read",
@@ -44,7 +47,8 @@ export function meteredKeyspaces(
       const record = (error: CremaError | null): void =>
         recordOutcome(recorder, request, clock.nowMs() - startedMs, error);
       const result = call(...args) as Promise<unknown>;
-      // The caller gets the rejection. Any other error than a CremaError is an invalid argument, and no request was made.
+      // Only a CremaError is recorded. Any other error means that an argument was invalid and no request was made. The caller
+      // gets the rejection in both cases.
       return result.then(
         (value) => {
           record(null);

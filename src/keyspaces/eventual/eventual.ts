@@ -192,7 +192,7 @@ export class Eventual {
     const collection = this.replica.collection(id);
     if (collection.isGrouped) return;
     const place = this.placeOf(collection, key);
-    if (await this.#inquiries.isUnbeaten(collection, place, key, record.stamp, demand)) return;
+    if (await this.#inquiries.confirmIsLatest(collection, place, key, record.stamp, demand)) return;
     const needed = new Quota(place, needsOf(demand.consistency, place)).needed;
     const what =
       "the write may have lost to a value with a later timestamp, which its holders did not report in time";

@@ -22,11 +22,14 @@ import type { RepairParts } from "./repair-parts.ts";
 
 /** Clocks that differ by less count as equal. Synchronised clocks stay far below this. */
 const TOLERANCE_MS = 100;
-/** How long a write waits for the holders. It also leaves two thirds of its timeout for the confirmations. */
+/**
+ * The longest time that a write waits for the holders. It never waits for more than a third of its timeout, which leaves time for
+ * the confirmations.
+ */
 const WAIT_MS_MAX = 500;
 /** After this time, repair has brought a value to all reachable holders. */
 const SPREAD_MS = 10_000;
-/** Limits of one question. */
+/** One inquiry covers at most this many groups, and this many bytes of their names. */
 const GROUPS_MAX = 2_048;
 const GROUP_BYTES_MAX = 128 * 1024;
 
@@ -42,7 +45,7 @@ export interface Findings {
 /** The findings for a write that needs no inquiry. */
 export const NO_FINDINGS: Findings = Object.freeze({ above: () => null, isComplete: true, waitedMs: 0 });
 
-/** One question to the holders at `place`, for all writes of a turn that wait for the same members. */
+/** One request to the holders at `place`. All writes of a turn that wait for the same members share it. */
 class Inquiry {
   readonly collection: Collection;
   readonly place: Place;
@@ -56,10 +59,10 @@ class Inquiry {
   readonly stamps = new Map<string, Stamp>();
   /** Groups for which a member that has finished its first repair has responded. */
   readonly settled = new Set<string>();
-  /** Members that have responded, and those of them whose release can report stamps. */
+  /** The members that have responded. `reports` counts those of them whose release can report stamps. */
   readonly responded: NodeId[] = [];
   reports = 0;
-  /** The holders accept no older record. */
+  /** The time before which the holders reject records. */
   horizon: HybridTime = TIME_ZERO;
   readonly findings: Promise<Findings>;
   resolve: (findings: Findings) => void = () => {};
@@ -104,19 +107,25 @@ class Inquiry {
 
 export class StampInquiries {
   readonly #parts: RepairParts;
-  /** Per member, its hybrid clock minus this node's monotonic clock. Delays only lower the value, so they never suggest a fast clock. */
+  /**
+   * The offset of each member's hybrid clock from this node's monotonic clock. Network delays only lower an offset, so they never
+   * make a clock appear fast.
+   */
   readonly #offsetsMs = new Map<NodeId, number>();
   #offsetMsMax = Number.NEGATIVE_INFINITY;
   /** Members that have missed an inquiry. No write waits for them until they respond again. */
   readonly #silent = new Set<NodeId>();
-  /** Places whose living holders have all been heard or have timed out. */
+  /** The places for which every live holder has either responded or timed out at least once. */
   readonly #introduced = new WeakSet<Place>();
   /** When this node first noticed the latest stamp of a collection, if that was ahead of its clock. */
   readonly #noticed = new WeakMap<Collection, { readonly ms: number; readonly atMs: number }>();
-  /** Until then all stamps exceed the ceiling, so that a client's reservations for one key keep rising when a holder returns. */
+  /**
+   * Until this time, all new stamps are placed above the result of `#ceiling`. That keeps the stamps that a client reserves for
+   * one key rising when a silent holder returns.
+   */
   #usesCeilingUntilMs = Number.NEGATIVE_INFINITY;
   #unsent: Inquiry[] = [];
-  /** Ends each inquiry that has been sent and is not over. */
+  /** For each running inquiry, the function that ends it. */
   readonly #open = new Set<() => void>();
   #isClosed = false;
 
@@ -130,7 +139,7 @@ export class StampInquiries {
     for (const [id, time] of latest) this.#parts.replica.collection(id).noteStamp(time);
   }
 
-  /** Asks about `groups` where that is necessary. Returns null if a write can be stamped at once. Never rejects. */
+  /** Starts inquiries for those `groups` that need one. Returns null if a write can be stamped at once. The promise never rejects. */
   begin(collection: Collection, groups: readonly string[], demand: Demand): Promise<Findings> | null {
     const owners = this.#parts.neighbourhood.refresh(collection);
     let inquiries: Map<string, Inquiry> | null = null;
@@ -150,7 +159,7 @@ export class StampInquiries {
   }
 
   /** Whether the members that `demand` requires confirm that they hold no later value of `key` from another writer. */
-  async isUnbeaten(
+  async confirmIsLatest(
     collection: Collection,
     place: Place,
     key: string,
@@ -171,7 +180,8 @@ export class StampInquiries {
 
   #needsInquiry(collection: Collection, group: string, place: Place, consistency: Consistency): boolean {
     if (place.others.length === 0) return false;
-    // Each process writes its own records of a counter or set. Only a drop or a purge can beat those.
+    // Counters and sets usually need no inquiry, because each process writes its own records of them. Only a drop or a purge can
+    // override those.
     if (!collection.isGrouped && (!place.isOwn || consistency !== "none")) return true;
     if (!this.#isIntroduced(place)) return true;
     const { replica, node } = this.#parts;
@@ -189,8 +199,8 @@ export class StampInquiries {
   }
 
   /**
-   * The latest stamp that a value can have which this node has not seen; null if that is not ahead of its own clock. `isSettled`: the
-   * values that have finished spreading are known.
+   * Returns an upper bound for the stamps of values that this node has not seen, or null if that bound is not ahead of its own
+   * clock. `isSettled` says that the node knows all values that have finished replicating.
    */
   #ceiling(collection: Collection, isSettled: boolean): HybridTime | null {
     const { replica, node } = this.#parts;
@@ -214,7 +224,7 @@ export class StampInquiries {
     return this.#offsetMsMax + this.#parts.node.clock.nowMs();
   }
 
-  /** `clockMs` null: the peer is reachable, but has not told its clock. */
+  /** Records a response of `peer`. `clockMs` is null if the peer has not reported its clock. */
   #heard(peer: NodeId, clockMs: number | null): void {
     const { node, neighbourhood } = this.#parts;
     this.#silent.delete(peer);
@@ -310,7 +320,10 @@ export class StampInquiries {
     inquiry.take(held);
   }
 
-  /** With equal clocks a write waits only for its consistency level, so that `local-quorum` stays within its zone. */
+  /**
+   * Whether the inquiry can end before all holders have responded. With equal clocks a write waits only for its consistency
+   * level, so that `local-quorum` stays within its zone.
+   */
   #hasEnough(inquiry: Inquiry): boolean {
     if (inquiry.reports === 0 || !inquiry.isMetBy(inquiry.responded)) return false;
     if (inquiry.isRecheck) return true;
@@ -339,7 +352,7 @@ function waitOf({ timeoutMs }: Demand): number {
   return Math.min(WAIT_MS_MAX, timeoutMs / 3);
 }
 
-/** The findings of several inquiries, each for its own groups. */
+/** Combines the findings of several inquiries, each for its own groups. */
 async function combined(inquiries: ReadonlyMap<string, Inquiry>): Promise<Findings> {
   const distinct = [...new Set(inquiries.values())];
   const all = await Promise.all(distinct.map(({ findings }) => findings));

@@ -61,7 +61,7 @@ export class DeferredIterator<Item, Opened extends StartedIterator<Item>> implem
   }
 }
 
-/** A change feed reports an abort or a close as an error. */
+/** A change feed that is opened later. Unlike other iterators, it reports an abort or a close as an error. */
 export class DeferredFeed extends DeferredIterator<ChangeBatch, ChangeFeed> implements ChangeFeed {
   get lagMs(): number {
     return this.opened?.lagMs ?? Number.POSITIVE_INFINITY;

@@ -26,10 +26,10 @@ import {
 } from "../../requests/traffic/request-meter.ts";
 
 const INTERVAL_MS = 500;
-/** The first report after a pause leaves sooner, because a script may exit without closing its client. */
+/** The first report after a pause is sent sooner, because a script may exit without closing its client. */
 const FIRST_DELAY_MS = 20;
 const CALL_TIMEOUT_MS = 1_000;
-/** SLOWLOG shortens longer arguments anyway. */
+/** Keys of slow requests are cut to this length, because SLOWLOG would shorten them anyway. */
 const SLOW_KEY_BYTES_MAX = 128;
 
 export interface ReporterDeps {
@@ -47,7 +47,7 @@ export class RequestReporter implements RequestRecorder {
   readonly #deps: ReporterDeps;
   #counts = new RequestCounts();
   #keys = new KeyCounts();
-  /** The slowest first. */
+  /** The slowest requests since the last report, slowest first. */
   #slowest: ReportedSlow[] = [];
   #errors: ReportedError[] = [];
   #timer: Timer | null = null;

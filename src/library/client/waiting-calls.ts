@@ -1,4 +1,4 @@
-/** The calls of a client that was created before it could reach its cluster. None of them has been sent. */
+/** Queues the calls of a client that was created before it could reach its cluster. None of them has been sent. */
 
 import {
   type AbortSignalLike,
@@ -20,13 +20,13 @@ import { overloadError } from "../../requests/routing/pending-request.ts";
 import { OUTSTANDING_MAX } from "../../requests/routing/router.ts";
 import { DeferredFeed, DeferredIterator } from "./deferred-iterators.ts";
 
-/** The longest timer of Node.js. */
+/** The longest delay that a timer of Node.js supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
 export class WaitingCalls implements Connecting {
   readonly #clock: Clock;
   readonly #requestTimeoutMs: number;
-  /** Each ends one wait: with an error, or with null by running its call. */
+  /** One function for each waiting call. Given an error it rejects the call, and given null it runs the call. */
   readonly #waiting = new Set<(error: CremaError | null) => void>();
   #reason = "no node has responded";
   #refusal: CremaError | null = null;
@@ -75,7 +75,10 @@ export class WaitingCalls implements Connecting {
     return new DeferredFeed(this, signal, open);
   }
 
-  /** An attempt to connect has failed. `isFinal`: waiting will not help, so calls fail with `error` until the next attempt says otherwise. */
+  /**
+   * Records a failed attempt to connect. If `isFinal` is true, waiting will not help, so calls fail with `error` until another
+   * attempt has a different result.
+   */
   attemptFailed(error: CremaError, isFinal: boolean): void {
     if (this.#isClosed) return;
     this.#reason = error.message;

@@ -11,7 +11,7 @@ import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 
 const REPEAT_MS = 60_000;
 const MEMBERS_PER_ZONE = 2;
-/** Round trips to each member. The first includes dialling, and the shortest counts. */
+/** The number of round trips that are measured to each member. Only the shortest counts, because the first includes connecting. */
 const ROUND_TRIPS = 5;
 /** Every other zone must be further away by both this factor and this time. */
 const MARGIN = Object.freeze({ factor: 1.3, ms: 0.15 });
@@ -24,7 +24,7 @@ export interface ZoneFinderDeps {
 }
 
 export class ZoneFinder {
-  /** Empty while no zone is clearly the nearest. */
+  /** The nearest zone, or an empty string while no zone is clearly the nearest. */
   zone = "";
   readonly #deps: ZoneFinderDeps;
   #members = new Map<string, NodeId[]>();
@@ -72,7 +72,7 @@ export class ZoneFinder {
     if (measurement === this.#measurement) this.zone = nearestZone(distances);
   }
 
-  /** `Infinity` if `member` does not respond. */
+  /** Returns the shortest of several round trips to `member`, or `Infinity` if it does not respond. */
   async #roundTripMs(member: NodeId, measurement: number): Promise<number> {
     const { clock, call } = this.#deps;
     let shortestMs = Number.POSITIVE_INFINITY;
@@ -97,7 +97,7 @@ function firstFinite(results: readonly Promise<number>[]): Promise<number> {
   });
 }
 
-/** Empty unless one zone is clearly nearer than the next. */
+/** Returns the nearest zone, or an empty string unless it is clearly nearer than the next one. */
 export function nearestZone(distances: readonly { readonly zone: string; readonly ms: number }[]): string {
   const [first, second] = distances.filter(({ ms }) => Number.isFinite(ms)).sort((a, b) => a.ms - b.ms);
   if (first === undefined) return "";

@@ -5,7 +5,7 @@
 
 interface Generation<Clients> {
   readonly clients: Promise<Clients>;
-  /** A replaced generation is destroyed when its last call ends. */
+  /** The number of running calls. A replaced generation is destroyed when its last call ends. */
   calls: number;
 }
 
@@ -19,7 +19,7 @@ export class AwsConnection<Clients extends { destroy(): void }> {
     this.#open = open;
   }
 
-  /** Runs `call`, and once more with new clients if earlier ones are refused. */
+  /** Runs `call`. If the credentials of existing clients are refused, runs it once more with new clients. */
   async run<Result>(call: (clients: Clients) => Promise<Result>): Promise<Result> {
     const isNew = this.#current === null;
     try {
@@ -30,7 +30,7 @@ export class AwsConnection<Clients extends { destroy(): void }> {
     }
   }
 
-  /** Calls in progress continue until their callers abort them. */
+  /** Refuses further calls. Calls in progress continue until their callers abort them. */
   close(): void {
     const current = this.#current;
     this.#isClosed = true;
@@ -60,7 +60,7 @@ export class AwsConnection<Clients extends { destroy(): void }> {
 
   #destroyIfUnused(generation: Generation<Clients>): void {
     if (generation.calls > 0 || generation === this.#current) return;
-    // A failure to open has reached the callers of `run`.
+    // A failure to open is ignored here, because the callers of `run` have already received it.
     generation.clients.then(
       (clients) => clients.destroy(),
       () => {},
@@ -76,8 +76,8 @@ export function statusOf(error: unknown): number {
 }
 
 /**
- * Servers differ in their error codes, and an expired token gives status 400. An error without metadata was raised before a request was
- * sent, as when no credentials were found.
+ * Whether new clients might avoid `error`. The HTTP status decides, because servers differ in their error codes; an expired token
+ * gives 400. An error without metadata was raised before a request was sent, for example because no credentials were found.
  */
 function needsNewClients(error: unknown): boolean {
   return [400, 401, 403].includes(statusOf(error)) || !(error instanceof Object && "$metadata" in error);

@@ -1,6 +1,8 @@
 /**
- * The settings that the AWS command line takes from the environment and the shared files, where the JavaScript SDK ignores them or treats
- * them differently. Credentials, retries and all other settings are left to the SDK. @see docs/guides/backups.md
+ * Reads the settings that the AWS command line takes from the environment and the shared files, where the JavaScript SDK ignores
+ * them or treats them differently. Credentials, retries and all other settings are left to the SDK.
+ *
+ * @see docs/guides/backups.md
  */
 import { readFile } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -11,7 +13,7 @@ import * as tls from "node:tls";
 export interface AwsSettings {
   /** The selected profile. A nested setting is named like `s3.addressing_style`. */
   readonly profile: ReadonlyMap<string, string>;
-  /** Empty for the service's own endpoints. */
+  /** The URL of a custom endpoint, or an empty string for the standard endpoints of AWS. */
   readonly endpoint: string;
   /** Options for the SDK's client. */
   readonly client: {
@@ -26,7 +28,10 @@ export interface AwsSettings {
 
 type Sections = Map<string, Map<string, string>>;
 
-/** `givenEndpoint` replaces the configured one unless it is empty. Rejects if the CA bundle cannot be read. */
+/**
+ * Reads the current settings of `service`. `givenEndpoint` replaces the configured one unless it is empty. Rejects if the CA
+ * bundle cannot be read.
+ */
 export async function readAwsSettings(service: "s3" | "ec2", givenEndpoint: string): Promise<AwsSettings> {
   const { env } = process;
   const config = await readSections(env.AWS_CONFIG_FILE || "~/.aws/config");
@@ -46,19 +51,19 @@ export async function readAwsSettings(service: "s3" | "ec2", givenEndpoint: stri
     profile,
     endpoint,
     client: {
-      // Otherwise the SDK reads each shared file once per process.
+      // Without this option, the SDK reads each shared file once per process.
       ignoreCache: true,
       // The SDK refuses to combine these with an endpoint.
       ...(endpoint === "" ? {} : { endpoint, useFipsEndpoint: false, useDualstackEndpoint: false }),
     },
     handler:
       bundle && !endpoint.startsWith("http:")
-        ? { httpsAgent: { secureContext: await trusting(bundle) } }
+        ? { httpsAgent: { secureContext: await contextWithBundle(bundle) } }
         : {},
   };
 }
 
-/** As in the SDK, a file that cannot be read has no settings. */
+/** Parses a shared AWS file into its sections. As in the SDK, a file that cannot be read has no settings. */
 async function readSections(path: string): Promise<Sections> {
   const text = await readFile(expandHome(path), "utf8").catch(() => "");
   const sections: Sections = new Map();
@@ -82,8 +87,8 @@ async function readSections(path: string): Promise<Sections> {
   return sections;
 }
 
-/** Trusts the authorities in `bundle` beside those of Node.js. */
-async function trusting(bundle: string): Promise<tls.SecureContext> {
+/** Returns a TLS context that trusts the authorities in `bundle` in addition to those of Node.js. */
+async function contextWithBundle(bundle: string): Promise<tls.SecureContext> {
   const added = await readFile(expandHome(bundle), "utf8").catch((cause: Error) => {
     throw new Error(`cannot read the CA bundle of AWS_CA_BUNDLE or ca_bundle: ${cause.message}`, { cause });
   });
@@ -91,7 +96,7 @@ async function trusting(bundle: string): Promise<tls.SecureContext> {
 }
 
 async function defaultAuthorities(): Promise<readonly string[]> {
-  // Since Node.js 22.15.
+  // This function exists since Node.js 22.15.
   const { getCACertificates } = tls as { getCACertificates?: () => string[] };
   if (getCACertificates !== undefined) return getCACertificates();
   const extra = process.env.NODE_EXTRA_CA_CERTS;

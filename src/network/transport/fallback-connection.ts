@@ -3,7 +3,10 @@ import type { Address } from "../../foundation/base/address.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Connection } from "../../foundation/ports/network.ts";
 
-/** A router without hairpin NAT often drops the packets, so the first attempt may never fail in time. */
+/**
+ * The second address is dialled after this time. A router without hairpin NAT often drops the packets, so the first attempt may
+ * never fail in time.
+ */
 const FALLBACK_AFTER_MS = 250;
 
 export class FallbackConnection implements Connection {
@@ -12,10 +15,10 @@ export class FallbackConnection implements Connection {
   onDrain: () => void = () => {};
   onClose: (error: Error | null) => void = () => {};
   readonly #timer: Timer;
-  /** Those that have not closed; after one has opened, only that. */
+  /** The attempts that have not closed. Once one has opened, it is the only one left. */
   readonly #attempts = new Set<Connection>();
   #current: Connection;
-  /** null once it was dialled, or is not needed. */
+  /** Dials the second address. It is null once that has happened or is no longer needed. */
   #fallback: (() => Connection) | null;
 
   constructor(clock: Clock, first: Connection, fallback: () => Connection) {
@@ -37,7 +40,7 @@ export class FallbackConnection implements Connection {
     return this.#current.bufferedBytes;
   }
 
-  /** Only after `onOpen`. */
+  /** Writes to the chosen connection. It must not be called before `onOpen`. */
   write(bytes: Uint8Array): boolean {
     return this.#current.write(bytes);
   }

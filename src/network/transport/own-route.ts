@@ -1,9 +1,9 @@
 /**
- * How a node reaches its advertised address, and those of the other workers of its machine, from behind a NAT or port mapping that works
- * only from outside. It applies to every dial, so seeds, providers, `join()` and founding all find the node itself there.
+ * Lets a node reach its advertised address, and those of the other workers of its machine, from behind a NAT or port mapping that
+ * works only from outside. It applies to every dial, so seeds, providers, `join()` and founding all find the node itself there.
  *
- * The advertised address is still tried first. If another process answers there by mistake, this node must meet it and not take itself
- * for its own seed.
+ * The advertised address is still tried first. If another process answers there by mistake, this node must meet it and not take
+ * itself for its own seed.
  */
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -18,7 +18,7 @@ export interface OwnRouteDeps {
   readonly resolver: Resolver;
   readonly advertised: Address;
   readonly bound: Address;
-  /** Workers have consecutive ports. Absent: this node is alone on its machine. */
+  /** The position of this worker on its machine, whose workers have consecutive ports. It is absent if the node has no workers. */
   readonly worker?: Pick<WorkerPlace, "number" | "count"> | undefined;
 }
 
@@ -33,7 +33,10 @@ export class OwnRoute {
     this.#resolve();
   }
 
-  /** Where the process that advertises `to` listens; null unless that is this node or a worker of its machine. */
+  /**
+   * Returns the local address of the process that advertises `to`. Returns null unless that process is this node or a worker of
+   * its machine.
+   */
   localAddressOf(to: Address): Address | null {
     const { advertised, bound, worker = { number: 1, count: 1 } } = this.#deps;
     const offset = to.port - advertised.port;
@@ -76,7 +79,10 @@ export class OwnRoute {
     return routed;
   }
 
-  /** A failed lookup keeps the last result. A name with several addresses of one family stands for several machines. */
+  /**
+   * Refreshes the addresses of the advertised host. A failed lookup keeps the last result. A name with several addresses of one
+   * family is ignored, because it stands for several machines.
+   */
   #resolve(): void {
     const { clock, resolver, advertised } = this.#deps;
     if (clock.nowMs() - this.#resolvedAtMs < RESOLVE_EVERY_MS) return;

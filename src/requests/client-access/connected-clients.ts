@@ -1,4 +1,4 @@
-/** The `CremaClient` programs that are connected to this node, and the entrance through which their requests reach its meter. */
+/** Tracks the `CremaClient` programs that are connected to this node, and adds their requests to the node's request meter. */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
@@ -16,12 +16,15 @@ export interface ConnectedClient {
   /** The client's newest connection. */
   readonly channel: Channel;
   readonly connectedAtMs: number;
-  /** Of the requests that this node has counted. */
+  /** The rate of the client's requests that this node has counted. */
   readonly rate: RecentRate;
   readonly origin: RequestOrigin;
 }
 
-/** Puts whatever counts the requests of one connection in front of their target. */
+/**
+ * Wraps the target of a connection's requests so that they are counted. For a client that sends its own reports, it returns the
+ * target unchanged.
+ */
 export type MeterTarget = (target: RequestTarget) => RequestTarget;
 
 export class ConnectedClients {
@@ -74,7 +77,8 @@ export class ConnectedClients {
     counts.failures += report.failures;
     rate.add(counts.reads.total + counts.writes.total - before, this.#clock.nowMs());
     for (const { name, code, message, tookMs } of report.errors) {
-      // The log ignores codes that it does not know. A control character could forge a line of it.
+      // The code needs no check, because the log ignores unknown codes. Control characters are removed, because they could forge
+      // a log line.
       const error = new CremaError(code as CremaErrorCode, message.replace(/\p{Cc}/gu, " "));
       meter.logFailure(name, error, tookMs, origin);
     }

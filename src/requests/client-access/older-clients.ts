@@ -1,9 +1,9 @@
-/** The connected clients, replicas and subscribers of releases that cannot follow a merge of shards. */
+/** Tracks the connected clients, replicas and subscribers of releases that cannot follow a merge of shards. */
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 
-/** A client that has lost its connection is back within this time, if it lives. */
+/** A client still counts for this long after its connection has closed, because a running client reconnects within this time. */
 const RETURN_MS = 10_000;
 const NAMED_MAX = 16;
 

@@ -37,9 +37,9 @@ export interface ServingNode extends OldClientDeps, UserServingNode {
 }
 
 /**
- * Programs that use the cache without being members of the cluster: each has one connection to every node that it asks. They may send requests,
- * watch keys, publish and subscribe, use eventual keyspaces and fetch the cluster map; everything else is for members only. A client that has logged in as a user
- * is further restricted by its ACL rules.
+ * Registers the handler for client connections. A client has one connection to each node that it uses. Clients may send requests,
+ * watch keys, publish and subscribe, use eventual keyspaces and fetch the cluster map; everything else is for members only. A
+ * client that has logged in as a user is further restricted by its ACL rules.
  */
 export function serveClients(node: ServingNode): void {
   const { links, turns, forwarding, watches } = node;
@@ -77,7 +77,7 @@ export function serveClients(node: ServingNode): void {
   });
 }
 
-/** For a client that has the cluster secret, or needs none. */
+/** Returns the frame handler for a client that has the cluster secret, or needs none. */
 function trustedFrames(
   { forwarding, watches, calls, shards }: ServingNode,
   channel: Channel,

@@ -1,6 +1,6 @@
 /**
- * What is going on in a cluster: its clients, hottest keys and locks. Names and users are binary strings in {@link ActivityApi}, and UTF-8
- * text in the HTTP responses. Rates are requests per second over the last 5 to 20 seconds.
+ * The types of the reports about a cluster's clients, hottest keys and locks. Names and users are binary strings in
+ * {@link ActivityApi}, and UTF-8 text in the HTTP responses. Rates are requests per second over the last 5 to 20 seconds.
  */
 
 /** A Redis connection, a `CremaClient`, the HTTP requests of one user and host, or the program that embeds a node. */
@@ -9,7 +9,7 @@ export interface ActiveClient {
   /** The id of a Redis connection, a `CremaClient` or an embedded node. Empty for HTTP. */
   readonly id: string;
   readonly name: string;
-  /** null: it has not logged in as a user. */
+  /** The client's user, or null if it has not logged in. */
   readonly user: string | null;
   readonly address: string;
   readonly perSecond: number;
@@ -26,27 +26,27 @@ export type LockOwner = Omit<ActiveClient, "perSecond">;
 
 /** A holder or waiter of a lock. */
 export interface LockClaim<Owner = LockOwner | null> {
-  /** null: the process is not connected to any member that has responded. */
+  /** The process that holds or awaits the lock, or null if it is not connected to any member that has responded. */
   readonly owner: Owner;
   readonly isShared: boolean;
   /** The fencing token; 0 for a waiter. */
   readonly token: number;
-  /** For a holder the rest of its lease, and for a waiter the time since its arrival. */
+  /** The remaining lease of a holder, or the time for which a waiter has waited. */
   readonly ms: number;
 }
 
 export interface ActiveLock<Owner = LockOwner | null> {
-  /** An election called N is the lock `election:N`. */
+  /** The name of the lock. An election called N is the lock `election:N`. */
   readonly name: string;
   readonly kind: "lock" | "semaphore";
   readonly holderCount: number;
   readonly waiterCount: number;
-  /** Both lists have only the first few. Waiters are in the order in which they will be served. */
+  /** `holders` and `waiters` contain only the first few entries. Waiters are in the order in which they will be served. */
   readonly holders: readonly LockClaim<Owner>[];
   readonly waiters: readonly LockClaim<Owner>[];
 }
 
-/** Says what a report lacks. */
+/** Says in which ways a report is incomplete. */
 export interface Coverage {
   /** Members that have not responded, or run a release before 0.6.0. */
   readonly silent: readonly string[];
@@ -55,7 +55,7 @@ export interface Coverage {
 }
 
 export interface ClientList extends Coverage {
-  /** The busiest first, each with the members that it is connected to. */
+  /** The clients, busiest first, each with the members that it is connected to. */
   readonly clients: readonly (ActiveClient & { readonly nodes: readonly string[] })[];
 }
 
@@ -65,13 +65,16 @@ export interface HotKeyList extends Coverage {
 }
 
 export interface LockList extends Coverage {
-  /** Those with the most waiters first. */
+  /** The locks, beginning with those that have the most waiters. */
   readonly locks: readonly ActiveLock[];
   /** The number of shards whose locks are missing, because no leader has reported them. */
   readonly missingShards: number;
 }
 
-/** Each call asks all members. The caller filters keys and locks by the rights of its user. */
+/**
+ * Reports the activity of the whole cluster. Each call asks all members. The caller filters keys and locks by the rights of its
+ * user.
+ */
 export interface ActivityApi {
   /** As with `CLIENT LIST`, a member lists its Redis connections only if it also grants that right to `user`. */
   clients(user: string): Promise<ClientList>;

@@ -1,10 +1,13 @@
-/** What the data API needs of a client that has not reached its cluster yet. Without a cluster map, no key has a shard. */
+/**
+ * The interface through which the data API defers calls until a client has reached its cluster. Calls cannot be routed earlier,
+ * because that needs the cluster map.
+ */
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { ChangeFeed } from "./change-feed.ts";
 
 export interface WaitLimits {
-  /** Default: the client's `requestTimeoutMs`. May be infinite. */
+  /** The longest wait, which may be infinite. It defaults to the client's `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignalLike | undefined;
 }

@@ -1,9 +1,12 @@
-/** One question to every shard. */
+/** Sends the same request to every shard. */
 
 import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 
-/** The answers by shard. After a merge it asks again, because a parent may have answered for its child too. */
+/**
+ * Returns the responses in the order of the shards. If shards have merged meanwhile, it repeats all requests, because a parent's
+ * response may have included the keys of its child.
+ */
 export async function askEveryShard<Answer>(
   router: { readonly shardMap: ShardMap },
   ask: (shard: ShardId) => Promise<Answer>,

@@ -1,46 +1,55 @@
-/** How the Redis server of one member reaches the connections of another. `user` is the caller, who needs the right on both members. */
+/**
+ * The interfaces through which the Redis server of one member reaches the connections of another. `user` is the caller, who needs
+ * the right on both members.
+ */
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { ActiveClient } from "./activity.ts";
 
 export interface ClientFilter {
-  /** As in `CLIENT LIST TYPE`; null: any. */
+  /** The type of client, as in `CLIENT LIST TYPE`, or null for any type. */
   readonly type: string | null;
-  /** null: any. */
+  /** The ids of the clients, or null for any id. */
   readonly ids: readonly number[] | null;
 }
 
 /** The commands that `CLIENT PAUSE` holds back. */
 export type PauseMode = "all" | "write";
 
-/** Tells a client to forget `keys`; null: all. Returns false if the client is known to be gone. */
+/** Tells a client to forget `keys`, or all keys if it is null. Returns false if the client is known to be gone. */
 export type Invalidate = (keys: readonly string[] | null) => boolean;
 
 export interface Redirection {
-  /** False once the caller no longer needs its invalidations delivered. */
+  /** Returns false once the caller no longer needs its invalidations delivered. */
   isActive(): boolean;
-  /** Invalidations could not be delivered, because the client or its member is gone. */
+  /** Called when invalidations could not be delivered, because the client or its member is gone. */
   onBroken(): void;
 }
 
 /** The connections of the other members. A member that is too old, or does not respond, counts as having none. */
 export interface MemberClientsApi {
-  /** By member, the `CLIENT LIST` lines of the clients with the ids of `filter`, or else of the named ones. */
+  /**
+   * Returns the `CLIENT LIST` lines of each member. They cover the clients with the ids in `filter`, or all named clients if it
+   * has no ids.
+   */
   list(user: string, filter: ClientFilter): Promise<readonly (readonly [NodeId, readonly string[]])[]>;
   /** Runs the `CLIENT KILL` command `args` on the member that has the client `id`. Resolves with the number of closed connections. */
   kill(user: string, id: number, args: readonly string[]): Promise<number>;
-  /** Resolves with whether the client was blocked. `error`: what it receives; null: a timeout. */
+  /** Unblocks a client with `error`, or as if it had timed out if `error` is null. Resolves with whether the client was blocked. */
   unblock(user: string, id: number, error: string | null): Promise<boolean>;
   /** Pauses the connections of all members, including this one. Resolves when their running writes have ended. */
   pause(mode: PauseMode, forMs: number): Promise<void>;
   unpause(): Promise<void>;
-  /** Resolves with null if there is no such client. */
+  /** Returns a function that sends invalidations to the client `id` on another member, or null if there is no such client. */
   redirect(user: string, id: number, redirection: Redirection): Promise<Invalidate | null>;
 }
 
 /** The other side of {@link MemberClientsApi}: the connections of this process. */
 export interface ServedClientsApi {
   has(id: number): boolean;
-  /** Users can differ between members. */
+  /**
+   * Whether `user` may run the `CLIENT` subcommand here. Each member checks this itself, because users can differ between
+   * members.
+   */
   permits(user: string, subcommand: string): boolean;
   lines(filter: ClientFilter): readonly string[];
   activity(): readonly ActiveClient[];
@@ -52,6 +61,6 @@ export interface ServedClientsApi {
   setPause(mode: PauseMode, forMs: number): void;
   /** Whether a pause is in force, and a write that began before it has not ended. */
   isPausePending(): boolean;
-  /** Invalidations from the member `from` may have been lost. */
+  /** Reports that invalidations from the member `from` may have been lost. */
   linkLost(from: NodeId): void;
 }

@@ -13,7 +13,7 @@ export type ProblemSeverity = "critical" | "warning" | "info";
 /** How one kind of problem is presented. */
 export interface ProblemDefinition {
   readonly severity: ProblemSeverity;
-  /** Set for a hint that the cluster can be healthy with. It is listed, but does not fail `crema status --check`. */
+  /** Marks a problem that a healthy cluster can have. It is listed, but does not fail `crema status --check`. */
   readonly isNote?: true;
   /** The name of its Prometheus alert. */
   readonly alert: string;
@@ -21,7 +21,7 @@ export interface ProblemDefinition {
   readonly alertAfter?: string;
   /** The alert treats a problem that recurs within this duration as one that lasts. */
   readonly alertBridges?: string;
-  /** A sentence without a full stop. */
+  /** What the problem means, as a sentence without a full stop. */
   readonly meaning: string;
   readonly remedy: string;
 }
@@ -296,7 +296,7 @@ export const PROBLEM_KINDS: Readonly<Record<ProblemKind, ProblemDefinition>> = O
 /** A problem that a node has detected in itself. */
 export interface Finding {
   readonly kind: ProblemKind;
-  /** A sentence without a full stop. */
+  /** A description of the problem, as a sentence without a full stop. */
   readonly text: string;
 }
 

@@ -15,7 +15,7 @@ export class Audience implements BacklogReader {
   /** The number of its subscribers for each topic. */
   readonly topics = new TopicTable<number>();
   readonly receipts: Receipts;
-  /** The direct messages that it was sent, and how many of them need no receipt any more. */
+  /** The number of direct messages that were sent to the node. `confirmed` counts those that no longer need a receipt. */
   sent = 0;
   confirmed = 0;
   readonly #counters: { sent: number };

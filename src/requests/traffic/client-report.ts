@@ -14,11 +14,11 @@ export const REPORTED_SLOW_MAX = 16;
 export const REPORTED_ERRORS_MAX = 5;
 export const REPORTED_MESSAGE_CHARACTERS_MAX = 500;
 const REPORTED_KEYS_MAX = 1_024;
-/** No count or time of an honest client comes near this, and sums of such numbers stay finite. */
+/** The limit for any count or time in a report. Real values are far lower, and sums of such numbers stay finite. */
 const AMOUNT_MAX = 2 ** 40;
 
 export interface ReportedDurations {
-  /** By bucket of `LatencyBuckets`. */
+  /** The number of requests in each bucket of `LatencyBuckets`. */
   readonly counts: readonly number[];
   readonly totalMs: number;
 }

@@ -9,9 +9,12 @@ import { detached } from "../../storage/store/flat-string.ts";
 
 /** The sampler aims at this many samples per second. Below that load it takes every request. */
 const SAMPLES_PER_SECOND = 64;
-/** The sampler reads the clock at this mean distance at most. With a longer one it would notice too late that the load has fallen. */
+/**
+ * The sampler reads the clock at least once in this many requests, on average. Otherwise it would notice too late that the load
+ * has fallen.
+ */
 const STRIDE_MAX = 128;
-/** Further keys of one request are ignored. */
+/** A sample counts at most this many keys of one request. */
 const KEYS_PER_SAMPLE_MAX = 16;
 const TABLE_NAMES_MAX = 1_024;
 const TABLE_BYTES_MAX = 256 * 1024;
@@ -34,9 +37,9 @@ export class KeySampler {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #sink: KeyUseSink;
   #countdown = 1;
-  /** The mean distance between samples. It grows with the load, so the cost per second stays the same. */
+  /** The mean number of requests between samples. It grows with the load, so the cost per second stays the same. */
   #gap = 1;
-  /** The mean of the present countdown. If the gap is longer, only some countdowns end in a sample. */
+  /** The mean length of a countdown. If `#gap` is larger, only some countdowns end in a sample. */
   #stride = 1;
   /** The number of requests that the due sample stands for. */
   #weight = 1;
@@ -115,7 +118,7 @@ export class KeyCounts implements KeyUseSink {
     this.#bytes += own.length;
   }
 
-  /** The most used first. */
+  /** Returns the counts, most used name first. */
   uses(): readonly KeyUse[] {
     return [...this.#uses.values()].sort(hottestFirst);
   }
@@ -128,7 +131,7 @@ export class KeyCounts implements KeyUseSink {
   }
 }
 
-/** Requests per second, the hottest first. */
+/** The requests per second of keys and prefixes, in descending order. */
 export interface KeyRates {
   readonly keys: readonly KeyUse[];
   readonly prefixes: readonly KeyUse[];

@@ -1,4 +1,4 @@
-/** The entrance of the typed API: records each request on its way to a router, and changes nothing about it. */
+/** Wraps a router for the typed API, and records each request in the request meter without changing it. */
 
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
 import type { ShardMap } from "../../fleet/placement/shard-map.ts";
@@ -26,7 +26,7 @@ import { type RequestRecorder, type RequestSummary, recordOutcome } from "./requ
 /** A summary names at most this many keys. */
 export const SUMMARY_KEYS_MAX = 16;
 
-/** Exactly one of both is set. */
+/** A write or a read. Exactly one of the two fields is set. */
 export interface Operation {
   readonly command: LogOp | null;
   readonly query: Query | null;
@@ -109,7 +109,7 @@ export class MeteredRequests implements EmbeddedApi {
     });
   }
 
-  /** Backups use this, and are no requests of users. */
+  /** This read is not recorded, because backups use it and it is not a user's request. */
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
     this.#inner.readStats(shard, timeoutMs, sink);
   }
@@ -149,7 +149,8 @@ export class MeteredRequests implements EmbeddedApi {
     const request = new TimedRequest(this.#recorder, this.#clock, shard, isWrite, subject, sink);
     if (sink.overdue === undefined && sink.onAttempt === undefined && sink.onLateRead === undefined)
       return request;
-    // A router treats a request differently if its sink has these members.
+    // The optional callbacks are copied only if the sink has them, because their presence changes how a router treats the
+    // request.
     const { overdue, onAttempt, onLateRead } = sink;
     return Object.assign(request, {
       ...(overdue && { overdue: overdue.bind(sink) }),
@@ -215,7 +216,7 @@ function localRead(shard: ShardId, query: Query) {
   return { isWrite: false, summary: () => summaryOf(shard, [{ command: null, query }]) };
 }
 
-/** The summary has the name of the first operation. */
+/** Summarises a request for the logs. The summary is named after the first operation. */
 export function summaryOf(shard: ShardId, operations: readonly Operation[]): RequestSummary {
   const keys = new Set<string>();
   const payload = { key: (key: string) => keys.size < SUMMARY_KEYS_MAX && keys.add(key), value: () => {} };

@@ -1,8 +1,8 @@
-/** Events per second over the last few seconds. It needs no timer, so every connection can have one. */
+/** Measures events per second over the last few seconds. It needs no timer, so every connection can have one. */
 
 /** The rate covers the current period and the one before it. */
 const PERIOD_MS = 5_000;
-/** A younger rate is averaged over this time, so that its first event does not count as thousands per second. */
+/** A rate is averaged over at least this time, so that its first event does not count as thousands per second. */
 const COVERED_MS_MIN = 1_000;
 
 export class RecentRate {
@@ -11,7 +11,7 @@ export class RecentRate {
   #current = 0;
   #previous = 0;
 
-  /** All times are of the monotonic clock. */
+  /** All times must come from the monotonic clock. */
   constructor(nowMs: number) {
     this.#beganMs = nowMs;
     this.#periodEndMs = nowMs + PERIOD_MS;

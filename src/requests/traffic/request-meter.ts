@@ -15,16 +15,19 @@ import { LatencyBuckets } from "./latency-buckets.ts";
 import { RecentRate } from "./recent-rate.ts";
 import { SlowLog } from "./slow-log.ts";
 
-/** `embedded`: the typed API of a node or read replica. `client`: a `CremaClient`. */
+/**
+ * The interfaces through which requests arrive. `embedded` is the typed API of a node or read replica, and `client` is a
+ * `CremaClient`.
+ */
 export const ENTRANCES = Object.freeze(["redis", "http", "embedded", "client"] as const);
 export type Entrance = (typeof ENTRANCES)[number];
 
 /** What the logs say about a request. It contains no values. */
 export interface RequestSummary {
   readonly name: string;
-  /** Binary strings. */
+  /** The keys of the request, as binary strings. */
   readonly keys: readonly string[];
-  /** null: there is none, or several. */
+  /** The shard of the request, or null if it has none or several. */
   readonly shard: ShardId | null;
 }
 
@@ -35,13 +38,13 @@ export interface RequestRecorder {
   readonly slowMs: number;
   record(isWrite: boolean, tookMs: number): void;
   recordSlow(request: RequestSummary, tookMs: number): void;
-  /** In addition to {@link record}, for an error that passes {@link isFailure}. */
+  /** Records an error for which {@link isFailure} is true. The caller calls {@link record} too. */
   recordFailure(name: string, error: CremaError, tookMs: number): void;
 }
 
-/** Who sends the requests of one recorder. */
+/** Identifies the sender of the requests that one recorder receives. */
 export interface RequestOrigin {
-  /** In the words of the log: "this process". */
+  /** The sender as log lines name it, such as "this process". */
   readonly description: string;
   /** The client address and name in SLOWLOG. */
   readonly address: string;
@@ -54,7 +57,7 @@ export const OWN_PROGRAM: RequestOrigin = Object.freeze({
   name: "embedded",
 });
 
-/** The requests of one entrance. Failed ones are among the reads and writes. */
+/** The requests of one entrance. A failed request is also counted as a read or write. */
 export class RequestCounts {
   readonly reads = new LatencyBuckets();
   readonly writes = new LatencyBuckets();
@@ -66,9 +69,9 @@ export class RequestCounts {
 }
 
 export interface RequestMeterOptions {
-  /** Default 0: no request is slow. */
+  /** The duration from which a request counts as slow. With the default of 0, no request does. */
   readonly slowRequestMs?: number;
-  /** Default 128. */
+  /** The length of the slow log, 128 by default. */
   readonly slowRequestsKept?: number;
 }
 
@@ -196,7 +199,10 @@ export function recordOutcome(
   if (error !== null && isFailure(error)) recorder.recordFailure(request.summary().name, error, tookMs);
 }
 
-/** A full table forgets its oldest entry. A caller that is still active returns with its next request. */
+/**
+ * The size of the table of HTTP callers. A full table forgets its oldest entry. A caller that is still active returns with its
+ * next request.
+ */
 const CALLERS_MAX = 1_024;
 
 /** The recent senders of HTTP requests for keys. Their connections are short and can change users, so they are counted by user and host. */

@@ -23,7 +23,7 @@ export const ADVERTISED_PORT_OPTIONS = {
   advertiseHttpPort: advertisedPort("http", "HTTP clients"),
 } as const;
 
-/** The port that others are told; 0 if the server is closed. */
+/** Returns the port to advertise for a server, or 0 if the server is not listening. */
 export function portToAdvertise(listening: { readonly port: number } | null, advertised: number): number {
   return listening === null ? 0 : advertised || listening.port;
 }

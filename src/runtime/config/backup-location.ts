@@ -1,11 +1,11 @@
 /** The syntax of backup locations and S3 endpoints. */
 
-/** `prefix` is empty or ends with a slash. */
+/** A directory or a place in an S3 bucket. `prefix` is empty or ends with a slash. */
 export type BackupLocation =
   | { readonly directory: string }
   | { readonly bucket: string; readonly prefix: string };
 
-/** `endpoint` may be empty. Throws `TypeError` if either is malformed. */
+/** Parses `location`, and validates `endpoint` unless it is empty. Throws `TypeError` if either is malformed. */
 export function parseBackupLocation(location: string, endpoint: string): BackupLocation {
   if (endpoint !== "" && !(/^https?:\/\//.test(endpoint) && URL.canParse(endpoint)))
     throw new TypeError("the S3 endpoint must be a URL that begins with http:// or https://");

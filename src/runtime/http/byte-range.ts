@@ -1,12 +1,12 @@
-/** The `Range` header of a request for a value. @see RFC 9110 §14 */
+/** Parses the `Range` header of a request for a value. @see RFC 9110 §14 */
 
-/** As in GETRANGE: both ends are included, and negative positions count from the end. */
+/** A range of bytes. As in GETRANGE, both ends are included, and negative positions count from the end. */
 export interface ByteRange {
   readonly first: number;
   readonly last: number;
 }
 
-/** Begins behind the end of any string. */
+/** A range that selects nothing, because it begins after the end of any string. */
 export const EMPTY_RANGE: ByteRange = Object.freeze({ first: 2 ** 32, last: 2 ** 32 });
 
 /** Returns null for a header that a server may ignore: a malformed one, or one with another unit or several ranges. */

@@ -1,11 +1,14 @@
-/** The list of the cluster's problems in Prometheus' text form. The alert rules read nothing else of what a cluster can detect itself. */
+/**
+ * Exports the cluster's problems in Prometheus' text format. For everything that a cluster can detect itself, the alert rules
+ * read only this metric.
+ */
 import { PROBLEM_KINDS, type Problem } from "../../requests/contracts/problems.ts";
 import type { MemberStatus } from "../../requests/contracts/status.ts";
 import { metricHeader } from "./resp-metrics-text.ts";
 
 /**
- * One series for each kind and affected machine. Every kind also has a series with an empty `node`, which counts the problems of the whole
- * cluster and is otherwise 0.
+ * Returns one series for each kind and affected machine. Every kind also has a series with an empty `node`, which counts the
+ * problems of the whole cluster and is otherwise 0.
  */
 export function problemMetricsText(
   problems: readonly Problem[],

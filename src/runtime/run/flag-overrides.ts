@@ -18,7 +18,10 @@ export interface GivenFlag {
   readonly value: string;
 }
 
-/** By parameter, the flags among `given`. An option that was left at its default is nobody's choice, and is not included. */
+/**
+ * Returns the flags in `given`, by the name of the parameter that can override each. Options that were left at their defaults are
+ * not included.
+ */
 export function givenFlags(given: Partial<Omit<NodeOptions, "seeds">>): ReadonlyMap<string, GivenFlag> {
   const flags = new Map<string, GivenFlag>();
   const add = <Name extends keyof typeof given>(
@@ -49,7 +52,7 @@ export function markOverrides(
   const isLimited = values.some(({ name, value }) => isLimit(name) && value !== "0");
   return values.map((each) => {
     const flag = flags.get(each.name);
-    // A node without a limit reports this policy whatever its flag says, and has nothing to evict for.
+    // A node without a limit never evicts, and reports this policy whatever its flag says. That is not an override.
     const isIdlePolicy = !isLimited && each.value === POLICY_NAMES.none && each.clusterValue === null;
     return flag === undefined || flag.value === each.value || isIdlePolicy
       ? each
@@ -57,7 +60,7 @@ export function markOverrides(
   });
 }
 
-/** One sentence for each overridden flag among the results of {@link markOverrides}. */
+/** Returns one sentence for each overridden flag among the results of {@link markOverrides}. */
 export function overrideTexts(
   values: readonly ConfigValue[],
   flags: ReadonlyMap<string, GivenFlag>,

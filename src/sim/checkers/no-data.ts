@@ -1,6 +1,6 @@
 /**
- * A node that has only ever run with weight 0 opens no replica, and no cluster map and no group's configuration names it. The checker
- * takes weights from the command lines, and does not trust the map for them.
+ * Checks that a node that has only ever run with weight 0 opens no replica, and no cluster map and no group's configuration names
+ * it. The checker takes weights from the command lines, and does not trust the map for them.
  */
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";

@@ -1,6 +1,6 @@
 /**
- * Every time that a listing of the bucket offers restores the values of that time, and every time in a listed hole is refused. Like
- * `backup-age.ts`, this checker is asynchronous, so its scenario calls it.
+ * Checks that every time that a listing of the bucket offers restores the values of that time, and every time in a listed hole is
+ * refused. Like `backup-age.ts`, this checker is asynchronous, so its scenario calls it.
  */
 
 import type { HashModulo } from "../../fleet/placement/shard-map.ts";
@@ -20,10 +20,13 @@ interface Write {
   acknowledgedAtMs: number;
 }
 
-/** Times are on the wall clock. Each key has one write at a time, and its values begin with their number, from 1. */
+/**
+ * Records writes, and compares restored states with them. Times are on the wall clock. Each key has one write at a time, and its
+ * values begin with their number, from 1.
+ */
 export class RestorableTimes {
   readonly name = "restorable-times";
-  /** Of the last listing. */
+  /** The time spans that the last listing has reported as not restorable. */
   holes: readonly Span[] = [];
   readonly #bucket: VirtualBucket;
   readonly #hashModulo: HashModulo;
@@ -35,7 +38,7 @@ export class RestorableTimes {
     this.#hashModulo = hashModulo;
   }
 
-  /** Returns the number of the write. */
+  /** Records the start of a write, and returns its number. */
   started(key: string, atMs: number): number {
     const writes = this.#writes.get(key) ?? [];
     this.#writes.set(key, writes);
@@ -46,7 +49,7 @@ export class RestorableTimes {
     (this.#writes.get(key)?.[number - 1] as Write).acknowledgedAtMs = atMs;
   }
 
-  /** A new cluster has begun to serve these writes. The later ones were lost with its predecessor. */
+  /** Records which write of each key a restored cluster has. Later writes were lost with the previous cluster. */
   restored(numbers: ReadonlyMap<string, number>, atMs: number): void {
     this.#restored = { numbers, atMs };
   }
@@ -76,7 +79,7 @@ export class RestorableTimes {
     return null;
   }
 
-  /** null if the time is refused. */
+  /** Restores the state at `atMs`, and returns the number of each key's write. Returns null if that time is refused. */
   async #restore(store: ObjectStore, atMs: number): Promise<ReadonlyMap<string, number> | null> {
     const state = await findArchivedState(store, atMs).catch((error: unknown) => {
       if (error instanceof TimeNotRecorded) return null;

@@ -1,7 +1,7 @@
 /**
- * One wall clock after another jumps, and its member writes eventual keyspaces that lie on some or all of five members. Members and a
- * client then replace or delete those keys, or drop the keyspace, at every consistency level. The writes of a key never overlap, so
- * the checker `eventual-order` requires that the last confirmed one stays, whatever the clocks say.
+ * In this scenario, one wall clock after another jumps, and its member writes eventual keyspaces that lie on some or all of five
+ * members. Members and a client then replace or delete those keys, or drop the keyspace, at every consistency level. The writes
+ * of a key never overlap, so the checker `eventual-order` requires that the last confirmed one stays, whatever the clocks say.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
@@ -20,7 +20,7 @@ import { contentsOf } from "./keyspace-workload.ts";
 const NODES = 5;
 const KEYS = 30;
 const REPLICAS = [1, 2, 3, 3, 3, "all"] as const;
-/** Both below and above the difference up to which a hybrid clock follows another one. */
+/** The clock errors lie both below and above the largest difference that a hybrid clock adopts from a peer. */
 const SKEWS_MS = [120_000, 120_000, -120_000, 20_000, 3_600_000];
 const LEVELS: readonly Consistency[] = ["none", "none", "none", "one", "quorum", "each-quorum", "all"];
 /** What happens between the first and the second write of the keys. */
@@ -47,7 +47,7 @@ export const eventualClocks: Scenario = {
   },
 };
 
-/** One wrong clock, and one keyspace that is named after the twist. */
+/** One round of the scenario. It sets one clock wrong, and uses a new keyspace that is named after the round's entry in `TWISTS`. */
 class Round {
   readonly #world: ScenarioWorld;
   readonly #twist: (typeof TWISTS)[number];

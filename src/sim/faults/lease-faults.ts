@@ -1,4 +1,7 @@
-/** With read leases, clocks drift up to their bound, machines are suspended, leaders hand over, and the setting is switched under load. */
+/**
+ * The faults for read leases. Clocks drift up to their bound, machines are suspended, leaderships are transferred, and the
+ * setting is switched off and on under load.
+ */
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { driftingClockOf, FASTEST_RATE, SLOWEST_RATE } from "../drifting-clock.ts";
 import type { FleetLife } from "../machine.ts";

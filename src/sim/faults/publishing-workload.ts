@@ -1,6 +1,7 @@
 /**
- * Scripts number events and publish them, on one shard and across shards, while every member subscribes. A subscriber must get the numbers of
- * a channel in ascending order, and must get all of them unless it is notified of a loss. A script that is rolled back publishes nothing.
+ * In this workload, scripts number events and publish them, on one shard and across shards, while every member subscribes. A
+ * subscriber must get the numbers of a channel in ascending order, and must get all of them unless it is notified of a loss. A
+ * script that is rolled back publishes nothing.
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { ANY_SHARD } from "../../foundation/base/ids.ts";
@@ -26,9 +27,12 @@ const TIMEOUT_MS = 3_000;
 
 /** What a subscriber may count on, from the confirmation of its subscription until it is notified of a loss. */
 interface Subscription {
-  /** By room: the first number that it has received. */
+  /** The first number that the subscriber has received in each room. */
   readonly first: Map<string, number>;
-  /** By room: the acknowledged numbers of scripts that were sent during the subscription. */
+  /**
+   * The numbers that the subscriber must receive in each room. They belong to acknowledged scripts that were sent during the
+   * subscription.
+   */
   readonly owed: Map<string, number[]>;
 }
 

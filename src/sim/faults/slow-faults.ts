@@ -1,4 +1,4 @@
-/** Members that are slow but alive: a link with a long delay, and a process that stalls again and again. */
+/** Faults that make a member slow but alive: a link with a long delay, and a process that stalls again and again. */
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawDurationMs, drawLife, type Fault, type FaultTools } from "./fault.ts";

@@ -1,6 +1,6 @@
 /**
- * Members of weight 0. Some run from the start, and clients use them like any other node. They come and go in groups, at any moment:
- * unlike the loss of a replica, that never has to wait for a healthy fleet.
+ * Adds members of weight 0 to a run. Some run from the start, and clients use them like any other node. They are started and
+ * killed at any moment, even while the fleet is unhealthy, because they hold no replicas.
  */
 import type { Machine } from "../machine.ts";
 import { drawMember, type Fault, type FaultTools, isUp } from "./fault.ts";
@@ -37,7 +37,7 @@ function start(tools: FaultTools): string {
   return `${tools.fleet.boot(machine, tools.seedsFor(machine)).name} starts`;
 }
 
-/** A member restarts with weight 0 over its replicas. */
+/** Restarts a member that has replicas on its disk with weight 0. */
 function convert(tools: FaultTools): string | null {
   const life = drawMember(tools);
   if (life === null || life.host.isWithoutData || life.host.worker !== undefined || !mayShrink(tools))

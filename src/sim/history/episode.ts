@@ -1,4 +1,7 @@
-/** What the episodes after the storm work with. Each begins and ends with a healthy fleet. */
+/**
+ * An episode is a scripted sequence of events that runs after the random faults of a seed. It begins and ends with a healthy
+ * fleet. This file defines what episodes share.
+ */
 import type { Address } from "../../foundation/base/address.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { FaultKind } from "../fault-kind.ts";

@@ -21,7 +21,7 @@ const EPISODES = [
   ["joining-programs", playJoiningPrograms],
 ] as const;
 
-/** The fleet must be healthy, and must evict nothing. */
+/** Plays the `enabled` episodes in order. The fleet must be healthy, and must not evict keys. */
 export async function playEpisodes(
   deps: Omit<Episode, "history">,
   enabled: readonly FaultKind[],

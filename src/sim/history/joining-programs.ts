@@ -1,4 +1,7 @@
-/** Programs open a node each, call `join` with any lists at any times, and then leave in any order while they are busy. */
+/**
+ * In this episode, programs open a node each, call `join` with any lists at any times, and then leave in any order while they are
+ * busy.
+ */
 
 import { CremaError } from "../../foundation/base/errors.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -62,7 +65,7 @@ async function demandServing(
   history.demand(serves, promise, () => reasons().join("; "));
 }
 
-/** Resolves with what is wrong, or null. */
+/** Joins `machine` with the `named` machines. Resolves with a description of the violation, or null if the outcome is correct. */
 async function join(
   episode: Episode,
   machine: Machine,

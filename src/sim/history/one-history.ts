@@ -1,8 +1,9 @@
 /**
- * The checker `one-history`: nodes that can reach each other form one cluster, and every discarded write was reported.
+ * The checker `one-history` requires that nodes that can reach each other form one cluster, and every discarded write was
+ * reported.
  *
- * It writes through whichever node is ready, as a load balancer does, and keeps every acknowledged write in a ledger. A missing write
- * is reported if its shard was recovered afterwards, or if a node has named that shard among its discarded writes.
+ * It writes through whichever node is ready, as a load balancer does, and keeps every acknowledged write in a ledger. A missing
+ * write is reported if its shard was recovered afterwards, or if a node has named that shard among its discarded writes.
  */
 
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
@@ -28,7 +29,7 @@ const REQUEST = Object.freeze({ timeoutMs: 2_000 });
 const READS_LIMIT_MS = 30_000;
 const REPORT_LIMIT_MS = 30_000;
 
-/** Thrown when the run is over: the judge knows why. */
+/** Thrown to end a run after a checker has failed. The judge holds the failure. */
 export class RunOver extends Error {
   override readonly name = "RunOver";
 }
@@ -37,7 +38,7 @@ interface Write {
   readonly key: string;
   readonly through: string;
   readonly sentAtMs: number;
-  /** Of the node, when the write was sent. */
+  /** The timeline that the node was on when the write was sent. */
   readonly timeline: Timeline | undefined;
 }
 
@@ -49,7 +50,7 @@ export class OneHistory {
   #writes = 0;
   readonly #recovered: { readonly shard: number; readonly atMs: number; readonly map: ClusterMap }[] = [];
   readonly #discards: { readonly report: DiscardedWrites; readonly atMs: number }[] = [];
-  /** Nodes that have returned from their disks, each with the members that it has reached ever since. */
+  /** The nodes that have restarted from their disks, each with the recovered members that it has been able to reach ever since. */
   readonly #returned = new Map<FleetLife, readonly FleetLife[]>();
   #timer: Timer | null = null;
 
@@ -80,7 +81,7 @@ export class OneHistory {
     });
   }
 
-  /** Writes a new key through `life`. `tag`: chooses the shard. */
+  /** Writes a new key through `life`. A hash tag in `tag` chooses its shard. */
   write(life: FleetLife, tag = ""): void {
     const key = `ledger/${this.#writes++}${tag}`;
     const timeline = timelineOf(life.node.control.map ?? {});
@@ -112,7 +113,7 @@ export class OneHistory {
     await this.until(() => false, durationMs);
   }
 
-  /** Call when all machines can reach each other. Demands one healthy cluster, and checks the ledger against it. */
+  /** Requires one healthy cluster, and checks the ledger against it. All machines must be able to reach each other. */
   async audit(after: string): Promise<void> {
     const fleet = this.#fleet;
     const missing = await becomesWhole(fleet);
@@ -136,7 +137,10 @@ export class OneHistory {
     await this.#auditStatus(reader);
   }
 
-  /** While machines are missing, a read through `reader` may fail, but must not miss a write. */
+  /**
+   * Checks the ledger before the fleet is complete. While machines are missing, a read through `reader` may fail, but must not
+   * miss a write.
+   */
   async auditDegraded(after: string, reader: FleetLife): Promise<void> {
     const read = (key: string): Promise<unknown> =>
       reader.node.cache.consistentGet(key, REQUEST).catch((error: unknown) => {
@@ -162,7 +166,10 @@ export class OneHistory {
     );
   }
 
-  /** A report from before the last recovery may have been superseded with its map. */
+  /**
+   * Checks that the status shows the discarded writes. Reports from before the last recovery are exempt, because they may have
+   * been lost with the old map.
+   */
   async #auditStatus({ node }: FleetLife): Promise<void> {
     const sinceMs = this.#recovered.at(-1)?.atMs ?? 0;
     const due = this.#discards.filter(({ atMs }) => atMs > sinceMs).flatMap(({ report }) => shardsIn(report));
@@ -192,7 +199,10 @@ export class OneHistory {
     if (event.type === "writes-discarded") this.#discards.push({ report: event, atMs });
   }
 
-  /** A node that has reached a successor since its start must not open its superseded state, unless that state was being served anyway. */
+  /**
+   * Checks that a node that has reached a successor since its start must not open its superseded state, unless that state was
+   * being served anyway.
+   */
   #checkReturned(): void {
     const { network } = this.#fleet;
     for (const [life, members] of this.#returned) {

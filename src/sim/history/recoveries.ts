@@ -1,6 +1,7 @@
 /**
- * Any machines are powered off or cut off, the others recover by command or by a trusted provider, and are replaced. Then the first may
- * take their turn, unaware of that recovery. In the end all return.
+ * In this episode, some machines are powered off or partitioned away. The others recover by command or through a trusted
+ * provider, and may be replaced. The first group may then recover too, unaware of the other recovery. In the end, all machines
+ * return.
  */
 
 import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
@@ -10,9 +11,9 @@ import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";
 
 const AUTO_RECOVER_MS = 3_000;
-/** Until the provider has been seen to list every machine. */
+/** The time that the nodes need to see the provider list every machine. */
 const LISTED_MS = 3_000;
-/** Gossip has given up the lost members by then. */
+/** The time within which gossip declares the lost members dead. */
 const NOTICED_MS = 20_000;
 const RECOVERED_MS = 30_000;
 const RETRY_MS = 1_000;
@@ -95,7 +96,7 @@ class Recoveries {
       for (const { address } of machines) fleet.network.partition(address, other.address);
   }
 
-  /** Makes `side` serve, by force if it must. That may fail, or be interrupted. */
+  /** Gets the machines in `side` to serve, by a forced recovery if necessary. The recovery may fail or be interrupted. */
   async #recover(side: readonly Machine[]): Promise<void> {
     const { fleet, history, random, durable } = this.#episode;
     const lives = (): readonly FleetLife[] => side.flatMap(({ life }) => life ?? []);
@@ -150,7 +151,7 @@ class Recoveries {
     await fleet.settle(fleet.leave(life), RETIRED_MS);
   }
 
-  /** A recovery that was interrupted, or a side that was powered off halfway, may need one more. */
+  /** Brings all machines back, and audits the result. One more recovery may be needed if an earlier one was interrupted. */
   async #returnAll(): Promise<void> {
     const { fleet, history, random } = this.#episode;
     this.#episode.inject("recoveries", "all machines return");

@@ -1,5 +1,5 @@
 /**
- * A program joins a healthy fleet, dies, and starts again under a new id, several times. The checker
+ * In this episode, a program joins a healthy fleet, dies, and starts again under a new id, several times. The checker
  * `fault-tolerance` watches the voters of every group meanwhile.
  */
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
@@ -9,7 +9,7 @@ import { FleetGroups } from "../scenarios/fleet-groups.ts";
 import { type Episode, runningSeeds } from "./episode.ts";
 
 const RESTARTS = 5;
-/** No probation is shorter. */
+/** The shortest probation period that the planner uses. */
 const PROBATION_MS_MIN = 1_000;
 /** A leader notices within this time that a voter does not respond. */
 const NOTICED_MS = 2_500;
@@ -41,7 +41,10 @@ export async function playRestartingJoiner(episode: Episode): Promise<void> {
   await history.audit("the restarts of a program");
 }
 
-/** The checker `fault-tolerance`: no move takes the vote of a healthy member for an unproven one, or while its group needs a repair. */
+/**
+ * The checker `fault-tolerance` requires that a healthy member does not lose its vote to a member on probation, or while another
+ * voter of its group is down.
+ */
 class FaultTolerance {
   readonly #episode: Episode;
   readonly #view: FleetGroups;

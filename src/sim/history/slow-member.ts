@@ -1,6 +1,6 @@
 /**
- * One member of a healthy fleet turns slow, recovers and relapses; or all turn slow together. The checker `slow-member` bounds the latency
- * through the other members, and the number of leadership moves.
+ * In this episode, one member of a healthy fleet turns slow, recovers and relapses; or all turn slow together. The checker
+ * `slow-member` bounds the latency through the other members, and the number of leadership moves.
  */
 
 import { findMember, SLOW_CAUSES, type SlowCause, type Slowness } from "../../fleet/cluster/cluster-map.ts";
@@ -19,7 +19,10 @@ const KEYS = 32;
 const BASELINE_MS = 6_000;
 const MOVED_WITHIN_MS = 15_000;
 const MEASURED_MS = 10_000;
-/** The longest hold, which the storm may have caused. */
+/**
+ * This limit exceeds the longest time for which a slow member is kept from leading. The earlier random faults may have caused
+ * such a hold.
+ */
 const RETURNED_WITHIN_MS = 660_000;
 /** A group that is led from a stalling process may hold elections until the process is found slow. */
 const TERMS_UNTIL_MOVED_MAX = 12;
@@ -108,7 +111,10 @@ async function allAreSlow(episode: Episode, view: FleetGroups, cause: SlowCause)
   await untilBalanced(episode, "the cluster is healthy after all were slow");
 }
 
-/** Returns the function that undoes it. Members that are slow together stay within the election timeout. */
+/**
+ * Makes a member slow, and returns a function that undoes it. When all members are slowed together, the delays stay below the
+ * election timeout.
+ */
 function slowDown(
   { fleet, random }: Episode,
   life: FleetLife,
@@ -137,7 +143,10 @@ function slowDown(
   };
 }
 
-/** Writes and reads through `lives` for `durationMs`, or until `isDone`. A request that fails or does not end takes infinitely long. */
+/**
+ * Writes and reads through `lives` for `durationMs`, or until `isDone`. Returns the latencies, with infinity for a request that
+ * fails or does not end.
+ */
 async function latencies(
   { fleet, random }: Episode,
   lives: readonly FleetLife[],

@@ -1,4 +1,4 @@
-/** Ordinary operations on a fleet, none of which may cost a write or a majority. */
+/** This episode plays ordinary operations on a fleet, none of which may cost a write or a majority. */
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf, runningSeeds } from "./episode.ts";

@@ -1,6 +1,7 @@
 /**
- * The fleet is replaced by machines with unequal memory limits, and filled with data of which a part has hash tags. Machines then join,
- * stop and crash. The data would always fit, so the checker `room` requires that no machine exceeds its limit and no write is refused.
+ * In this episode, the fleet is replaced by machines with unequal memory limits, and filled with data of which a part has hash
+ * tags. Machines then join, stop and crash. The data would always fit, so the checker `room` requires that no machine exceeds its
+ * limit and no write is refused.
  */
 import { ShardMachine } from "../../storage/replica/shard-machine.ts";
 import { whatIsMissing } from "../calm.ts";
@@ -18,7 +19,7 @@ const GROWTH_STEPS = 8;
 /** Each hash tag holds this share of the smallest machine. */
 const TAG_FILL = 0.15;
 const EVENTS = 3;
-/** Longer than two polls of the sizes. */
+/** The fleet counts as settled once its map has not changed for this long, which is more than two polls of the sizes. */
 const QUIET_MS = 4_500;
 const LIMIT_MS = 240_000;
 
@@ -106,7 +107,7 @@ async function settle(episode: Episode): Promise<void> {
   demand(episode, hasSettled, "the plan comes to an end", whatIsMissing(fleet) ?? "the map keeps changing");
 }
 
-/** The checker `room`. */
+/** The checker `room` fails the run if a machine exceeds its memory limit. */
 function checkRoom({ fleet, judge }: Episode): void {
   for (const { name, node } of fleet.lives)
     if (node.capacity.usedShare > 1) {

@@ -1,6 +1,7 @@
 /**
- * Programs watch while every machine is replaced gracefully, and while the shards split and merge. The checker `lasting-watches` requires
- * that no watch ends or misses a change, and that live maps converge. One prefix changes all the time, and one only at the end.
+ * In this episode, programs watch while every machine is replaced gracefully, and while the shards split and merge. The checker
+ * `lasting-watches` requires that no watch ends or misses a change, and that live maps converge. One prefix changes all the time,
+ * and one only at the end.
  */
 
 import { sleep } from "../../foundation/ports/clock.ts";
@@ -18,7 +19,7 @@ const COUNTERS = 8;
 const WRITE_EVERY_MS = 150;
 const LIMIT_MS = 300_000;
 const CONVERGED_LIMIT_MS = 30_000;
-/** Larger clusters take too long to split. */
+/** The episode splits only clusters of up to this many shards, because larger ones take too long. */
 const SPLIT_SHARDS_MAX = 8;
 
 export async function playWatchedDeployment(episode: Episode): Promise<void> {
@@ -64,7 +65,7 @@ export async function playWatchedDeployment(episode: Episode): Promise<void> {
 async function reshard(episode: Episode, shards: number): Promise<void> {
   const { fleet, random } = episode;
   episode.inject("watched-deployment", `${shards} shards`);
-  // An automatic split or merge may be in the way, which serves this episode as well.
+  // The call may be refused because an automatic split or merge is running, which tests the watches just as well.
   await call(episode, Promise.allSettled([pick(random, fleet.lives).node.resharding.run({ shards })]));
   await until(episode, () => whatIsMissing(fleet));
 }

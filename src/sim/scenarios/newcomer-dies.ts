@@ -6,9 +6,9 @@ import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Scenario } from "./scenario.ts";
 
 const VOTERS = 3;
-/** The probation of 10 s, and the time to plan. */
+/** This limit covers the probation of 10 s and the time to plan. */
 const PLANNED_LIMIT_MS = 20_000;
-/** Gossip confirms the death, the grace of 10 s passes, and the plan is reverted. */
+/** Within this limit, gossip confirms the death, the grace of 10 s passes, and the plan is reverted. */
 const WHOLE_LIMIT_MS = 40_000;
 
 export const newcomerDies: Scenario = {

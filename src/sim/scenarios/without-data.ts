@@ -1,4 +1,7 @@
-/** Members of weight 0 through the life of a fleet: before its first member with data, beside them, and after the last. */
+/**
+ * These scenarios run members of weight 0 before the first member with data starts, beside such members, and after the last one
+ * has gone.
+ */
 
 import { keyspacesOf } from "../../fleet/node/node-keyspaces.ts";
 import type { Address } from "../../foundation/base/address.ts";
@@ -9,9 +12,9 @@ import type { ScenarioWorld } from "./scenario-world.ts";
 
 const WHOLE_LIMIT_MS = 30_000;
 const ANSWER_LIMIT_MS = 10_000;
-/** Gossip has to spread the leave message. */
+/** A leave takes only as long as gossip needs to spread its message. */
 const LEAVE_LIMIT_MS = 2_000;
-/** Silent members with data are waited for two minutes. */
+/** This limit exceeds the two minutes for which a member of weight 0 waits for silent members with data. */
 const SILENT_LIMIT_MS = 160_000;
 
 export const membersWithoutData: Scenario = {

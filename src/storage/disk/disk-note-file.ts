@@ -30,7 +30,7 @@ export class DiskNoteFile implements NoteFile {
       await rename(`${this.#path}.tmp`, this.#path);
       await syncFolder(dirname(this.#path));
     });
-    // The caller gets the failure; later writes need only the order.
+    // The caller receives the failure through `saved`. `idle` only keeps the writes in order.
     this.idle = saved.catch(() => {});
     return saved;
   }

@@ -11,7 +11,10 @@ export interface NamedFile extends CheckpointFile {
   /** The record that names the file, and the log index of the checkpoint. */
   at: number;
   readonly index: number;
-  /** A copy is `owed` if the fallback of this checkpoint was given up, and nothing replaces it yet. */
+  /**
+   * The state of the file's backup copy. It is `owed` if the checkpoint's fallback has been deleted, and no copy has been made
+   * yet.
+   */
   copy: "none" | "owed" | "made";
   isDamaged: boolean;
 }
@@ -33,7 +36,7 @@ export class NamedCheckpoints {
     return named;
   }
 
-  /** Returns undefined for a checkpoint that lies in its record. */
+  /** Returns the file of a checkpoint, or undefined if the checkpoint is stored inside its log record. */
   fileOf(group: GroupId, checkpoint: CheckpointAt | undefined): NamedFile | undefined {
     for (const named of this.#groups.get(group)?.values() ?? [])
       if (named.at === checkpoint?.at && named.index === checkpoint.base.index) return named;

@@ -14,11 +14,11 @@ export interface GroupSpace {
   /** An upper bound for the size of a checkpoint that is taken now. */
   readonly dataBytes: number;
   readonly newestFileBytes: number;
-  /** The files of the fallback. null if the group has no fallback. */
+  /** The size of the fallback's files, or null if the group has no fallback. */
   readonly fallbackFileBytes: number | null;
-  /** The group's entries since its oldest checkpoint. */
+  /** The size of the group's entries since its oldest checkpoint. */
   readonly logBytes: number;
-  /** The group's entries since its newest checkpoint. */
+  /** The size of the group's entries since its newest checkpoint. */
   readonly newLogBytes: number;
   /** How much the whole log has grown since the first record that the group needs. */
   readonly ageBytes: number;
@@ -28,7 +28,7 @@ export interface GroupSpace {
 
 export interface StoreSpace {
   readonly groups: readonly GroupSpace[];
-  /** The log from its first needed record on. */
+  /** The size of the log from its first needed record on. */
   readonly logBytes: number;
   readonly checkpointsKept: number;
   /** The constant part of the budget. */
@@ -58,7 +58,7 @@ const RESTATED_SHARE = 16;
 const LOG_SHARE_MIN = 1 / 8;
 /** The log may grow by this share of a checkpoint while that is written. @see host/checkpoint-queue.ts */
 const GROWTH_SHARE = 1 / 4;
-/** Less than this is not worth a checkpoint or a fallback. */
+/** A checkpoint is taken, or a fallback deleted, only if that frees more than this. */
 const GAIN_BYTES_MIN = 64 * 1024;
 
 export function planSpace(space: StoreSpace): SpacePlan {

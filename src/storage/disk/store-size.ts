@@ -34,16 +34,16 @@ import {
 
 const MIB = 1024 * 1024;
 
-/** When the log is tidied. */
+/** The thresholds at which unneeded records are removed from the log. */
 export interface TidyLimits {
-  /** Records are dropped when they hold so many bytes, or are so many. */
+  /** Unneeded records are dropped once they reach this size, or the number in `dropRecordsMin`. */
   readonly dropBytesMin: number;
   readonly dropRecordsMin: number;
   /** The database is compacted when it holds this many bytes that are no longer needed. */
   readonly compactBytesMin: number;
   /** A log that is mostly garbage is cleaned from this size on, even within the budget. */
   readonly cleanBytesMin: number;
-  /** The least constant part of the budget. */
+  /** The minimum for the constant part of the budget. */
   readonly baseBytesMin: number;
 }
 
@@ -58,7 +58,7 @@ export const DEFAULT_TIDY_LIMITS: TidyLimits = Object.freeze({
 const CLEAN_FACTOR = 3;
 /** The store is measured whenever the log has grown by this share of the constant part of the budget. */
 const MEASURE_SHARE = 1 / 16;
-/** Near the minimum of free space, even this much garbage is removed. */
+/** When the disk is nearly full, garbage is removed from this size on. */
 const LAST_GARBAGE_BYTES = MIB / 4;
 /** A job that has failed is not started again for this long. */
 const RETRY_MS = 5_000;
@@ -90,7 +90,10 @@ export class StoreSize {
   readonly #named = new NamedCheckpoints();
   #replicas: StoredReplicas | null = null;
   readonly #jobs = new Map<JobKind, { done: Promise<void>; next: (() => Promise<void>) | null }>();
-  /** The last work on each group's checkpoints. A group is never restated while its fallback changes. */
+  /**
+   * The latest queued task on each group's checkpoints. The tasks run in order, so a group's records are never rewritten while
+   * its fallback changes.
+   */
   readonly #groupWork = new Map<GroupId, Promise<unknown>>();
   /** The number of checkpoints that are being written, by group. */
   readonly #writers = new Map<GroupId, number>();
@@ -98,13 +101,16 @@ export class StoreSize {
   readonly #estimates = new Map<GroupId, { dataBytes: number; excessBytes: number }>();
   /** Files that no kept record names, and that are removed once the log is synced. */
   readonly #outdated = new Set<string>();
-  /** Removed records may still take space in the database, also from an earlier run. */
+  /** Whether removed records may still take space in the database, also from an earlier run. */
   #mayHaveGarbage = true;
   #unmeasuredBytes = 0;
   readonly #failedAtMs = new Map<JobKind, number>();
-  /** Whether a checkpoint or removal has made records needless since the last round of restating. */
+  /** Whether a checkpoint or removal has made records obsolete since old records were last rewritten. */
   #hasReplaced = false;
-  /** What that round wrote, less the growth of the log since. The next round waits for 0, so that an idle store comes to rest. */
+  /**
+   * The bytes that the last round of rewriting wrote, minus the growth of the log since. The next round waits until this reaches
+   * 0, so that an idle store does not rewrite its log for ever.
+   */
   #restatedBytes = 0;
   #isClosed = false;
 
@@ -146,7 +152,7 @@ export class StoreSize {
     }
   }
 
-  /** Called after the index has noted the record `sequence`. */
+  /** Tracks the checkpoints and the growth that a durable record brings. Called after the index has noted the record `sequence`. */
   confirmed(sequence: number, bytes: number, changes: readonly StoreChange[]): void {
     let hasReplaced = false;
     for (const change of changes) {
@@ -171,7 +177,10 @@ export class StoreSize {
     void this.#deps.space.refresh();
   }
 
-  /** If the budget has no room for another checkpoint of `group`, the writer waits until the group's fallback is removed. */
+  /**
+   * Returns the writer for a new checkpoint. If the budget has no room for another checkpoint of `group`, the writer waits until
+   * the group's fallback is removed.
+   */
   beginCheckpoint(group: GroupId): CheckpointWriter {
     const dataBytes = this.#replicas?.dataBytes(group) ?? null;
     if (dataBytes !== null)
@@ -240,7 +249,7 @@ export class StoreSize {
   /** Runs `work` after all earlier work on the checkpoints of `group`. */
   #inTurn<Result>(group: GroupId, work: () => Promise<Result>): Promise<Result> {
     const result = (this.#groupWork.get(group) ?? Promise.resolve()).then(work);
-    // The caller gets the failure; later work needs only the order.
+    // The caller receives the failure through `result`. `ended` only keeps the tasks in order.
     const ended = Promise.allSettled([result]).then(() => {
       if (this.#groupWork.get(group) === ended) this.#groupWork.delete(group);
     });
@@ -310,7 +319,10 @@ export class StoreSize {
     this.#outdated.clear();
   }
 
-  /** LevelDB frees a removed record only when a compaction meets its deletion marker, which seldom happens by itself with ascending keys. */
+  /**
+   * Deletes the unneeded records at the front of the log, and compacts their range. LevelDB frees a removed record only when a
+   * compaction meets its deletion marker, which seldom happens by itself with ascending keys.
+   */
   async #dropRecords(): Promise<void> {
     const { database, queue, lateSync, limits, reopen, space } = this.#deps;
     const index = this.#deps.index();
@@ -324,10 +336,12 @@ export class StoreSize {
     const end = drops ? from : first;
     const compacts =
       (drops && bytes >= garbageBytesMax) || (await database.bytesBefore(end)) >= garbageBytesMax;
-    // After a flush that finds no space, LevelDB takes no writes and cannot be opened until there is space for it.
+    // Compaction is skipped if its flush would not fit on the disk. After a flush that finds no space, LevelDB takes no writes
+    // and cannot be opened until there is space for it.
     if (compacts && (await database.bufferedBytes()) + MIB > space.freeBytes) return;
     if (drops) {
-      // A table that holds both markers and records would be rewritten whole, or in the deepest level not be compacted at all.
+      // The flush keeps the deletion markers out of the table that holds the records. A table that holds both markers and records
+      // would be rewritten whole, or in the deepest level not be compacted at all.
       if (compacts) await database.flush();
       await lateSync?.needOnlyFrom(from);
       await queue.remove(first, from);
@@ -367,13 +381,16 @@ export class StoreSize {
       if (!isMostlyGarbage && own !== undefined && !isWorthRestating(own)) continue;
       const bytes = await this.#inTurn(holder.group, () => this.#restateGroup(holder));
       restatedBytes += bytes;
-      // A group with a write in flight is never restated, so only checkpoints move the records of a busy one.
+      // The records of a group cannot be rewritten while it has a write in flight, so a busy group needs a checkpoint instead.
       if (bytes === 0 && (own?.ageBytes ?? 0) > ageBytesMax) this.#replicas?.requestCheckpoint(holder.group);
     }
     this.#restatedBytes = restatedBytes;
   }
 
-  /** A damaged record cannot be rewritten. It becomes needless with the next checkpoint and the release of the fallback. */
+  /**
+   * Rewrites the records of one group at the end of the log. If one is damaged, it requests a checkpoint and deletes the fallback
+   * instead, which makes the record obsolete.
+   */
   async #restateGroup(holder: Exclude<Holder, { type: "node" }>): Promise<number> {
     try {
       return await this.#deps.restate(holder);
@@ -398,14 +415,18 @@ export class StoreSize {
       if (named.bytes + DATABASE_BYTES > this.#deps.space.spareBytes) continue;
       const space = this.#measure();
       const { releases, checkpoints, ageBytesMax } = planSpace(space);
-      // A log that is too long has the space of the copies, until the other groups have moved on.
+      // While the log is too long, it uses the space that is meant for copies. The copies wait until the planned checkpoints and
+      // deletions have shortened it.
       if (space.logBytes > ageBytesMax && releases.length + checkpoints.length > 0) return;
       // The next checkpoint makes the present one a fallback, so a group that needs a checkpoint needs no copy.
       if (!checkpoints.includes(named.group)) await this.#inTurn(named.group, () => this.#copy(named));
     }
   }
 
-  /** Never rejects: a checkpoint that finds no space fails by itself. */
+  /**
+   * Deletes the group's fallback if a new checkpoint would not fit beside it. It never rejects, because a checkpoint that finds
+   * no space reports its own error.
+   */
   async #makeRoom(group: GroupId): Promise<void> {
     if (this.#replicas === null) return;
     await this.#inTurn(group, async () => {

@@ -6,7 +6,7 @@ import { DamagedDump } from "./rdb-reader.ts";
 const PIECE_BYTES = 1024 * 1024;
 /** The farthest that an LZF match reaches back. */
 const WINDOW_BYTES = 8_192;
-/** The most that one LZF item takes, and the most that it produces. */
+/** The largest size of one LZF item, compressed and decompressed. */
 const ITEM_BYTES_MAX = Object.freeze({ packed: 33, plain: 264 });
 const LITERALS_MAX = 32;
 const LONG_MATCH = 7;
@@ -36,7 +36,7 @@ function* unpackedPieces(input: RdbInput, storedBytes: number, length: number): 
 
 class LzfDecoder {
   unread = "";
-  /** Of all pieces so far. */
+  /** The total length of the pieces that have been decoded so far. */
   length = 0;
   /** The end of the earlier output, followed by the current piece. */
   readonly #out = new Uint8Array(WINDOW_BYTES + PIECE_BYTES + ITEM_BYTES_MAX.plain);

@@ -9,7 +9,7 @@ export class HeldMessages {
     return this.#messages.length;
   }
 
-  /** Copies the strings, which could otherwise keep a much larger string of a script alive. */
+  /** Adds a message. Its strings are copied, because they may be slices that keep a much larger string of a script alive. */
   add({ kind, channel, text }: Message): void {
     this.#messages.push({ kind, channel: detached(channel), text: detached(text) });
   }

@@ -1,10 +1,10 @@
 /**
- * Limits that exist per shard are stated for one of 16 shards. A shard that holds a larger share of the keys gets a multiple of them, so
- * that a cluster with few shards takes as much as one with 16.
+ * Per-shard limits are defined for a cluster of 16 shards. With fewer shards, each limit is multiplied, so that the cluster as a
+ * whole has the same capacity.
  */
 export const LIMIT_SCALE_MAX = 16;
 
-/** The factor for one of `shardCount` shards. */
+/** Returns the factor by which the per-shard limits are multiplied in a cluster of `shardCount` shards. */
 export function limitScaleOf(shardCount: number): number {
   return Math.ceil(LIMIT_SCALE_MAX / shardCount);
 }

@@ -27,7 +27,7 @@ export interface StringEdit {
   readonly length: number;
 }
 
-/** `value` as a binary string, or the error for a collection or for a string that no reply can carry. @see tooLongToRead */
+/** Returns `value` as a binary string, or the error for a collection or for a string that no reply can carry. @see tooLongToRead */
 export function wholeString(value: StoredValue, namesSize = false): string | ErrorReply {
   if (typeof value === "string") return value;
   if (!(value instanceof PagedString)) return FAULTS["wrong-type"];
@@ -60,14 +60,17 @@ export function stringBytesMax({ entry }: ShardState): number {
   return entry.allowsOption(SINCE.longStrings) ? STRING_BYTES_MAX : VALUE_BYTES_MAX;
 }
 
-/** Whether a write to a part of a string is charged for that part only. A replayed step is no exception: older releases charge it too. */
+/**
+ * Whether a write to a part of a string is charged for that part only. Replayed steps follow the same rule, because older
+ * releases charge them too.
+ */
 export function chargesEdits({ entry }: ShardState): boolean {
   return !entry.isApplying || entry.allows(SINCE.longStrings);
 }
 
 /**
- * The bytes that a write to a part of the string of `key` is charged for copying. `wholeBytes` is about the length afterwards, which cluster
- * versions before `SINCE.longStrings` charge.
+ * Returns the number of copied bytes that a partial write to the string of `key` is charged for. `wholeBytes` is roughly the
+ * string's new length, all of which is charged before `SINCE.longStrings`.
  */
 export function rewrittenBytes(shard: ShardState, key: string, wholeBytes: number): number {
   if (wholeBytes <= COPIED_BYTES_MAX || !chargesEdits(shard)) return wholeBytes;

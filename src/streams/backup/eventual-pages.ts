@@ -11,7 +11,7 @@ import type { Member } from "../../requests/contracts/member.ts";
 import { decodeItem, encodeItem, eventualItems, type HistoryItem } from "./history/history-item.ts";
 
 const METHOD_IDS = "node.eventual-ids";
-/** Takes a collection and a position. The result is the encoded items, and the next position or null. */
+/** This call takes a collection and a position. The result is the encoded items, and the next position or null. */
 const METHOD_PAGE = "node.eventual-page";
 const CALL = Object.freeze({ timeoutMs: 30_000, needs: SINCE.membersWithoutData });
 
@@ -23,7 +23,7 @@ export interface EventualPagesNode extends Member {
 
 type ItemPage = readonly [items: readonly HistoryItem[], next: number | null];
 
-/** All records of all eventual keyspaces, also those that only other members hold. */
+/** Yields all records of all eventual keyspaces, also those that only other members hold. */
 export async function* readEventual(node: EventualPagesNode): AsyncGenerator<HistoryItem> {
   const source = node.holdsKeyspaces() ? localSource(node.eventual) : remoteSource(node);
   for (const id of await source.ids()) {
@@ -35,7 +35,7 @@ export async function* readEventual(node: EventualPagesNode): AsyncGenerator<His
   }
 }
 
-/** Serves members without data. */
+/** Registers the calls through which members without data read the eventual keyspaces. */
 export function serveEventualPages({ calls, eventual }: Pick<EventualPagesNode, "calls" | "eventual">): void {
   const source = localSource(eventual);
   calls.handle(METHOD_IDS, () => source.ids());

@@ -8,22 +8,25 @@ export type S3Sdk = typeof import("@aws-sdk/client-s3");
 
 export interface S3Location {
   readonly bucket: string;
-  /** Empty, or ends with a slash. */
+  /** The prefix of all object names. It is empty or ends with a slash. */
   readonly prefix: string;
-  /** Empty for the endpoint that the AWS tools would use. */
+  /** The URL of the server, or an empty string for the endpoint that the AWS tools would use. */
   readonly endpoint: string;
 }
 
 export interface S3Clients {
   readonly client: S3Client;
-  /** For large uploads, which show no progress while they drain from the buffers of the kernel and of proxies. */
+  /**
+   * A client with a longer idle timeout, for large uploads. Those show no progress while they drain from the buffers of the
+   * kernel and of proxies.
+   */
   readonly bulkClient: S3Client;
   destroy(): void;
 }
 
 const CONNECT_TIMEOUT_MS = 5_000;
 const BULK_IDLE_TIMEOUT_MS = 120_000;
-/** AWS redirects from here to the bucket's region, and most other servers accept it. */
+/** This region is used if none is configured. AWS redirects from it to the bucket's region, and most other servers accept it. */
 const DEFAULT_REGION = "us-east-1";
 
 export async function openS3Clients(
@@ -61,7 +64,7 @@ export async function openS3Clients(
     }
   }
   const fallback = open(earlier);
-  // If both are refused, the caller's own request reports that.
+  // If both configurations are refused, the first is kept, and the caller's own request reports the error.
   const isAccepted = (await probe(fallback).catch(() => null))?.Name !== undefined;
   (isAccepted ? clients : fallback).destroy();
   return isAccepted ? fallback : clients;
@@ -74,7 +77,7 @@ async function configOf(sdk: S3Sdk, { client, endpoint, profile }: AwsSettings):
   if (endpoint === "")
     return {
       ...client,
-      // The SDK asks the instance, and rejects if there is none.
+      // The SDK gets the region from the EC2 instance metadata, and rejects outside EC2.
       region: region || (await new sdk.S3Client({}).config.region().catch(() => DEFAULT_REGION)),
       followRegionRedirects: true,
       forcePathStyle: style === "path" && !isOn("s3.use_accelerate_endpoint"),
@@ -93,7 +96,10 @@ async function configOf(sdk: S3Sdk, { client, endpoint, profile }: AwsSettings):
   };
 }
 
-/** Where release 0.4.0 chose otherwise, or null. A server that refuses `config` may have accepted these. */
+/**
+ * Returns the settings that release 0.4.0 would have used, or null if they equal `config`. They are the fallback for a server
+ * that worked with that release and refuses `config`.
+ */
 function earlierChoices(config: S3ClientConfig, { endpoint }: S3Location): S3ClientConfig | null {
   const earlier: S3ClientConfig =
     endpoint === ""

@@ -1,7 +1,10 @@
-/** Holds back what a parent has done after a merge until a watch has had all changes of the child, so that each key keeps its order. */
+/**
+ * Delays the changes that a parent shard makes after a merge until a watch has received all changes of the child, so that the
+ * changes of each key stay in order.
+ */
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
 
-/** A watch that would have to hold more has fallen behind. */
+/** A watch for which more changes than this are waiting counts as having fallen behind. */
 const HELD_MAX = 100_000;
 
 interface HeldStep {
@@ -12,12 +15,12 @@ interface HeldStep {
 export class MergeGate {
   /** When the present wait began, on the monotonic clock. */
   sinceMs = 0;
-  /** Of the last merge that is known. */
+  /** The halving number of the latest known merge. */
   #halvings = 0;
   readonly #awaited: PastMerge[] = [];
   #held: HeldStep[] = [];
 
-  /** The oldest merge whose child is not complete. */
+  /** The oldest merge for which changes of the child are still missing. */
   get awaited(): PastMerge | undefined {
     return this.#awaited[0];
   }
@@ -26,7 +29,10 @@ export class MergeGate {
     return this.#held.length > HELD_MAX;
   }
 
-  /** Takes note of `merges` for a watch that began after revision `from`. Returns those that are news and lie before that. */
+  /**
+   * Records `merges` for a watch that began after revision `from`. Returns the newly learned merges that happened before that
+   * revision, for which the gate does not wait.
+   */
   learn(merges: readonly PastMerge[], from: number, nowMs: number): readonly PastMerge[] {
     const news = merges.filter(({ halvings }) => halvings > this.#halvings);
     this.#halvings = news.at(-1)?.halvings ?? this.#halvings;
@@ -41,7 +47,7 @@ export class MergeGate {
     else run();
   }
 
-  /** The child of {@link awaited} is complete. */
+  /** Releases the waiting changes, once all changes of the child of {@link awaited} have been delivered. */
   open(): void {
     const held = this.#held;
     this.#held = [];

@@ -22,7 +22,10 @@ export interface ReceivedRequest {
   readonly receivedMs: number;
   readonly machineMs: number;
   readonly lastIndex: number;
-  /** The read round that a quorum must answer; 0 if the requester and the leader are a quorum. */
+  /**
+   * The ReadIndex round that a quorum must confirm before the grant. It is 0 if the requester and the leader already form a
+   * quorum.
+   */
   readonly round: number;
 }
 
@@ -34,19 +37,22 @@ export class GrantedLeases {
   readonly clock: LeaseClock;
   readonly #matches: QuorumMeasure;
   #granted: ReceivedRequest[] = [];
-  /** null once the leases of earlier terms have ended. */
+  /** The time until which leases of earlier terms may be valid, or null once they have ended. */
   #inheritedUntilMs: number | null;
   readonly #barredUntilMs = new Map<NodeId, number>();
   #sample = { atMs: Number.NEGATIVE_INFINITY, agreed: 0 };
 
-  /** `inherits`: the leader has just been elected, and leases of earlier terms may be valid. */
+  /** `inherits` is true if the leader has just been elected, and leases of earlier terms may be valid. */
   constructor(clock: LeaseClock, matches: QuorumMeasure, inherits: boolean) {
     this.clock = clock;
     this.#matches = matches;
     this.#inheritedUntilMs = inherits ? clock.nowMs() + HONOURED_MS : null;
   }
 
-  /** How much of `agreed`, which a quorum holds, may be committed now. */
+  /**
+   * Returns the highest index that may be committed now. A quorum has the log up to `agreed`, but every lease holder must have
+   * the entries too.
+   */
   committable(agreed: number): number {
     if (this.#inheritedUntilMs !== null) return 0;
     let held = agreed;

@@ -14,7 +14,10 @@ import { CLOCK_RATIO_MAX, HONOURED_MS, LEASE_MS, type LeaseHost } from "./lease-
 const RENEW_AFTER_MS = 80;
 /** A lease is renewed for this long after the last read. */
 const IDLE_MS = 1_000;
-/** A smaller lead of the wall clock may come from scheduling, and ends a lease without a report. */
+/**
+ * A jump of the wall clock is reported as a fault from this size on. A smaller one may come from scheduling, and only ends the
+ * lease early.
+ */
 const REPORTED_JUMP_MS = 100;
 /** The allowance for the resolution of clocks. */
 const RESOLUTION_MS = 1;
@@ -65,7 +68,7 @@ export class HeldLease {
     const { term, configuration, log } = this.#replica;
     if (request.term !== term || request.configuration !== configuration) return false;
     if (log.lastIndex < grant.commit || nowMs - request.askedMs >= LEASE_MS) return false;
-    // The monotonic clock stands still while a machine is suspended.
+    // The wall clock is checked too, because the monotonic clock stands still while a machine is suspended.
     return this.host.clock.wallMs() - request.askedWallMs < LEASE_MS;
   }
 
@@ -77,7 +80,10 @@ export class HeldLease {
     return false;
   }
 
-  /** The leader's machine time at the last read was at most this, if its clock runs at most `ratio` times as fast as this node's. */
+  /**
+   * Returns an upper bound for the leader's machine time at the last read, assuming that its clock runs at most `ratio` times as
+   * fast as this node's.
+   */
   machineMsAtMost(ratio: number): number {
     if (this.#lease === null) return Number.POSITIVE_INFINITY;
     const { machineMs, askedMs } = this.#lease.grant;
@@ -129,7 +135,10 @@ export class HeldLease {
   }
 }
 
-/** The leader has read its clock between each request and its grant, which bounds the time between two readings on both sides. */
+/**
+ * Whether the clocks of the leader and of this node have run at similar rates between two leases. The leader reads its clock
+ * between each request and its grant, which gives a lower and an upper bound for the local time between its two readings.
+ */
 function ratesAgree(earlier: Lease, later: Lease): boolean {
   const leaderMs = later.grant.receivedMs - earlier.grant.receivedMs;
   const shortestMs = later.request.askedMs - earlier.grantedMs - RESOLUTION_MS;

@@ -22,7 +22,10 @@ import { LEASE_MS } from "./lease-host.ts";
 
 /** A request that cannot be granted within this time is dropped. */
 const WAIT_MS_MAX = LEASE_MS / 2;
-/** After a change of members, the mark is not appended for this long. It would delay the next step of that change. */
+/**
+ * After a change of members, the configuration entry that enables leases is not appended for this long. It would delay the next
+ * step of that change.
+ */
 const CALM_MS = 500;
 
 /** Returns whether a lease covers the reads that have arrived by now. Requests or renews the lease if that is due. */
@@ -34,7 +37,7 @@ export function useLease(state: RaftState): boolean {
   return lease.use(nowMs);
 }
 
-/** Renews the lease of a replica that reads, and returns that of one which is idle or may no longer hold it. */
+/** Renews the lease while the replica serves reads. Gives it back to the leader if the replica is idle or may no longer hold one. */
 export function reviewLease(state: RaftState): void {
   const { lease, self, leader, term } = state;
   if (lease === null || !lease.isRequested) return;
@@ -96,7 +99,7 @@ export function onLeaseRequest(state: RaftState, leading: Leading, request: Leas
   }
 }
 
-/** Commits what has waited for leases that have ended. */
+/** Removes the leases that have ended, and commits the entries that were waiting for them. */
 export function expireLeases(state: RaftState): void {
   const { leading } = state;
   if (leading?.leases == null) return;
@@ -127,7 +130,10 @@ export function serveLeases(state: RaftState): void {
   if (successor !== undefined) handOverIfCaughtUp(state, leading, successor);
 }
 
-/** A node must first have stored the log as it was at its request, so a holder that stalls cannot renew its lease. */
+/**
+ * Grants the waiting requests that a quorum has confirmed. A node must first have stored the log as it was at its request, so a
+ * holder that stalls cannot renew its lease.
+ */
 function grantWaiting(state: RaftState, leading: Leading, leases: GrantedLeases): void {
   const nowMs = leases.clock.nowMs();
   const confirmedRound = jointIndex(state.configuration, leading.rounds);

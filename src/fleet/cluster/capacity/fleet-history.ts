@@ -1,6 +1,7 @@
 /**
- * What the leader of the system group remembers for the planner, which itself sees only one moment: which members have proved stable,
- * which have been slow for long, and whether the data grows. A new leader starts again from the members that hold replicas.
+ * The planner sees only the present state of the fleet, so the leader of the system group keeps this history for it. It records
+ * which members have proved stable, which have been slow for a long time, and whether the data is growing. A new leader has no
+ * history, and assumes that the members that hold replicas are stable.
  */
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { addUsage, type FleetSizes, NO_USAGE, type Usage } from "../../placement/usage.ts";
@@ -10,7 +11,10 @@ import { holdersIn } from "../holders.ts";
 import { isRestoring } from "../settings/restore-state.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
 
-/** The probation of a newcomer follows `--dead-grace` within these bounds. */
+/**
+ * A new member must stay alive for a probation period before it counts as stable. The period is `--dead-grace`, clamped to these
+ * bounds.
+ */
 const PROBATION_MS = Object.freeze({ min: 1_000, max: 10_000 });
 /** The death of a newcomer lengthens the probation of others for this time, which is also the longest probation. */
 const DEATH_MEMORY_MS = 600_000;
@@ -24,7 +28,7 @@ const GROWTH = 1.05;
 /** One process of a member. */
 interface Incarnation {
   readonly node: NodeId;
-  /** When it was first seen; null if it is no newcomer, or its death has been counted. */
+  /** The time at which the process was first seen. It is null if the member is not new, or if its death has already been counted. */
   joinedMs: number | null;
   isProven: boolean;
   slowSinceMs: number | null;
@@ -87,7 +91,7 @@ export class FleetHistory {
     for (const [name, member] of members) {
       const isEstablished = before === null && isWantedAnywhere(map, member.nodeId);
       const incarnation = before?.get(name) ?? {
-        // A member that restarts with its disk is on probation again, but it is no newcomer.
+        // A member that restarts with its disk is on probation again, but it does not count as a new member.
         joinedMs: isEstablished || known.has(member.nodeId) ? null : nowMs,
         node: member.nodeId,
         isProven: isEstablished,
@@ -122,7 +126,10 @@ export class FleetHistory {
     incarnation.joinedMs = null;
   }
 
-  /** After the death of a newcomer, the probation is twice the usual one, or twice as long as that newcomer has lived. */
+  /**
+   * Returns the probation period that applies now. After a new member has died, it is twice the usual period or twice that
+   * member's lifetime, whichever is longer.
+   */
   #currentProbationMs(): number {
     const lifetimes = this.#deaths.map(({ livedMs }) => 2 * Math.max(this.#probationMs, livedMs));
     return Math.min(DEATH_MEMORY_MS, Math.max(this.#probationMs, ...lifetimes));

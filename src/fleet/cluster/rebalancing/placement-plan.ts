@@ -35,14 +35,20 @@ const MEMORY_ONLY: ShardLimits = Object.freeze({
   mergeAfterMs: 1,
 });
 
-/** The latest plan of each map and sizes, because it is asked for many times. `trends` is the text of the trends that it has used. */
+/**
+ * Caches the latest plan for each map and set of sizes, because many callers need the same plan. `trends` is a cache key for the
+ * trends from which the plan was computed.
+ */
 const plans = new WeakMap<
   ClusterMap,
   WeakMap<object, { readonly trends: string; readonly plan: PlacementPlan }>
 >();
 const roomSplits = new WeakMap<PlacementPlan, readonly Resharding[]>();
 
-/** The plan for the members of `map`, whether or not rebalancing is paused. Without `sizes`, every node has room for everything. */
+/**
+ * Returns the plan for the members of `map`, whether or not rebalancing is paused. Without `sizes`, every node has room for
+ * everything.
+ */
 export function placementPlan(
   map: ClusterMap,
   sizes?: FleetSizes,
@@ -71,7 +77,7 @@ export function mayReshard(map: ClusterMap): boolean {
   return shardModeOf(map) === "auto" && !map.settings.rebalancePaused && map.split?.isPaused !== true;
 }
 
-/** `limits`, and what the cluster map says about merges. */
+/** Returns the policy for splits and merges, which combines `limits` with the history of the shards in the cluster map. */
 export function policyOf(map: ClusterMap, limits: ShardLimits): ReshardPolicy {
   const hasRelapsed = map.shards.some(({ generation }) => generation !== undefined);
   return { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
@@ -85,7 +91,7 @@ export function isMakingRoom(map: ClusterMap, plan: PlacementPlan): boolean {
   return splitsForRoom(map, plan).some(({ waitMs }) => waitMs === 0);
 }
 
-/** The split for memory that `--shards auto` would make; null if it would make none. */
+/** Returns the split that `--shards auto` would make to gain memory, or null if it would make none. */
 export function suggestedSplit(map: ClusterMap, sizes: FleetSizes): Resharding | null {
   return splitsForRoom(map, placementPlan(map, sizes))[0] ?? null;
 }
@@ -125,16 +131,18 @@ function planFor(
     current: current.map((row) => machines.of(row)),
   });
   const living = members.filter(({ state }) => state === "alive").map(({ id }) => id);
-  const led = rows.map((row) => ledTogether(row, voters, living));
+  const led = rows.map((row) => withPairLeader(row, voters, living));
   const [systemVoters = []] = machines.assign([voters], [map.systemVoters]);
   return { ...plan, shards: machines.assign(led, current), systemVoters };
 }
 
 /**
- * Where two machines live, the one that decides for the system group decides for every shard: then the other may die, and nothing
- * stops. Were the shards shared out, the death of either would stop half of them. @see electorate.ts
+ * In a cluster of two live machines, makes the leader of the system group the preferred leader of this shard too. The other
+ * machine can then fail without an outage. If each machine led some shards, the failure of either would stop those shards.
+ *
+ * @see electorate.ts
  */
-function ledTogether(
+function withPairLeader(
   row: readonly NodeId[],
   [first]: readonly NodeId[],
   living: readonly NodeId[],

@@ -1,31 +1,37 @@
 /**
- * Lines of history, as PostgreSQL's timelines. A forced recovery forks the history of a cluster: the members that it gives up may still
- * run, or return, and recover too. So every recovery appends a record to the cluster map and thereby begins a timeline.
+ * Timelines identify the branches of a cluster's history, as in PostgreSQL. A forced recovery creates a branch, because the
+ * members that it removes may still run, or may return and recover too. Every recovery therefore appends a record to the cluster
+ * map, which begins a new timeline.
  *
- * One rule decides between any two: the timeline with the later last recovery goes on. A recovery is dated after all that it follows,
- * so a timeline always supersedes its ancestors. @see docs/decisions/0015-forced-recovery.md
+ * When two timelines meet, the one whose last recovery is later wins. A recovery always gets a later timestamp than the one
+ * before it, so a timeline supersedes its ancestors.
+ *
+ * @see docs/decisions/0015-forced-recovery.md
  */
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import type { Timeline } from "../../../network/wire/handshake-codec.ts";
 import { type ClusterMap, findMember, type LogPosition, type RecoveryRecord } from "../cluster-map.ts";
 
-/** A member of an older timeline counts as diverged. */
+/** The map keeps this many recovery records. A member whose timeline is older than all of them counts as diverged. */
 export const RECOVERIES_KEPT = 16;
-/** So many of the newest records keep their fork points, which take a few bytes for each shard. */
+/** Only this many of the newest records keep their fork points, which take a few bytes for each shard. */
 const FORK_POINTS_KEPT = 4;
-/** Addresses that one record holds, and that a cluster watches. */
+/** The most addresses of removed machines that one record stores, and that a cluster watches for their return. */
 export const LOST_ADDRESSES_MAX = 16;
 
 type History = Pick<ClusterMap, "recoveries">;
 
-/** undefined: the cluster was never recovered. */
+/** Returns the current timeline, or undefined if the cluster was never recovered. */
 export function timelineOf({ recoveries }: History): Timeline | undefined {
   const last = recoveries?.at(-1);
   return last === undefined ? undefined : { beganAtMs: last.beganAtMs, id: last.id };
 }
 
-/** Above zero if `left` supersedes `right`, below if `right` does, and zero if they are the same. */
+/**
+ * Returns a positive number if `left` supersedes `right`, a negative one if `right` supersedes `left`, and zero if they are the
+ * same.
+ */
 export function compareTimelines(left: Timeline | undefined, right: Timeline | undefined): number {
   if (left === undefined || right === undefined)
     return Number(left !== undefined) - Number(right !== undefined);
@@ -38,7 +44,10 @@ export function descendsFrom({ recoveries = [] }: History, timeline: Timeline | 
   return timeline === undefined || recoveries.some(({ id }) => id === timeline.id);
 }
 
-/** Whether the cluster of `map` accepts the state of `node`, which is on `timeline`. One on a later timeline decides that itself. */
+/**
+ * Whether the cluster of `map` accepts the state of `node`, which is on `timeline`. A node on a later timeline is always
+ * accepted, because the decision is then up to that node.
+ */
 export function acceptsState(map: ClusterMap, node: NodeId, timeline: Timeline | undefined): boolean {
   if (compareTimelines(timeline, timelineOf(map)) >= 0) return true;
   return descendsFrom(map, timeline) && findMember(map, node) !== null;
@@ -50,12 +59,15 @@ export function isLater(other: ClusterMap, own: ClusterMap): boolean {
   return other.clusterId === own.clusterId && (order || other.version - own.version) > 0;
 }
 
-/** Whether the state of `node`, whose map is `own`, has no future in the cluster of the later map `successor`. */
+/**
+ * Whether `node`, whose map is `own`, must discard its state. That is the case if the later map `successor` is on another branch
+ * of history, or no longer lists the node.
+ */
 export function isSuperseded(node: NodeId, own: ClusterMap, successor: ClusterMap): boolean {
   return !descendsFrom(successor, timelineOf(own)) || findMember(successor, node) === null;
 }
 
-/** `history` after the recovery `record`. */
+/** Returns the recovery records with `record` appended. It dates the record after its predecessor, and trims the oldest records. */
 export function withRecovery(
   { recoveries = [] }: History,
   record: RecoveryRecord,
@@ -66,12 +78,12 @@ export function withRecovery(
     .map((each, at, all) => (at < all.length - FORK_POINTS_KEPT ? { ...each, forkPoints: [] } : each));
 }
 
-/** The recovery by which `successor` left the history of `own`; undefined if both are on one timeline. */
+/** Returns the first recovery in the second history that `own` does not contain, or undefined if there is none. */
 export function forkOf(own: History, { recoveries = [] }: History): RecoveryRecord | undefined {
   return recoveries.find((record) => !descendsFrom(own, record));
 }
 
-/** The shards among `logs` that reach beyond `fork`. Their later entries may have been acknowledged, and the cluster lacks them. */
+/** Returns the shards whose logs extend beyond `fork`. Their later entries may have been acknowledged, and the cluster lacks them. */
 export function shardsBeyond(
   fork: RecoveryRecord,
   logs: ReadonlyMap<ShardId, LogPosition>,
@@ -83,7 +95,7 @@ export function shardsBeyond(
   return beyond.map(([shard]) => shard).sort((left, right) => left - right);
 }
 
-/** Where machines that recoveries have given up may return, the latest first. Addresses of members are left out. */
+/** Returns the addresses of machines that recoveries have removed, newest first. Addresses that current members use are left out. */
 export function lostAddresses({ recoveries = [], members }: ClusterMap): readonly Address[] {
   const all = recoveries.toReversed().flatMap(({ lost }) => lost);
   const lost = new Map(all.map((address) => [formatAddress(address), address]));

@@ -1,22 +1,22 @@
 /** The recent delays of one source, such as the disk or the link to one peer, summarised per period of about a second. */
 
-/** The ways in which a member is judged. Each looks at one statistic of the latest periods. */
+/** The time windows over which a member's delays are evaluated. Each uses one statistic of the latest periods. */
 export const HORIZONS = Object.freeze({
-  /** Steady delays, packet loss and frequent pauses. */
+  /** The short window detects steady delays, packet loss and frequent pauses. */
   short: { statistic: "meanMs", periods: 20, occurrences: 3, floorMs: 20 },
-  /** Rare stalls that are long enough to cause elections. */
+  /** The long window detects rare stalls that are long enough to cause elections. */
   long: { statistic: "longestMs", periods: 300, occurrences: 2, floorMs: 500 },
 } as const);
 
 export interface Horizon {
   readonly statistic: keyof Period;
   readonly periods: number;
-  /** In so many of these periods, a slow member's delay is at least `floorMs`. */
+  /** A member can count as slow only if its delay reaches `floorMs` in at least this many periods. */
   readonly occurrences: number;
   readonly floorMs: number;
 }
 
-/** Packet loss and pauses do not show in every period. */
+/** A delay counts as recent for this many periods, because packet loss and pauses do not show in every period. */
 const RECENT_PERIODS = 3;
 
 interface Period {
@@ -26,7 +26,7 @@ interface Period {
 }
 
 export class DelayHistory {
-  /** Oldest first; null for a period without samples. */
+  /** The summaries of past periods, oldest first. A period without samples is null. */
   readonly #periods: (Period | null)[] = [];
   #count = 0;
   #sumMs = 0;
@@ -40,7 +40,10 @@ export class DelayHistory {
     this.#longestMs = Math.max(this.#longestMs, delayMs);
   }
 
-  /** A stall yields one sample, but delays all requests that arrive during it, by half of its length on average. */
+  /**
+   * Summarises the samples of the period that has ended. A stall yields only one sample, but delays every request that arrives
+   * during it by half of its length on average, so the mean is corrected for that.
+   */
   endPeriod(periodMs: number): void {
     const longestMs = this.#longestMs;
     const stalledMs = Math.min(longestMs, this.#sumOfSquares / (2 * periodMs));
@@ -53,7 +56,10 @@ export class DelayHistory {
     this.#longestMs = 0;
   }
 
-  /** The delay that recurs within the horizon, as far as it has also occurred just now. */
+  /**
+   * Returns the delay that recurs within the horizon, capped by the most recent delay, so that a problem that has ended no longer
+   * counts.
+   */
   presentMs(horizon: Horizon): number {
     const recentMs = this.#recentMs(horizon) ?? 0;
     if (recentMs < horizon.floorMs) return recentMs;
@@ -61,8 +67,8 @@ export class DelayHistory {
   }
 
   /**
-   * The delay that peers compare theirs with. It takes one occurrence fewer, or a recent one: when all members become slow together, the
-   * first to notice must not stand out.
+   * Returns the delay that this node reports to peers for comparison. It needs one occurrence fewer than `presentMs`, or just one
+   * recent occurrence. Otherwise, when all members become slow together, the first to notice would appear slower than the others.
    */
   comparedMs(horizon: Horizon): number | null {
     const recurringMs = this.recurringMs(horizon, horizon.occurrences - 1);
@@ -74,7 +80,7 @@ export class DelayHistory {
     return this.recurringMs({ ...horizon, periods: RECENT_PERIODS }, 1);
   }
 
-  /** The delay that was reached in at least `occurrences` periods of the horizon; null if fewer have samples. */
+  /** Returns the delay that was reached in at least `occurrences` periods of the horizon; null if fewer have samples. */
   recurringMs({ statistic, periods }: Horizon, occurrences: number): number | null {
     const delays = this.#periods.slice(-periods).flatMap((period) => period?.[statistic] ?? []);
     return delays.sort((left, right) => right - left)[occurrences - 1] ?? null;

@@ -33,7 +33,10 @@ export class DelayMeter {
     for (const history of [this.#eventLoop, this.#disk, ...this.#links.values()]) history.endPeriod(periodMs);
   }
 
-  /** The delays by which this node judges itself. A delay of the disk or link does not count if a stall of this process explains it. */
+  /**
+   * Returns the delays from which this node decides whether it is slow. A delay of the disk or link does not count if a stall of
+   * this process explains it.
+   */
   present(horizon: Horizon): Delays {
     const stallMs = this.#eventLoop.recurringMs(LATEST_STALL, 1) ?? 0;
     const explainedMs = stallMs < LATEST_STALL.floorMs ? 0 : 2 * stallMs;
@@ -43,19 +46,25 @@ export class DelayMeter {
     });
   }
 
-  /** The delays by which peers judge themselves. A ping waits for half of a stall here on average, which must not count against their link. */
+  /**
+   * Returns the delays with which peers compare their own. The link delay is at least half of this node's longest stall, because
+   * a peer's ping waits that long here on average, and the peer must not blame its own link for it.
+   */
   compared(horizon: Horizon): Delays {
     const delays = this.#delays((history) => history.comparedMs(horizon));
     const stallMs = this.#eventLoop.comparedMs({ ...horizon, statistic: "longestMs" }) ?? 0;
     return { ...delays, link: delays.link === null ? null : Math.max(delays.link, stallMs / 2) };
   }
 
-  /** The delays that recur within the horizon, whether or not they have ended. */
+  /** Returns the delays that recur within the horizon, whether or not they have ended. */
   recurring(horizon: Horizon): Delays {
     return this.#delays((history) => history.recurringMs(horizon, horizon.occurrences));
   }
 
-  /** A leader needs only its nearest majority, so the link delay is the lower median over the peers: one slow peer does not raise it. */
+  /**
+   * Reads one delay for each cause. A leader needs only its nearest majority, so the link delay is the lower median over the
+   * peers: one slow peer does not raise it.
+   */
   #delays(read: (history: DelayHistory) => number | null): Delays {
     const links = [...this.#links.values()].map(read);
     return {

@@ -22,7 +22,7 @@ const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
 const PERIOD_MS = 1_000;
 /** Peers that share only sleeping groups are pinged once per period. */
 const BUSY_PING_INTERVAL_MS = 400;
-/** A process that has just started is slow because its code is not compiled yet. */
+/** Measurements begin after this time. A process that has just started is slow because its code is not compiled yet. */
 const WARM_UP_MS = 5_000;
 const PEERS_ASKED_MAX = 8;
 
@@ -32,7 +32,7 @@ export interface ResponsivenessDeps {
   readonly links: Pick<PeerLinks, "ask" | "isUp">;
   readonly calls: Rpc;
   readonly version: VersionGate;
-  /** `reason` is for people. */
+  /** Called when this node becomes slow, begins to recover or has recovered. `reason` is a human-readable explanation. */
   readonly onChange: (slowness: Slowness | undefined, reason: string) => void;
   readonly onError: (error: unknown) => void;
 }
@@ -58,12 +58,15 @@ export class Responsiveness {
     );
   }
 
-  /** For metrics. */
+  /** The recurring delays of the short horizon, which are exported as metrics. */
   get delays(): Delays {
     return this.meter.recurring(HORIZONS.short);
   }
 
-  /** To be called by a timer of `intervalMs`. */
+  /**
+   * Takes samples, and compares this node with its peers once per period. A timer must call it every `intervalMs`; the lateness
+   * of that timer is the event loop's delay.
+   */
   tick(intervalMs: number): void {
     const { clock, groups, links, version } = this.#deps;
     const nowMs = clock.nowMs();
@@ -82,7 +85,8 @@ export class Responsiveness {
     this.#periodBeganMs = nowMs;
     const peers = groups.coReplicas();
     this.meter.endPeriod(periodMs, peers);
-    // Only members with the same shards can take over their leaderships. An idle voter of the system group is faster than all of them.
+    // This node compares itself with the members that share its shards, because only they can take over its leaderships. A voter
+    // of the system group that has no shards is idle, and would make every busy member look slow.
     const sharing = groups.coReplicas("shards");
     const compared = sharing.length > 0 ? sharing : peers;
     for (const name of ["short", "long"] as const) this.#compare(name, compared).catch(this.#deps.onError);
@@ -108,7 +112,7 @@ export class Responsiveness {
     this.#publish();
   }
 
-  /** Empty if `peer` does not respond. */
+  /** Requests the delays of `peer`. Returns an empty list if the peer does not respond. */
   async #delaysOf(peer: NodeId, horizon: string): Promise<readonly Delays[]> {
     try {
       const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ?? {}) as Partial<Delays>;
@@ -131,31 +135,40 @@ export class Responsiveness {
   }
 }
 
-/** A member counts as slow for this long after the last verdict, which comes two seconds after its last slow one. */
+/**
+ * A member counts as slow for this long after it was last found slow. That finding can come up to two seconds after its last slow
+ * period.
+ */
 const SLOW_MS = 8_000;
 const HOLD_MIN_MS = 5_000;
 const HOLD_MAX_MS = 600_000;
-/** After leading this long without a relapse, the next hold is the shortest again. */
-const FORGIVEN_AFTER_MS = 1_800_000;
+/** Once a member has been allowed to lead for this long without becoming slow again, its hold time returns to the minimum. */
+const HOLD_RESET_AFTER_MS = 1_800_000;
 
-/** How long a member stays without leaderships after it was found slow. The time doubles whenever it is slow again after leading. */
+/**
+ * Tracks how long a member stays without leaderships after it was found slow. The time doubles whenever it is slow again after
+ * leading.
+ */
 export class HoldBack {
   #cause: SlowCause | null = null;
   #holdMs = HOLD_MIN_MS;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
   #heldUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** `isOngoing`: the delay is frequent. Otherwise it was a stall that has ended, and only the hold begins. */
+  /**
+   * Records that the member was found slow. `isOngoing` is true for a frequent delay. It is false for a stall that has ended,
+   * after which the member counts as recovering at once.
+   */
   foundSlow(cause: SlowCause, isOngoing: boolean, nowMs: number): void {
     const ledForMs = nowMs - this.#heldUntilMs;
-    if (ledForMs >= FORGIVEN_AFTER_MS) this.#holdMs = HOLD_MIN_MS;
+    if (ledForMs >= HOLD_RESET_AFTER_MS) this.#holdMs = HOLD_MIN_MS;
     else if (ledForMs >= 0) this.#holdMs = Math.min(2 * this.#holdMs, HOLD_MAX_MS);
     if (isOngoing || nowMs >= this.#slowUntilMs) this.#cause = cause;
     if (isOngoing) this.#slowUntilMs = nowMs + SLOW_MS;
     this.#heldUntilMs = nowMs + SLOW_MS + this.#holdMs;
   }
 
-  /** undefined: the member may lead. */
+  /** Returns the member's slowness, or undefined if the member may lead. */
   stateAt(nowMs: number): Slowness | undefined {
     if (this.#cause === null || nowMs >= this.#heldUntilMs) return undefined;
     return { cause: this.#cause, isRecovering: nowMs >= this.#slowUntilMs };

@@ -1,4 +1,4 @@
-/** Words for a slow member. */
+/** The names under which the causes of slowness appear in log lines and the status. */
 import type { SlowCause } from "../cluster-map.ts";
 
 const CAUSE_NAMES: Readonly<Record<SlowCause, string>> = {

@@ -1,7 +1,7 @@
 /** Decides whether a member is slow, by comparing its delays with those of its peers. */
 import { SLOW_CAUSES, type SlowCause } from "../cluster-map.ts";
 
-/** In milliseconds; null if nothing was measured. */
+/** The delay for each cause in milliseconds, or null if nothing was measured. */
 export type Delays = Readonly<Record<SlowCause, number | null>>;
 
 export interface SlowVerdict {
@@ -14,7 +14,10 @@ export interface SlowVerdict {
 /** A member is slow if a delay is more than this multiple of its peers'. */
 const SLOW_FACTOR = 3;
 
-/** null if no delay of at least `floorMs` stands out. The event loop is judged first, because its delay is part of the other two. */
+/**
+ * Returns the first cause whose delay is at least `floorMs` and far above that of the peers, or null if there is none. The event
+ * loop is checked first, because its delay is part of the other two.
+ */
 export function slowVerdict(own: Delays, peers: readonly Delays[], floorMs: number): SlowVerdict | null {
   for (const cause of SLOW_CAUSES) {
     const ownMs = own[cause] ?? 0;
@@ -29,7 +32,10 @@ export function lowerMedian(values: readonly number[]): number | null {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1] ?? null;
 }
 
-/** A delay that is below that of a peer's event loop is no reason to prefer that peer. */
+/**
+ * Returns a peer's delay for `cause`, but at least the delay of its event loop. A peer with a fast disk and a slow event loop
+ * would be no better as a leader.
+ */
 function comparableMs(peer: Delays, cause: SlowCause): number | null {
   const delayMs = peer[cause];
   return delayMs === null ? null : Math.max(delayMs, peer["event-loop"] ?? 0);

@@ -1,6 +1,7 @@
 /**
- * Reports of members whose state a recovery has superseded although it reached further than the surviving one. They are one shared
- * setting, so that the status of any member shows them, until an operator acknowledges them or they expire.
+ * A member that a forced recovery has removed may return with writes that the cluster lacks. It discards them and files a report.
+ * All reports are stored in one shared setting, so the status of any member shows them until an operator acknowledges them or
+ * they expire.
  */
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange, SharedSettings } from "./shared-settings.ts";
@@ -34,7 +35,10 @@ export function discardReports(
   return all.filter(({ discardedAtMs }) => wallMs - discardedAtMs < EXPIRES_AFTER_MS);
 }
 
-/** Adds `report`, unless `settings` have it. Beyond the limit, the oldest report goes and its shards join the next. */
+/**
+ * Returns the change that adds `report`, replacing an earlier report of the same node. If there are too many reports, the oldest
+ * is dropped and its shards are added to the second oldest.
+ */
 export function addDiscardReport(
   settings: SharedSettings,
   report: DiscardedWrites,
@@ -50,10 +54,10 @@ export function addDiscardReport(
 
 export const ACKNOWLEDGE_DISCARDS: SettingChange = restoreSetting(NAME, null);
 
-/** Of scattered shards in a large cluster, the last range covers all that remain. */
+/** A report has at most this many ranges. If more are needed, the last range is widened to cover all remaining shards. */
 const RANGES_MAX = 32;
 
-/** `shards` as ascending, inclusive ranges. */
+/** Returns `shards` as ascending, inclusive ranges. */
 export function rangesOf(shards: readonly number[]): DiscardedWrites["shards"] {
   const ranges: [number, number][] = [];
   for (const shard of shards.toSorted((left, right) => left - right)) {

@@ -1,4 +1,7 @@
-/** Read leases, as a shared setting of the kind `config`. Members may disagree about it, because safety rests on each shard's log. */
+/**
+ * The shared setting that turns read leases on. Members may briefly disagree about it without harm, because the safety of a lease
+ * depends only on the shard's log.
+ */
 import type { ClusterMap } from "../cluster-map.ts";
 import { NO_SHARED_SETTINGS } from "./shared-settings.ts";
 

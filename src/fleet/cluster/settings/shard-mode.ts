@@ -1,4 +1,4 @@
-/** Who chooses the number of shards and within which limits, as shared settings. */
+/** The shared settings that say whether the cluster chooses its number of shards, and within which limits. */
 import type { ShardLimits } from "../../placement/planner.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { restoreSetting } from "./restore-state.ts";
@@ -9,10 +9,10 @@ const NAME = "shard-mode";
 /** This setting needs `SINCE.shardLimits`. Its value is five numbers, separated by commas. */
 const LIMITS_NAME = "shard-limits";
 
-/** `auto`: the cluster does. `pinned`: an operator has ended that. */
+/** With `auto`, the cluster chooses the number of shards. With `pinned`, an operator has fixed it. */
 export type ShardMode = "auto" | "pinned";
 
-/** undefined: it was never set, and the members' flags decide. */
+/** Returns the stored mode, or undefined if it was never set. In that case the members' flags decide. */
 export function shardModeOf(map: Pick<ClusterMap, "shared"> | null): ShardMode | undefined {
   const mode = map?.shared?.restore.get(NAME);
   return mode === "auto" || mode === "pinned" ? mode : undefined;
@@ -22,7 +22,7 @@ export function shardModeChange(mode: ShardMode): SettingChange {
   return restoreSetting(NAME, mode);
 }
 
-/** The options of `--shards auto` that members have last named; undefined if none were stored. */
+/** Returns the stored options of `--shards auto`, or undefined if none were stored. */
 export function shardLimitsOf(map: Pick<ClusterMap, "shared">): ShardLimits | undefined {
   const numbers = map.shared?.restore.get(LIMITS_NAME)?.split(",").map(Number);
   if (numbers === undefined) return undefined;
@@ -30,7 +30,7 @@ export function shardLimitsOf(map: Pick<ClusterMap, "shared">): ShardLimits | un
   return { shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs };
 }
 
-/** The change that stores `limits`; none if `map` has them already. */
+/** Returns the change that stores `limits`, or an empty list if `map` has them already. */
 export function shardLimitsChanges(
   map: Pick<ClusterMap, "shared">,
   limits: ShardLimits,

@@ -1,10 +1,11 @@
 /**
- * `join` on a running node: brings it into one cluster with all named nodes that respond. Clusters never merge, so at most one of theirs
- * may have data or several members; the others are given up. Every round asks all nodes first, so a join that cannot succeed is refused
- * before anything changes.
+ * Implements `join` on a running node, which brings the node into one cluster with all named nodes that respond. Clusters never
+ * merge, so at most one of the clusters involved may have data or several members, and the others are discarded. Every round
+ * first queries all nodes, so a join that cannot succeed is refused before anything changes.
  *
- * Nodes may call this in any order and at the same time. Among empty clusters that name each other, the one with the lowest id stays. A
- * node gives up its own only while it holds the other, so no two nodes give up theirs for each other.
+ * Nodes may call this in any order and at the same time. Among empty clusters that name each other, the one with the lowest id
+ * survives. Before a node discards its cluster, it places a hold on the node that it will join. Two nodes therefore never discard
+ * their clusters to join each other.
  */
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
@@ -18,17 +19,20 @@ import { isLoneAndEmpty, isWritten, mayGiveUp, refusalToGiveUp, wasAlwaysAlone }
 import type { NamedNode, SilentAddress } from "./invitations.ts";
 
 const ROUND_MS = 50;
-/** Rounds slow down to this while nothing changes. */
+/** The pause between rounds grows up to this limit. */
 const ROUND_MS_MAX = 500;
-/** A node that changes clusters is silent for a moment. */
+/** An address counts as dead only after this time, because a node does not respond while it changes clusters. */
 const SILENCE_MS = 500;
-/** A lone node of an earlier release leaves its empty cluster at its second meeting with another, and gossip reports one every 5 s. */
+/**
+ * The time that a node of an earlier release gets to change clusters. A lone node of an earlier release leaves its empty cluster
+ * at its second meeting with another, and gossip reports one every 5 s.
+ */
 const OLDER_SWITCH_MS = 8_000;
-/** For a node to serve again after a join that has failed. */
+/** After a failed join, the call waits at most this long for the node to serve again. */
 const UNDO_MS = 5_000;
 
 export interface JoinOrder {
-  /** As they were given, and the addresses behind them. */
+  /** The seeds as the caller gave them. `addresses` holds what they resolve to. */
   readonly seeds: readonly Address[];
   readonly addresses: readonly Address[];
   readonly timeoutMs: number;
@@ -37,8 +41,9 @@ export interface JoinOrder {
 }
 
 /**
- * Rejects with CREMA_CLUSTER_MISMATCH, CREMA_UNREACHABLE, CREMA_TIMEOUT or CREMA_CLOSED. The error is ambiguous if a failure in the
- * middle of the join has left some node in another cluster than before. `clock` must outlive the instances of the node.
+ * Joins the node with the nodes that `order` names. Rejects with CREMA_CLUSTER_MISMATCH, CREMA_UNREACHABLE, CREMA_TIMEOUT or
+ * CREMA_CLOSED. The error is ambiguous if a failure in the middle of the join has left some node in another cluster than before.
+ * `clock` must outlive the instances of the node.
  */
 export function joinNamed(lives: NodeSupervisor, clock: Clock, order: JoinOrder): Promise<void> {
   return new Join(lives, clock, order).run();
@@ -109,14 +114,20 @@ class Join {
     return others.length > 0 || silent.length === 0 || (await this.#withoutResponse(node, silent));
   }
 
-  /** A node that has responded during this join is waited for. Any other address counts as dead after a moment. */
+  /**
+   * Whether the join should keep waiting for a silent address. It waits for a node that is blocked or has responded earlier in
+   * this join. Any other address counts as dead after `SILENCE_MS`.
+   */
   #isUnsettled({ address, isBlocked }: SilentAddress): boolean {
     return (
       isBlocked || this.#seen.has(formatAddress(address)) || this.#clock.nowMs() - this.#startMs < SILENCE_MS
     );
   }
 
-  /** The node whose cluster this one must join; null if its own stays. Throws if the clusters cannot become one. */
+  /**
+   * Returns the node whose cluster this node must join, or null if this node keeps its cluster. Throws if the clusters cannot
+   * become one.
+   */
   async #targetAmong(
     node: ClusterNode,
     foreign: readonly NamedNode[],
@@ -163,7 +174,7 @@ class Join {
     const old = missing.find(({ isInvitable }) => !isInvitable);
     if (old !== undefined) {
       const reason = "its release accepts no invitation: run 'crema join' there";
-      // Its own seeds may still lead it here.
+      // The older node may still find this cluster through its own seeds.
       if (this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS) return this.#wait(old.address, reason);
       throw this.#error("CREMA_CLUSTER_MISMATCH", `${formatAddress(old.address)}: ${reason}`);
     }
@@ -176,7 +187,10 @@ class Join {
     return false;
   }
 
-  /** No other named node responds. Returns true if one is a member all the same. Only a node that has nothing to lose goes on waiting. */
+  /**
+   * Handles a round in which no other named node has responded. Returns true if one of them is already a member. Otherwise an
+   * empty node keeps waiting, and any other node fails the join.
+   */
   async #withoutResponse(node: ClusterNode, silent: readonly SilentAddress[]): Promise<boolean> {
     const members = new Set(node.control.map?.members.map(({ address }) => formatAddress(address)));
     if (silent.some(({ address }) => members.has(formatAddress(address)))) return true;
@@ -195,7 +209,10 @@ class Join {
     return false;
   }
 
-  /** A node that has given up an empty cluster in vain founds another, and serves as before. */
+  /**
+   * Undoes the join as far as possible, and returns its timeout error. A node that has discarded an empty cluster founds a new
+   * one, so that it serves as before.
+   */
   async #timedOut(): Promise<CremaError> {
     const lives = this.#lives;
     await lives.change;

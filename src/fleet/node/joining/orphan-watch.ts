@@ -1,9 +1,10 @@
 /**
- * A member without data that has outlived all members with data. Its cluster can admit nobody, and the member's claim that the cluster
- * exists would keep new nodes from founding another. So the member gives its cluster up, and then waits for one like a node that starts.
+ * Detects that a member without data has outlived all members with data. Its cluster can no longer admit nodes, yet new nodes
+ * would not found another while this member reports that the cluster exists. The member therefore leaves the cluster, and waits
+ * for a new one as if it had just started.
  *
- * Members with disks may be restarting, so unless all have left for good, that happens only once a replacement is in sight. They may also
- * be cut off, so silence counts only after a long time.
+ * Members with disks may only be restarting. Unless all of them have left for good, the member therefore waits until it sees a
+ * node that could replace them. They may also be partitioned away, so a lack of responses counts only after a long time.
  */
 
 import { type Member as GossipMember, isLiving } from "../../../consensus/swim/member.ts";
@@ -26,7 +27,7 @@ const CHECK_MS = 500;
 const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
 /** How long members with data must be silent, if their addresses do not show that they are gone. */
 export const ORPHAN_SILENCE_MS = 120_000;
-/** A replacement that was noticed counts for this long. */
+/** A possible replacement is remembered for this long after it was seen. */
 const SIGHTING_MS = 70_000;
 
 export interface OrphanWatchDeps extends Member {
@@ -47,13 +48,13 @@ export class OrphanWatch {
     node.calls.handle(METHOD_ORPHANED, () => this.#isOrphaned());
   }
 
-  /** A member of another cluster was met, or a node with a weight has asked to join. */
+  /** Records that a member of another cluster was met, or a node with a weight has asked to join. */
   replacementSighted(): void {
     this.#sightedAtMs = this.#node.clock.nowMs();
   }
 
-  /** Call periodically. */
-  look(): void {
+  /** Checks whether all members with data are gone, and calls `onOrphaned` if so. The node calls this periodically. */
+  poll(): void {
     const { clock, control, gossip, hooks, lifecycle, links, log, nodeId: self, options } = this.#node;
     const nowMs = clock.nowMs();
     if (options.weight > 0 || this.#isChecking || nowMs - this.#checkedAtMs < CHECK_MS) return;
@@ -82,7 +83,7 @@ export class OrphanWatch {
     return holdersIn(control.map).filter(({ nodeId }) => gossip.member(nodeId)?.state !== "left");
   }
 
-  /** Running nodes with a weight that this node's map does not list. */
+  /** Returns the running nodes with a weight above 0 that this node's map does not list. */
   #unlisted(): readonly GossipMember[] {
     const { control, gossip } = this.#node;
     const isListed = ({ id }: GossipMember): boolean =>
@@ -114,8 +115,8 @@ export class OrphanWatch {
   }
 }
 
-/** Whether the node at `address`, which has spoken for `clusterId`, turns out to be a member without data whose cluster is gone. */
-export async function speaksForNoCluster(
+/** Whether the node at `address`, which has claimed to belong to `clusterId`, is only a member without data whose cluster is gone. */
+export async function isOrphanedMember(
   { calls, clock }: Pick<OrphanWatchDeps, "calls" | "clock">,
   address: Address,
   clusterId: ClusterId,
@@ -127,7 +128,8 @@ export async function speaksForNoCluster(
       return value === true || remote.clusterId !== clusterId;
     } catch (error) {
       if (!(error instanceof CremaError)) throw error;
-      // A node that gives up its cluster closes its connections, and opens its port again.
+      // The call is repeated if the node is unreachable. A node that gives up its cluster closes its connections, and opens its
+      // port again.
       if (error.code !== "CREMA_UNREACHABLE" || attempt === ASK_ATTEMPTS) return false;
       await sleep(clock, ASK_PAUSE_MS);
     }

@@ -19,7 +19,7 @@ import type { Member } from "../../../requests/contracts/member.ts";
 import type { Listening } from "../../cluster/founding/listening.ts";
 import { workersWith } from "../../cluster/machine-members.ts";
 import { isLoneAndEmpty, isWritten, wasAlwaysAlone, wasAlwaysOneMachine } from "./cluster-switch.ts";
-import { speaksForNoCluster } from "./orphan-watch.ts";
+import { isOrphanedMember } from "./orphan-watch.ts";
 
 /**
  * Two lone founders that meet must not both give up: each does so only at a later meeting, after a pause drawn at random, and
@@ -173,7 +173,7 @@ export class OtherClusters {
   #claimedBy(encounter: Encounter): void {
     this.#owner = encounter;
     this.#isCheckingOwner = true;
-    speaksForNoCluster(this.#node, encounter.from, encounter.clusterId)
+    isOrphanedMember(this.#node, encounter.from, encounter.clusterId)
       .then((isVoid) => {
         if (isVoid) this.#owner = null;
       })

@@ -17,7 +17,7 @@ import { type ClusterMap, findMember } from "../../cluster/cluster-map.ts";
 import type { GroupReport } from "../../cluster/group-report.ts";
 import { holdersIn } from "../../cluster/holders.ts";
 import { type Loss, type LossSituation, lossByGoing, lossByLeaving, lossText } from "../../cluster/loss.ts";
-import { wayBack } from "../../status/loss-advice.ts";
+import { quorumLossAdvice } from "../../status/loss-advice.ts";
 import { goingWith } from "./going-together.ts";
 import { isWholeStop } from "./whole-stop.ts";
 import { holdsNothing } from "./without-data.ts";
@@ -41,7 +41,7 @@ export async function refuseLoss(node: Member, target: NodeId): Promise<void> {
     heirs.length > 0 ||
     [...loss.halted, ...loss.lastCopies].some((group) => quorumLoss(node, group) !== null);
   const wayOut = isStuck
-    ? `Required machines are unreachable: ${wayBack(node)}`
+    ? `Required machines are unreachable: ${quorumLossAdvice(node)}`
     : "Start another machine first to take over";
   throw new CremaError(
     "CREMA_LEAVE_REFUSED",

@@ -1,11 +1,13 @@
 /**
- * A node with a disk keeps its votes when it stops, because it is expected back. If other voters are down or stop too, that would take
- * a majority away. The node then drains until the members that stay hold every majority.
+ * A node with a disk normally keeps its votes when it stops, because it is expected back. If other voters are down or are
+ * stopping too, a Raft group could lose its quorum that way. The node then drains until the remaining members have a quorum in
+ * every group.
  *
- * The exception is a fleet without machines to spare in which a member is down already. That is how a fleet looks that is being stopped
- * one machine at a time, and a hand-over would leave its data on a single disk.
+ * The node does not drain if a member is already down and the fleet has no spare machines. Such a fleet is probably being shut
+ * down one machine at a time, and draining would leave its data on a single disk.
  *
- * Every node enters `stopping` before it asks the others, so of two that stop together at least one sees the other.
+ * Every node enters `stopping` before it queries the others. If two nodes stop together, at least one of them therefore sees the
+ * other.
  */
 
 import type { Configuration } from "../../../consensus/raft/configuration.ts";
@@ -23,27 +25,33 @@ import { STOP_STEP_CALL } from "./last-writes.ts";
 import type { NodeStanding } from "./standing.ts";
 
 const POLL_MS = 200;
-/** The signals of a fleet that is stopped as a whole arrive within this, and then nothing needs to move. */
+/**
+ * The node waits this long before it drains. If the whole fleet is being stopped, all members get their signal within this time,
+ * and nothing needs to move.
+ */
 const WHOLE_STOP_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 2_000;
-/** More machines than this can keep a majority among fewer voters. */
+/** A fleet with more machines than this has spare ones, because a larger group can shrink to this many voters. */
 const VOTERS_NEEDED_MAX = 3;
 
 interface StoppingMember extends Member {
   readonly calls: Rpc;
   readonly standing: NodeStanding;
-  /** Receives the members that respond that they are ending. Gossip reports that later, or never. */
+  /** The hand-over adds the members that respond that they are shutting down. Gossip would report that later, or never. */
   readonly ending: Set<NodeId>;
 }
 
-/** Other members, by what they have just responded. */
+/** The other members, grouped by their latest response. */
 interface Presence {
-  /** Those that run, whether or not they are ending. */
+  /** The members that are running, including those that are shutting down. */
   readonly running: ReadonlySet<NodeId>;
   readonly staying: ReadonlySet<NodeId>;
 }
 
-/** Resolves when the stop of `node` takes no majority that could be saved, or at `untilMs`. */
+/**
+ * Moves this node's votes to other members if stopping it would cost a Raft group its quorum. Resolves when no group is at risk,
+ * when no member can take the votes, or at `untilMs`.
+ */
 export async function handOverVotes(node: StoppingMember, untilMs: number): Promise<void> {
   if (groupsAtRisk(node, await presenceOf(node, node.groups.coReplicas())).length === 0) return;
   await drainVotes(node, untilMs);
@@ -89,7 +97,8 @@ async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promi
   for (const { nodeId, state } of holdersIn(node.control.map)) {
     const heard = node.gossip.member(nodeId);
     if (typeof steps.get(nodeId) === "number") node.ending.add(nodeId);
-    // An earlier release cannot be asked, and declines leadership while it stops.
+    // A member of an earlier release does not support this call. It declines leadership while it stops, so that flag is used
+    // instead.
     const isOlder = heard?.state === "alive" && heard.meta.protocolMax < STOP_STEP_CALL.needs;
     if (isOlder) running.add(nodeId);
     const stays = isOlder ? !heard.meta.reluctant : steps.get(nodeId) === null;
@@ -98,7 +107,10 @@ async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promi
   return { running, staying };
 }
 
-/** The number of replicas of each group that works now, and would not without this node and the others that stop. */
+/**
+ * Finds the groups that have a quorum now, but would lose it without this node and the other stopping nodes. Returns the number
+ * of replicas of each.
+ */
 function groupsAtRisk(
   { groups, nodeId: self }: Member,
   { running, staying }: Presence,
@@ -110,7 +122,8 @@ function groupsAtRisk(
     const sets = [voters, votersOutgoing];
     const isPair = voters.length === 1 && votersOutgoing.length === 0;
     const replicas = [...voters, ...votersOutgoing, ...(isPair ? learners : [])];
-    // A plain restart stays quick, also of a sole replica. A standby that stays takes over with the leaderships.
+    // If all other replicas stay, this is an ordinary restart and must not be delayed, even for a sole replica. In a pair, the
+    // standby gets the vote when the leadership is transferred.
     if (
       !replicas.includes(self) ||
       (!isDraining && replicas.every((node) => node === self || staying.has(node)))
@@ -120,7 +133,7 @@ function groupsAtRisk(
     return works && !sets.every((set) => isMajority(set, (node) => staying.has(node)));
   };
   return [...groups.groups()].flatMap(({ raft }) => {
-    // A change counts once it is committed.
+    // Both the latest and the applied configuration must be safe, because an uncommitted change can still be lost.
     const both = [raft.configuration, raft.snapshotMetadata(raft.applied).configuration];
     const { voters } = raft.configuration;
     return both.some(isAtRisk) ? voters.length + Number(voters.length === 1) : [];
@@ -128,8 +141,9 @@ function groupsAtRisk(
 }
 
 /**
- * Whether a healthy member stays, and the cluster map can change. To begin, all members must run, or the fleet must have more machines
- * than a group of `sizes` needs.
+ * Whether votes can move: a healthy member must stay, and the system group must be able to change the map. Before the drain
+ * begins, `sizes` holds the sizes of the groups at risk. Then either all members must be running, or the fleet must have more
+ * machines than one of those groups needs.
  */
 function canMove(
   { control, gossip, nodeId: self }: Member,
@@ -145,7 +159,7 @@ function canMove(
   return sizes.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX));
 }
 
-/** Has the cluster map say that this node drains, and that absent members are dead, so that no replica is planned for them. */
+/** Marks this node as draining and absent members as dead in the cluster map, so that no replica is planned for them. */
 async function markUnavailable(node: Member, { running }: Presence): Promise<void> {
   const { control, gossip, nodeId: self } = node;
   const { map } = control;

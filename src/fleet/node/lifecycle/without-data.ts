@@ -1,4 +1,4 @@
-/** Whether a node can go at any moment, because the cluster has nothing on it. */
+/** Decides whether a node can stop at any moment because it holds no replicas. */
 
 import type { Member } from "../../../requests/contracts/member.ts";
 import { isWantedAnywhere } from "../../cluster/cluster-map.ts";

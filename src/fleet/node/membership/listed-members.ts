@@ -1,6 +1,9 @@
 /**
- * Which members a trusted seed provider is known to list. Its silence about a machine is evidence only if it has listed that machine
- * before, and has not since omitted it for a whole period while it ran. @see docs/decisions/0015-forced-recovery.md
+ * Tracks which members a trusted seed provider is known to list. When the provider omits a machine, that proves the machine gone
+ * only if the provider has listed it before. The provider loses that trust if it omits the machine for a whole `--auto-recover`
+ * period while the machine is running.
+ *
+ * @see docs/decisions/0015-forced-recovery.md
  */
 
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
@@ -31,7 +34,7 @@ export class ListedMembers {
   /** The addresses of running machines that the provider has omitted for a whole period. */
   omitted: readonly string[] = [];
   readonly #deps: ListedMembersDeps;
-  /** By machine. */
+  /** The time since which the provider has omitted each machine. */
   #missedSinceMs = new Map<string, number>();
   #names = { untilMs: 0, resolved: new Map<string, readonly Address[]>() };
   #timer: Timer | null = null;
@@ -93,7 +96,10 @@ export class ListedMembers {
     return Math.max(...times.map((atMs) => atMs ?? Number.NEGATIVE_INFINITY));
   }
 
-  /** Returns a function for the texts under which one of `addresses` may appear: itself, and what it resolves to. */
+  /**
+   * Resolves the host names among `addresses`. Returns a function that lists all forms of an address: the address itself, and the
+   * IP addresses behind it.
+   */
   async #resolve(addresses: readonly Address[]): Promise<(address: Address) => readonly string[]> {
     const { node, resolver } = this.#deps;
     const nowMs = node.clock.nowMs();

@@ -1,26 +1,30 @@
 /**
- * What a machine must know of its cluster even when the log store is damaged or archived. Without it, a node that has lost its store
- * could not tell whether there are peers to repair it, and would found a second cluster at its next start.
+ * The file `members.json` holds what a machine must know about its cluster even when its log store is damaged or archived.
+ * Without it, a node that has lost its store could not tell whether there are peers to repair it, and would found a second
+ * cluster at its next start.
  */
 import { type Address, parseAddress } from "../../../foundation/base/address.ts";
 import type { NoteFile } from "../../../foundation/ports/note-file.ts";
 import type { Timeline } from "../../../network/wire/handshake-codec.ts";
 import type { DiscardedWrites } from "../../cluster/settings/discard-reports.ts";
 
-/** The cluster went on without a node id of this machine. */
+/** Records that the cluster has removed a node id of this machine. */
 export interface Removal {
   readonly nodeId: string;
   readonly clusterId: string;
-  /** The next id joins no earlier timeline of that cluster. */
+  /** The timeline that removed the node. Under its next id, the node refuses to join an earlier timeline of that cluster. */
   readonly timeline?: Timeline | undefined;
-  /** Not yet reported to the cluster. */
+  /** The discarded writes that have not yet been reported to the cluster. */
   readonly discarded?: DiscardedWrites | undefined;
 }
 
 export interface Notes {
-  /** host:port of some members on other machines. Empty if there are none, and absent if that is unknown. */
+  /**
+   * The addresses (host:port) of some members on other machines. The list is empty if there are none, and absent if that is
+   * unknown.
+   */
   readonly peers?: readonly string[];
-  /** Stays until the next id has joined and has reported what was discarded. */
+  /** The last removal. It is kept until the node has joined under a new id and has reported what it discarded. */
   readonly removal?: Removal | undefined;
   /** The machines of members that this node's trusted seed provider is known to list. */
   readonly listed?: readonly string[];
@@ -46,7 +50,7 @@ export class MemberNotes {
     return (this.#notes.peers ?? []).flatMap((text) => parseAddress(text) ?? []);
   }
 
-  /** Writes in the background, and only if something has changed. */
+  /** Applies `change`, and writes the file in the background if its content has changed. */
   update(change: Notes): void {
     this.#notes = { ...this.#notes, ...change };
     const text = `${JSON.stringify(this.#notes)}\n`;
@@ -57,7 +61,7 @@ export class MemberNotes {
   }
 }
 
-/** null if `text` is not what {@link MemberNotes} writes. */
+/** Parses the content of `members.json`. Returns null if it is malformed. */
 export function parseNotes(text: string | null): Notes | null {
   try {
     const notes: Notes = JSON.parse(text ?? "{}");

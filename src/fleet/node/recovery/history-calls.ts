@@ -1,6 +1,7 @@
 /**
- * How nodes of one cluster compare their histories outside the cluster map. A majority of an old map is self-sufficient, so it must ask
- * at addresses that the map does not list, and members must answer nodes that they have removed.
+ * The RPC with which nodes of one cluster compare their timelines. Nodes that a recovery has removed can still form a quorum by
+ * their old map, and would not notice the recovery. They must therefore query addresses that their map does not list, and members
+ * must respond to nodes that they have removed.
  */
 
 import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
@@ -20,7 +21,10 @@ const METHOD_HISTORY = "cluster.history";
 const CALL_TIMEOUT_MS = 2_000;
 const REFERRALS_MAX = 8;
 
-/** `starting`: the node has not opened its state, or has none. `led`: it runs, and knows a leader of the system group. */
+/**
+ * A node is `starting` if it has no state or has not opened it. It is `led` if it is running and knows a leader of the system
+ * group.
+ */
 const STATES = ["starting", "running", "led"] as const;
 export type HistoryState = (typeof STATES)[number];
 
@@ -28,7 +32,7 @@ export type HistoryState = (typeof STATES)[number];
 export interface HistoryAnswer {
   readonly remote: Identity;
   readonly state: HistoryState;
-  /** Its map, if that is a later one of the caller's cluster. */
+  /** The responding node's map, if it belongs to the caller's cluster and is later than the caller's. */
   readonly map: ClusterMap | null;
 }
 
@@ -36,7 +40,7 @@ export interface HistoryServer {
   /** The node's map, or the stored one while it starts. */
   map(): ClusterMap | null;
   state(): HistoryState;
-  /** The caller knows of a later timeline at `address`. */
+  /** Called when a peer reports that a node on a later timeline is at `address`. */
   referred(address: Address): void;
 }
 
@@ -62,7 +66,10 @@ export interface KnownHistory extends Pick<Identity, "timeline"> {
   readonly version: number;
 }
 
-/** Asks the node at `address`. null if none responds. `referrals`: where members of the caller's timeline are. */
+/**
+ * Requests the history of the node at `address`, and returns null if it does not respond. `referrals` tells that node where to
+ * find members of the caller's timeline.
+ */
 export async function askHistory(
   calls: Rpc,
   address: Address,
@@ -76,7 +83,8 @@ export async function askHistory(
     timeline?.id ?? null,
     referrals.map(formatAddress),
   ];
-  // A seed may lead to another cluster, and this question must not count as a meeting of the two.
+  // The call is anonymous, because a seed may belong to another cluster, which must not treat the call as a contact between two
+  // clusters.
   const options = { timeoutMs: CALL_TIMEOUT_MS, isAnonymous: true };
   const call = async (): Promise<readonly [Identity, unknown]> => {
     try {
@@ -110,7 +118,7 @@ export function knownHistory(map: ClusterMap): KnownHistory {
   return { clusterId: map.clusterId, version: map.version, ...(timeline === undefined ? {} : { timeline }) };
 }
 
-/** Only members get the users and settings. */
+/** Returns the map to send to `caller`. Users and settings are removed unless the caller is a member. */
 function mapFor(caller: NodeId, map: ClusterMap): ClusterMap {
   const { shared: _, ...withoutSettings } = map;
   return findMember(map, caller) === null ? withoutSettings : map;

@@ -1,9 +1,12 @@
 /**
- * Before a node opens the state on its disk, it looks for a cluster that has gone on without it: at the machines in its stored map, at
- * what its seeds and providers list now, and at nodes that connect meanwhile. Until then it neither votes nor serves.
+ * Before a node opens its stored state, it checks whether its cluster has continued without it. Such a cluster is called a
+ * successor. The node queries the machines in its stored map, the addresses that its seeds and providers list now, and nodes that
+ * connect meanwhile. It neither votes nor serves until the check ends.
  *
- * Silence proves nothing, and a fleet that returns from a power loss must start by itself, so every wait is bounded. A successor that is
- * missed here is noticed at the first handshake with it. @see docs/decisions/0015-forced-recovery.md
+ * Every wait is bounded, because a fleet must start by itself after a power loss even if some machines do not respond. A
+ * successor that this check misses is noticed at the first handshake with it.
+ *
+ * @see docs/decisions/0015-forced-recovery.md
  */
 
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
@@ -26,11 +29,14 @@ import { askHistory, type HistoryState, knownHistory } from "./history-calls.ts"
 /** An address that has not answered for this long counts as dead. */
 const SILENCE_MS = 1_500;
 const RETRY_MS = 250;
-/** A member of a running cluster answers sooner, which spares the providers a call. */
+/**
+ * Seeds and providers are consulted only after this time. A member of a running cluster responds sooner, which saves the call to
+ * the providers.
+ */
 const SEEDS_AFTER_MS = 100;
-/** Limit of the wait for providers and names: two calls that hang, and a third. */
+/** The longest wait for providers and DNS. It allows for two calls that time out, and a third. */
 const LOOKUP_MS_MAX = 30_000;
-/** Of the stored map, and again of other addresses. */
+/** The check queries at most this many members of the stored map, and twice as many addresses in total. */
 const ASKED_MAX = 64;
 
 export interface SuccessorCheckDeps {
@@ -45,7 +51,7 @@ interface Asked {
   readonly address: Address;
   readonly sinceMs: number;
   nextAtMs: number;
-  /** null: no response yet. */
+  /** The state that the node has reported, or null if it has not responded yet. */
   state: HistoryState | null;
 }
 
@@ -56,7 +62,10 @@ export class SuccessorCheck {
   #latest: ClusterMap;
   readonly #asked = new Map<string, Asked>();
   readonly #answered = new Set<NodeId>();
-  /** A member runs on this node's history under a leader, so this node's start revives nothing. */
+  /**
+   * Whether a responding member knows a leader. The cluster is then already running, so this node's start cannot revive an
+   * abandoned history.
+   */
   #isLed = false;
   #poller: SeedPoller | null = null;
   #lookups = 0;
@@ -93,7 +102,7 @@ export class SuccessorCheck {
     return this.#successor;
   }
 
-  /** Asks `address` too. */
+  /** Adds `address` to the nodes that the check queries. */
   add(address: Address): void {
     const { clock, ownAddress } = this.#deps.node;
     const key = formatAddress(address);
@@ -112,8 +121,9 @@ export class SuccessorCheck {
   }
 
   /**
-   * A recovery needs a survivor, so there was none if every member still has this history. After an earlier recovery, the machines
-   * that it gave up may have recovered too.
+   * Whether the responses so far rule out a successor. A recovery needs a surviving member, so there was none if every member
+   * still has this history. That argument fails after an earlier recovery, because the machines that it removed may have
+   * recovered too.
    */
   get #isConclusive(): boolean {
     const { recoveries } = this.#latest;
@@ -122,14 +132,20 @@ export class SuccessorCheck {
     return this.#isLed || (recoveries === undefined && holdersIn(this.#latest).every(hasAnswered));
   }
 
-  /** Members of a successor look for this node at its address while it listens. */
+  /**
+   * Whether every address has responded or timed out, and the listening period is over. During that period, members of a
+   * successor can reach this node at its old address.
+   */
   get #hasHeardAll(): boolean {
     const nowMs = this.#deps.node.clock.nowMs();
     const isSettled = ({ state, sinceMs }: Asked): boolean => state !== null || nowMs - sinceMs >= SILENCE_MS;
     return this.#deps.listening.isOver && [...this.#asked.values()].every(isSettled);
   }
 
-  /** Only the first worker of a machine has its seeds and providers. */
+  /**
+   * The query to the first worker of this machine, or undefined if this node is that worker. The other workers wait for it,
+   * because only it has the seeds and providers.
+   */
   get #firstWorker(): Asked | undefined {
     const member = findMember(this.#stored, this.#deps.node.nodeId);
     if (member === null || (member.worker?.number ?? 1) === 1) return undefined;
@@ -181,7 +197,7 @@ export class SuccessorCheck {
         continue;
       }
       this.#lookups++;
-      // A name that does not resolve is asked like a dead address.
+      // A name that does not resolve is queried anyway, and times out like a dead address.
       void resolver
         .resolve(seed)
         .catch(() => [seed])

@@ -1,8 +1,10 @@
 /**
- * Keeps a node on the latest timeline of its cluster that it can reach. Every handshake names a timeline. A node that hears of a later
- * one fetches its map, and either follows it or gives up its state. Links to nodes with a superseded state are refused.
+ * Keeps a node on the latest timeline of its cluster that it can reach. Every handshake names a timeline. A node that hears of a
+ * later one fetches its map, and either follows it or gives up its state. Links to nodes with a superseded state are refused.
  *
- * What a superseded node held beyond the fork is reported three times: in its log, as an event, and by its next id in the cluster map.
+ * A superseded node reports the writes that it discards in its log and as an event. After it has joined under a new id, it also
+ * reports them in the cluster map.
+ *
  * @see cluster/recovery/timeline.ts
  */
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
@@ -35,7 +37,7 @@ import type { NodePorts } from "../node-ports.ts";
 import { askHistory, type HistoryState, knownHistory, serveHistory } from "./history-calls.ts";
 import { SuccessorCheck, type SuccessorCheckDeps } from "./successor-check.ts";
 
-/** Least time between two comparisons with one address. */
+/** The shortest time between two comparisons with the same address. */
 const COMPARE_EVERY_MS = 1_000;
 const COMPARED_MAX = 256;
 const PEERS_NOTED_MAX = 8;
@@ -45,7 +47,7 @@ const REPORT_RETRY_MS = 1_000;
 export interface TimelinesDeps extends SuccessorCheckDeps {
   readonly ports: SuccessorCheckDeps["ports"] & Pick<NodePorts, "past">;
   readonly notes: MemberNotes;
-  /** The cluster went on without this node. Its members are at `members`. */
+  /** Called when the cluster has continued without this node. `members` holds addresses at which the node can join again. */
   readonly onRemoved: (members: readonly Address[]) => void;
 }
 
@@ -69,7 +71,7 @@ export class Timelines {
     });
   }
 
-  /** null unless the node is looking for a successor before its start. */
+  /** Describes what the startup check for a successor is waiting for. It is null while no check is running. */
   get waitingFor(): string | null {
     return this.#check?.waitingFor ?? null;
   }
@@ -118,7 +120,8 @@ export class Timelines {
     const later = asked && (await askHistory(calls, address, knownHistory(asked)))?.map;
     const own = node.control.map;
     if (later == null || own === null || node.lifecycle.isClosed || !isLater(later, own)) return;
-    // A node that leaves expects its removal, and the control plane handles a later timeline.
+    // A removal on the same timeline is ignored here, because a leaving node expects it. Any map of a later timeline goes to the
+    // control plane, which handles it.
     if (compareTimelines(timelineOf(later), timelineOf(own)) > 0 || !isSuperseded(node.nodeId, own, later))
       node.control.store.offer(later);
   }
@@ -139,7 +142,7 @@ export class Timelines {
       );
   }
 
-  /** Call for each map that lists this node. */
+  /** Updates the stored peers, and reports discarded writes if any are pending. The node calls this for each map that lists it. */
   listedIn(map: ClusterMap): void {
     const { node, notes } = this.#deps;
     const { removal } = notes.value;
@@ -165,7 +168,8 @@ export class Timelines {
     if (this.#check !== null || compareTimelines(remote.timeline, timelineOf(map)) > 0)
       this.#compareSoon(remote.address);
     if (purpose === "call" || acceptsState(map, remote.node, remote.timeline)) return null;
-    // A refusal names no timeline, but the hello of a call does.
+    // A refusal does not carry this node's timeline. The handshake of a call does, so a call tells the peer that it is
+    // superseded.
     this.#notify(remote.address);
     return { code: "CREMA_REMOVED", message: `a recovery has superseded the state of node ${remote.node}` };
   }
@@ -191,7 +195,7 @@ export class Timelines {
     return true;
   }
 
-  /** The members that have been there longest, which change least often. */
+  /** Returns the addresses of the oldest members on other machines. That list changes least often, which saves writes. */
   #peersIn(map: ClusterMap): readonly string[] {
     const own = workersWith(map, this.#deps.node.nodeId);
     return map.members
@@ -201,7 +205,10 @@ export class Timelines {
       .map(({ address }) => formatAddress(address));
   }
 
-  /** undefined if the cluster has everything that this node has. An unreported loss of an earlier id is included. */
+  /**
+   * Returns a report of the writes that this node has and `successor` lacks, or undefined if there are none. It includes a loss
+   * under an earlier node id that has not been reported yet.
+   */
   #discardedBy(successor: ClusterMap): DiscardedWrites | undefined {
     const { node, notes } = this.#deps;
     const earlier = notes.value.removal?.discarded;
@@ -221,7 +228,10 @@ export class Timelines {
     };
   }
 
-  /** By shard, the last entry that may hold a write. Elections and changes of members add entries that hold none. */
+  /**
+   * Returns the position of each shard's last entry that may hold a write. Elections and changes of members add entries that hold
+   * none.
+   */
   #lastWrites(): ReadonlyMap<ShardId, LogPosition> {
     const { node, ports } = this.#deps;
     const open = [...node.groups.groups()].map(({ id, raft }) => {

@@ -1,4 +1,4 @@
-/** The reports of `contracts/activity.ts` as tables of text, which the command line and the dashboard both show. */
+/** Formats the reports of `contracts/activity.ts` as tables of text, which the command line and the dashboard both show. */
 import type {
   ClientList,
   Coverage,
@@ -15,7 +15,7 @@ export interface ActivityTable {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** The tables of one report, and sentences about what they lack. */
+/** The tables of one report, and notes that say where they are incomplete. */
 export interface ActivityTables {
   readonly tables: readonly ActivityTable[];
   readonly notes: readonly string[];

@@ -1,4 +1,4 @@
-/** What one member reports of its clients and locks. It reads only local state, and every report has a bounded size. */
+/** Collects what one member reports of its clients and locks. It reads only local state, and every report has a bounded size. */
 import { formatAddress } from "../../../foundation/base/address.ts";
 import type { BootNonce, GroupId } from "../../../foundation/base/ids.ts";
 import { binaryFromText } from "../../../network/wire/binary-text.ts";

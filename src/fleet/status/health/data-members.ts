@@ -1,4 +1,4 @@
-/** What a node of weight 0 reports about the members that hold the data. */
+/** Describes what a node of weight 0 reports about the members that hold the data. */
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { Member } from "../../../requests/contracts/member.ts";
 import { WEIGHT_NEEDS_UPGRADE } from "../../cluster/admission.ts";
@@ -9,7 +9,7 @@ import { holdersIn, isWithoutData } from "../../cluster/holders.ts";
 export const NOT_JOINED_WITHOUT_DATA =
   "this node has not joined a cluster yet: it has weight 0, and needs a member that holds data";
 
-/** Why a member without data cannot serve, if no member with data runs as far as it knows; else null. */
+/** Returns the reason why a member without data cannot serve if it knows of no running member with data, and otherwise null. */
 export function missingDataMembers(node: Member): string | null {
   const { map } = node.control;
   if (node.options.weight > 0 || !isWithoutData(map, node.nodeId)) return null;
@@ -22,7 +22,7 @@ export function missingDataMembers(node: Member): string | null {
     : "no member that holds data is reachable, and this node has weight 0: start or reconnect a node with a weight above 0";
 }
 
-/** Why a node that was restarted with weight 0 cannot hand over its replicas; null if it can, or has none. */
+/** Returns why a node that was restarted with weight 0 cannot hand over its replicas; null if it can, or has none. */
 export function weightProblem({ control: { map }, nodeId, options }: Member): string | null {
   if (options.weight > 0 || map === null || !isWantedAnywhere(map, nodeId)) return null;
   if (map.clusterVersion < SINCE.membersWithoutData)

@@ -5,7 +5,7 @@
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import { quorumLoss, quorumLossWithout } from "../../../requests/routing/group-quorum.ts";
 import { shardsOf } from "../../placement/shard-map.ts";
-import { wayBack } from "../loss-advice.ts";
+import { quorumLossAdvice } from "../loss-advice.ts";
 import { ownHindrance, type ServingMember } from "./member-health.ts";
 import type { StartGate } from "./start-gate.ts";
 
@@ -105,7 +105,7 @@ function reasonOfShards(node: ReadinessView): string | null {
   const { replaying, electing, unreachable, unwritable } = shardVerdicts(node);
   const leaderless = `no leader known for ${electing + unreachable} of ${count} shards`;
   if (unreachable > 0)
-    return `${leaderless}; a majority of the voters of ${unreachable} is unreachable: ${wayBack(node)}`;
+    return `${leaderless}; a majority of the voters of ${unreachable} is unreachable: ${quorumLossAdvice(node)}`;
   if (unwritable > 0)
     return `${unwritable} of ${count} shards have no majority that can acknowledge writes: 'crema status' names the full or stalled disks`;
   if (electing > 0) return leaderless;

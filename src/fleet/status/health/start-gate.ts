@@ -1,7 +1,8 @@
 /**
- * Delays the first readiness of a node until the next node may be stopped, because that is what rolling deployments take it for. A new
- * member waits until every group can lose another replica, or has all the replicas that the running machines allow. A member that has
- * returned or founded the cluster waits only for its own replicas, so that a fleet starts although some of its machines are missing.
+ * Delays the first readiness of a node until the next node may be stopped, because a rolling deployment stops the next node as
+ * soon as this one is ready. A new member waits until every group can lose another replica, or has all the replicas that the
+ * running machines allow. A member that has returned or founded the cluster waits only for its own replicas, so that a fleet
+ * starts although some of its machines are missing.
  *
  * The gate opens once and stays open. It also opens when nothing moves, as when memory is too short for another copy.
  */
@@ -18,9 +19,12 @@ import { systemVoterTarget } from "../../placement/system-voters.ts";
 
 const POLL_MS = 100;
 const POLL_PER_MEMBER_MS = 10;
-/** Longer than gossip takes to notice a death, and than the planner takes to react to one. */
+/**
+ * The gate opens after this time without progress. It is longer than gossip takes to notice a death, and than the planner takes
+ * to react to one.
+ */
 const STALL_MS = 10_000;
-/** Of a larger cluster only the leaders are asked, and gossip judges the other members. */
+/** In a cluster with more members than this, only the leaders are queried. Gossip decides whether the other members are alive. */
 const ASKED_MAX = 32;
 /** With a longer `deadGraceMs`, a member with a disk is expected back, and a new member is not its replacement. */
 const DISK_GRACE_MS_MAX = 30_000;
@@ -39,7 +43,7 @@ export class StartGate {
     this.#node = node;
   }
 
-  /** Why it is not yet safe to stop another node; null once it has been. */
+  /** The reason why it is not yet safe to stop another node. Once it is null, it stays null. */
   get reason(): string | null {
     const { control, nodeId } = this.#node;
     if (control.map?.members.length === 1 && control.map.members[0]?.nodeId === nodeId) this.#reason = null;
@@ -53,7 +57,7 @@ export class StartGate {
     return this.#isCopying && this.reason !== null && this.#node.clock.nowMs() - this.#polledAtMs < STALL_MS;
   }
 
-  /** Call periodically while the node can serve. */
+  /** Checks the replicas if a check is due. The node calls this periodically while it can serve. */
   poll(): void {
     const { clock, control, log } = this.#node;
     const { map } = control;
@@ -118,7 +122,10 @@ export class StartGate {
     return isSound(self) || groups.get(group)?.isHalted === true;
   }
 
-  /** null if the `pending` groups have made no progress for a while, and none is to be expected. */
+  /**
+   * Returns why the gate stays closed. Returns null, which opens the gate, if the `pending` groups have made no progress for a
+   * while and none is expected.
+   */
   #reasonFor(map: ClusterMap, pending: readonly GroupReport[], down: readonly MapMember[]): string | null {
     const { clock, durable, log, nodeId: self, options } = this.#node;
     const awaited = down.find(({ nodeId }) =>

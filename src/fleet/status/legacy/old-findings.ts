@@ -1,16 +1,19 @@
 /**
- * Problems in a cluster with members before release 0.6.0. Their health reports have only texts about links, and their other problems are
- * the alarms of their metrics history.
+ * Collects the problems of members before release 0.6.0. Their health reports have only texts about links, and their other
+ * problems are the alarms of their metrics history.
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { type Finding, PROBLEM_KINDS, type ProblemKind } from "../../../requests/contracts/problems.ts";
 import type { MemberMetrics } from "../member-metrics.ts";
 
-/** With the health report before it, the call stays within the time of a status. */
+/** The timeout is short, because this call and the health report before it must both fit into one status request. */
 const CALL_TIMEOUT_MS = 200;
 
-/** The other alarms last for up to half an hour after their cause, and would fail `crema status --check` during a rolling upgrade. */
+/**
+ * Only these alarms become problems. The other alarms last for up to half an hour after their cause, and would fail
+ * `crema status --check` during a rolling upgrade.
+ */
 const ADOPTED_KINDS: readonly ProblemKind[] = [
   "writes-refused",
   "process-pauses",
@@ -18,12 +21,15 @@ const ADOPTED_KINDS: readonly ProblemKind[] = [
   "handshakes-refused",
 ];
 
-/** The field `linkProblems` of a health report, which such members read. */
+/** Returns the field `linkProblems` of a health report, which members before 0.6.0 read. */
 export function linkProblemsFor(found: readonly Finding[]): readonly string[] {
   return found.flatMap(({ kind, text }) => (kind === "port-blocked" || kind === "link-relayed" ? text : []));
 }
 
-/** The findings of such a member. Has only those about links if it has no HTTP port, or does not respond in time. */
+/**
+ * Returns the findings of a member before 0.6.0. If the member has no HTTP port or does not respond in time, they cover only its
+ * links.
+ */
 export async function findingsOfOldMember(
   member: NodeId,
   linkProblems: readonly string[],
@@ -44,7 +50,8 @@ export async function findingsOfOldMember(
 
 async function alarmsOf(member: NodeId, figures: MemberMetrics): Promise<readonly unknown[]> {
   try {
-    // The question is the last step that the caller knows, so this one asks for no steps.
+    // The argument is the last step of the history that the caller already has. The largest number therefore fetches the alarms
+    // without any steps.
     const history = await figures.ask(member, Number.MAX_SAFE_INTEGER, CALL_TIMEOUT_MS);
     const { alarms } = (history ?? {}) as Record<string, unknown>;
     return Array.isArray(alarms) ? alarms : [];

@@ -15,7 +15,10 @@ const PERIOD_MS = 15 * SECOND_MS;
 /** Eviction is massive if it removes this share of a node's keys in a minute, and at least this many. */
 const MASS_SHARE = 0.2;
 const MASS_KEYS_MIN = 100;
-/** A node that eviction has shrunk is still about this full. Below, deletions or moves explain the missing keys. */
+/**
+ * Missing keys are attributed to eviction only if the node is still at least this full. Otherwise deletions or moves explain
+ * them.
+ */
 const AT_LIMIT_SHARE = 0.9;
 
 /** The counters that the rules read. */
@@ -37,11 +40,11 @@ type Counts = Partial<Record<WatchedCounter, number>>;
 
 /** The state of a node at one moment. */
 export interface CounterReading {
-  /** Totals since the start. A process omits those that it does not have. */
+  /** The totals since the process started. A process omits the counters that it does not have. */
   readonly counts: Readonly<Counts>;
   /** The keys in all replicas of the node. */
   readonly keys: number;
-  /** The used share of its nearest memory or entry limit. */
+  /** The used fraction of the node's memory limit or entry limit, whichever is higher. */
   readonly usedShare: number;
 }
 
@@ -55,18 +58,22 @@ interface Step {
 
 /** Keeps the counters' gains of the last {@link KEPT_MS}. An idle node keeps nothing. */
 export class CounterProblems {
-  /** The oldest first. */
+  /** The recorded steps, oldest first. */
   readonly #steps: Step[] = [];
   #last: CounterReading = { counts: {}, keys: 0, usedShare: 0 };
   #nowMs = 0;
 
-  /** Call at least every ten seconds, and before {@link findings}. */
+  /**
+   * Records the growth of the counters since the last reading. It must be called at least every ten seconds, and before
+   * {@link findings}.
+   */
   record(reading: CounterReading, nowMs: number): void {
     const before = this.#last;
     this.#last = reading;
     this.#nowMs = nowMs;
     while ((this.#steps[0]?.atMs ?? nowMs) < nowMs - KEPT_MS) this.#steps.shift();
-    // A lowered limit shows in one reading, and the evictions that it causes in later ones.
+    // The number of keys before a drop is remembered, because a lowered limit shows in one reading, and the evictions that it
+    // causes only in later ones.
     const keysBefore = keysWithinLimit(before);
     if (keysBefore > keysWithinLimit(reading)) {
       const step = this.#currentStep();
@@ -143,7 +150,10 @@ export class CounterProblems {
     return [...found, ...this.#evictionFindings()];
   }
 
-  /** A cache that replaces its keys at a steady rate has no problem, however high that rate is. */
+  /**
+   * Reports eviction that has suddenly shrunk the data or sped up. A cache that replaces its keys at a steady rate has no
+   * problem, however high that rate is.
+   */
   #evictionFindings(): readonly Finding[] {
     const evicted = this.#gain("evictions", MINUTE_MS);
     const recent = this.#steps.filter(({ atMs }) => atMs > this.#nowMs - MINUTE_MS);
@@ -168,7 +178,7 @@ export class CounterProblems {
     return step;
   }
 
-  /** What `counter` gained in the `windowMs` that ended `agoMs` ago. */
+  /** Returns what `counter` gained in the `windowMs` that ended `agoMs` ago. */
   #gain(counter: WatchedCounter, windowMs: number, agoMs = 0): number {
     const endMs = this.#nowMs - agoMs;
     let sum = 0;
@@ -193,7 +203,10 @@ export function requestCounts(meter: RequestMeter): Counts {
   return { requests: reads_total + writes_total, requestsFailed: request_failures_total };
 }
 
-/** A burst of writes takes a node above its limit for a moment. Evicting that excess does not shrink the data. */
+/**
+ * Returns the number of keys, less those that exceed the limit. A burst of writes takes a node above its limit for a moment.
+ * Evicting that excess does not shrink the data.
+ */
 function keysWithinLimit({ keys, usedShare }: CounterReading): number {
   return Math.floor(keys / Math.max(1, usedShare));
 }

@@ -1,6 +1,6 @@
 /**
- * The problems that only a member itself can detect. It sends them with its health report, so the list of every node has them, also
- * those of members without an HTTP port.
+ * Collects the problems that only a member itself can detect. The member sends them with its health report, so every node can
+ * list them, even for members without an HTTP port.
  */
 
 import type { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
@@ -37,7 +37,7 @@ export interface ExaminedMember extends ServingMember {
   readonly startGate: StartGate;
 }
 
-/** What the process around a node knows, and the node does not. */
+/** The problems of the process that runs a node, such as those of its servers, which the node cannot see itself. */
 export interface ProcessProblems {
   findings(): readonly Finding[];
   /** Redis connections refused so far. */
@@ -63,7 +63,7 @@ export class OwnProblems {
     if (this.#node.clock.nowMs() - this.#readAtMs >= READING_MS) this.#readCounters();
   }
 
-  /** The member's problems at this moment, at most one about its memory limit. */
+  /** Returns the member's current problems. At most one of them is about its memory limit. */
   list(): readonly Finding[] {
     const { ownAddress, membership, portWatch, relays, clockSkew } = this.#node;
     this.#readCounters();
@@ -81,7 +81,10 @@ export class OwnProblems {
     ];
   }
 
-  /** A node that evicts lives at its limit, so only the limits at which it refuses writes count. */
+  /**
+   * Reports a node that is near or at a limit at which it refuses writes. A limit that only causes eviction is ignored, because a
+   * cache normally runs at that limit.
+   */
   #memoryFinding(hasRefused: boolean): Finding | null {
     const { refusalShare, isFull } = this.#node.capacity;
     if (!isFull && refusalShare < NEAR_SHARE) return null;
@@ -95,7 +98,10 @@ export class OwnProblems {
     return { kind: "writes-refused", text: `writes are refused: ${cause}` };
   }
 
-  /** Copying replicas may take any time, and is no problem. */
+  /**
+   * Reports a node that is not ready a minute after its start. A node that is still copying replicas is not reported, because
+   * that may take any time.
+   */
   #startProblem(): string | null {
     const { clock, startGate, control } = this.#node;
     if (!control.isListed || startGate.isCopying || clock.nowMs() - this.#createdAtMs < START_MS_MAX)

@@ -42,11 +42,14 @@ export interface ProblemFacts extends ClusterState {
 /** The fields of `ClusterStatus` that hold problems. */
 export interface ListedProblems {
   readonly problemList: readonly Problem[];
-  /** For programs of earlier releases, which derive the problems of members and groups themselves and fail `--check` for each text here. */
+  /**
+   * The texts that programs of earlier releases read. Those programs derive the problems of members and groups themselves, and
+   * fail `--check` if this list has any entry.
+   */
   readonly problems?: readonly string[];
 }
 
-/** Problems that fail `crema status --check` come first. */
+/** Returns all problems of the cluster. Problems that fail `crema status --check` come first. */
 export function listProblems(facts: ProblemFacts): ListedProblems {
   const { survey, backup, exports, discarded } = facts;
   const omitted = [...new Set([...survey.health.values()].flatMap((report) => report.omitted))].sort();
@@ -63,7 +66,7 @@ export function listProblems(facts: ProblemFacts): ListedProblems {
   return withStateProblems(reported, stateProblems(facts));
 }
 
-/** The list of a process that is no member, such as a read replica. */
+/** Returns the problem list of a process that is not a member, such as a read replica. */
 export function listOwnProblems(found: readonly Finding[]): ListedProblems {
   return withStateProblems(
     found.map(({ kind, text }) => problem(kind, text)),
@@ -79,7 +82,10 @@ function withStateProblems(reported: readonly Problem[], ofState: readonly Probl
   };
 }
 
-/** What members have detected in themselves. One worker speaks for its machine, and machines with the same finding share an entry. */
+/**
+ * Returns the problems that members have detected in themselves. For each kind, only one worker per machine is quoted, and
+ * machines with the same finding share an entry.
+ */
 function memberFindings({ survey, members, nodeId: self }: ProblemFacts): readonly Problem[] {
   const entries = new Map<string, Finding & { readonly nodes: string[] }>();
   const add = ({ kind, text }: Finding, node: string): void => {
@@ -115,13 +121,13 @@ function subjectOf(nodes: readonly string[]): string {
   return `${nodes.length === 1 ? "node" : "nodes"} ${named}${more > 0 ? ` and ${more} more` : ""}`;
 }
 
-/** Members that cannot write or serve although their state does not show it, once per machine. */
+/** Reports members that cannot write or serve although their state does not show it, once per machine. */
 function memberObstacles({
   survey: { health, troubles },
   members,
   shards,
 }: ProblemFacts): readonly Problem[] {
-  // The outage of a shard makes every member unready.
+  // The outage of a shard makes every member unready, so unready members are not listed during one.
   const isServing = !shards.some((shard) => isDown(shard, members));
   return machinesIn(members).flatMap(({ first: { address }, workers }) =>
     workers

@@ -18,7 +18,10 @@ import { type Operation, summaryOf } from "../../traffic/metered-requests.ts";
 import type { RecentRate } from "../../traffic/recent-rate.ts";
 import { type RequestRecorder, type RequestSummary, recordOutcome } from "../../traffic/request-meter.ts";
 
-/** A client sends these on its own. Of the messages of a two-phase commit, `commit` stands for the transaction. */
+/**
+ * These operations are not counted, because the client library sends them by itself. A two-phase commit is counted once, by its
+ * `commit` message.
+ */
 const PROTOCOL_OPS: ReadonlySet<LogOp["type"]> = new Set([
   "open-session",
   "close-session",

@@ -1,7 +1,7 @@
 /**
- * `CLIENT PAUSE` for all members. The pause is a shared setting, so concurrent pauses are ordered, and a node that joins or restarts obeys
- * it too. Its end is a time on the median wall clock of the members, which each node converts into a timer of its own. A pause therefore
- * ends without a majority, and without the member that began it.
+ * Implements `CLIENT PAUSE` for all members. The pause is a shared setting, so concurrent pauses are ordered, and a node that
+ * joins or restarts obeys it too. Its end is a time on the median wall clock of the members, which each node converts into a
+ * timer of its own. A pause therefore ends without a majority, and without the member that began it.
  */
 
 import { restoreSetting } from "../../../fleet/cluster/settings/restore-state.ts";

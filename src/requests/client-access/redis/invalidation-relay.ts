@@ -1,19 +1,20 @@
 /**
- * Carries the invalidations of one tracking client to a connection of another member. One message is in flight at a time, and the next
- * takes what has changed meanwhile. Keys that are too many, or may have been lost, are replaced by the order to forget everything.
+ * Carries the invalidations of one tracking client to a connection of another member. One message is in flight at a time, and the
+ * next takes what has changed meanwhile. If too many keys are waiting, or a message may have been lost, the client is told to
+ * flush its whole cache instead.
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
 import type { Redirection } from "../../contracts/member-clients-api.ts";
 
 const WAITING_BYTES_MAX = 512 * 1024;
-/** What a key counts beyond its length. */
+/** The overhead that is counted for each waiting key, in addition to its length. */
 const KEY_OVERHEAD_BYTES = 16;
 const RETRY_MS = 200;
 
 export interface InvalidationRelayDeps extends Redirection {
   readonly clock: Pick<Clock, "setTimer">;
-  /** Resolves with whether the connection exists. */
+  /** Sends invalidations, and resolves with whether the receiving connection still exists. */
   send(keys: readonly string[] | null): Promise<boolean>;
   /** Whether a member that has not responded may still do so. */
   mayReturn(): boolean;
@@ -21,7 +22,7 @@ export interface InvalidationRelayDeps extends Redirection {
 
 export class InvalidationRelay {
   readonly #deps: InvalidationRelayDeps;
-  /** null: everything. */
+  /** The keys that wait to be sent, or null if the client must flush its whole cache. */
   #waiting: string[] | null = [];
   #waitingBytes = 0;
   #isSending = false;

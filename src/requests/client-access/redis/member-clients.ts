@@ -1,6 +1,7 @@
 /**
- * Calls about the Redis connections of other members, which include the other workers of this machine. A client id does not say where its
- * connection is, so each command first asks all members.
+ * Runs `CLIENT` subcommands on the Redis connections of other members, which include the other workers of this machine. A client
+ * id does not say where its connection is, so each command first asks all members.
+ *
  * @see docs/decisions/0067-sentinel.md
  */
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
@@ -24,7 +25,7 @@ const LIST = { method: "node.named-clients", needs: SINCE.namedClients };
 const FIND = { method: "node.find-client", needs: SINCE.clusterClientIds };
 const COMMAND = { method: "node.client-command", needs: SINCE.clusterClientIds };
 
-/** Releases before 0.5.0 count their clients from 1, and stay below this. */
+/** Releases before 0.5.0 number their clients from 1 on each node, so their ids stay below this value. */
 const OLD_IDS_PER_NODE = 2 ** 36;
 
 /** A subcommand of `CLIENT`, and its argument. */
@@ -130,7 +131,10 @@ export class MemberClients implements MemberClientsApi {
   }
 }
 
-/** The id from an older release is moved into a range of its node, so that it names no client of another such node. */
+/**
+ * Adds the node's id to a `CLIENT LIST` line of another member. Client ids of older releases are unique only per node, so they
+ * are moved into a range that is derived from the node's id.
+ */
 function foreignLine(node: NodeId, line: string): string {
   const base = (Number.parseInt(node.slice(0, 4), 16) + 1) * OLD_IDS_PER_NODE;
   const moved = (id: number): number => (id < OLD_IDS_PER_NODE ? base + id : id);

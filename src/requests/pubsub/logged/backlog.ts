@@ -15,7 +15,10 @@ export const BACKLOG_MS = 10_000;
 const ENTRY_BYTES = 256;
 /** A response takes no further entry once it has this size. */
 const RESPONSE_BYTES = 1024 * 1024;
-/** Readers learn this often how far a shard has come without messages. A replica that begins with a snapshot could not tell them. */
+/**
+ * The interval at which readers are told the position of a shard that has no messages for them. Their positions must stay recent,
+ * because a replica that starts from a snapshot cannot serve older ones.
+ */
 const PROGRESS_MS = 1_000;
 const ALWAYS_QUIET_MS = 2 ** 40;
 
@@ -39,9 +42,9 @@ export interface BacklogReader {
 }
 
 interface HeldRead {
-  /** Its position advances over the messages that the reader does not want. */
+  /** The waiting read. Its position advances past the messages that the reader does not want. */
   read: LogRead;
-  /** From then on, the reader is told if the shard has passed {@link askedAfter}. */
+  /** The time after which the read is answered even without messages, if the shard has advanced past {@link askedAfter}. */
   progressAtMs: number;
   readonly askedAfter: number;
 }
@@ -66,7 +69,7 @@ export class MessageBacklog {
   readonly #clock: Clock;
   readonly #replicaOf: (shard: ShardId) => ReplicaState | null;
   readonly #shards = new Map<ShardId, ShardBacklog>();
-  /** The entries of all shards, the oldest first. Their bytes limit the queues. */
+  /** The entries of all shards, oldest first. The queues need no length limit, because their total size in bytes is limited. */
   readonly #kept = new BoundedQueue<KeptEntry>(Number.POSITIVE_INFINITY);
   readonly #changed = new Set<ShardId>();
   #bytes = 0;
@@ -152,7 +155,8 @@ export class MessageBacklog {
     const isDue = nowMs >= held.progressAtMs && replica.sequence > held.askedAfter;
     if (read.mode === "wait" && replica.isLeader && messages.length === 0 && last === null && !isDue) {
       held.read = { ...read, after: replica.sequence };
-      // After a failover, a reader with an old position would give the skipped messages to later subscribers.
+      // The reader is told its new position soon. After a failover, a reader with an old position would give the skipped messages
+      // to later subscribers.
       if (hasSkipped) held.progressAtMs = Math.min(held.progressAtMs, nowMs + PROGRESS_MS / 10);
       return;
     }

@@ -15,7 +15,7 @@ import type { LogRead, LogResponse } from "./protocol.ts";
 
 /** A subscription waits this long for a shard without a leader. */
 const START_MS = 1_000;
-/** The time for a response that is not held. It doubles with each timeout, because the link may be busy. */
+/** The timeout of a read that is not a long poll. It doubles with each timeout, because the link may be busy. */
 const RESPONSE_MS = 1_000;
 const RESPONSE_MS_MAX = 16_000;
 /** A publisher waits this long until its messages are delivered. */
@@ -24,7 +24,7 @@ export const DELIVERY_MS = 500;
 /** What the cluster map says about the shards. */
 export interface KnownShards {
   readonly layoutVersion: number;
-  /** Some shards may not have reached this layout yet. */
+  /** Whether some shards may not have reached this layout yet. */
   readonly isChanging: boolean;
 }
 
@@ -36,10 +36,10 @@ export interface FollowerDeps {
   replicas(shard: ShardId): readonly NodeId[];
   /** Returns false if `peer` cannot be asked now. The response may arrive before this returns. */
   send(peer: NodeId, read: LogRead): boolean;
-  /** Makes `peer` answer the read that it holds. */
+  /** Makes `peer` respond at once to the pending long poll for `shard`. */
   hurry(peer: NodeId, shard: ShardId): void;
   deliver(message: Message): void;
-  /** Messages of `shard` may have been lost. */
+  /** Called when messages of `shard` may have been lost. */
   missed(shard: ShardId): void;
 }
 
@@ -64,7 +64,7 @@ class Cursor {
   read: PendingRead | null = null;
   /** The node that has answered the last read as the leader. */
   source: NodeId | null = null;
-  /** Reads in a row that have brought nothing. */
+  /** The number of consecutive reads that have failed or made no progress. */
   failures = 0;
   /** The value of {@link failures} when the messages behind this position first seemed lost. */
   lostAt: number | null = null;
@@ -94,7 +94,7 @@ export class LogFollower {
   readonly #whenOpen: (() => void)[] = [];
   #lastId = 0;
   #startedMs = 0;
-  /** Since when subscribers may count on all messages; null while the positions are being fetched. */
+  /** The time since which subscribers are guaranteed all messages. It is null while the starting positions are being fetched. */
   #openedMs: number | null = null;
 
   constructor(deps: FollowerDeps) {
@@ -255,7 +255,7 @@ export class LogFollower {
       );
   }
 
-  /** The next sweep asks another replica. Messages count as lost when each replica has been asked for them. */
+  /** Records a failed read. The next sweep asks another replica. Messages count as lost when each replica has been asked for them. */
   #failed(cursor: Cursor): void {
     const { shard } = cursor;
     const known = this.#deps.shards();

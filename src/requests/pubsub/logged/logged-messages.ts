@@ -80,7 +80,10 @@ export class LoggedMessages {
     };
   }
 
-  /** Shards are followed before the upgrade too, because their leaders may learn of it before this node does. */
+  /**
+   * Whether the cluster version allows logged messages. Shards are followed even while it does not, because their leaders may
+   * learn of the upgrade before this node does.
+   */
   get #isInUse(): boolean {
     return this.#node.version.allows(SINCE.loggedMessages);
   }
@@ -113,7 +116,7 @@ export class LoggedMessages {
     const all = this.#isInUse ? [...this.#subscriptions.audiences.values()] : [];
     const audiences = all.filter(({ sent, confirmed }) => confirmed < sent);
     const confirmed = afterCalls(audiences.length + 1, done);
-    // Every follower has passed index 0 of shard 0.
+    // Every follower has passed index 0 of shard 0, so this confirmation waits only for the direct messages.
     for (const audience of audiences) audience.confirm(shardId(0), 0, confirmed);
     confirmed();
   }
@@ -165,12 +168,12 @@ export class LoggedMessages {
       this.#node.clock.defer(() => this.#follower.leaderChanged(shard));
   }
 
-  /** A link to `peer` has closed, and may have taken reads with it. */
+  /** Cancels the reads that were sent to `peer`, whose link has closed. */
   linkClosed(peer: NodeId): void {
     this.#follower.linkClosed(peer);
   }
 
-  /** Runs ten times a second. */
+  /** Drops old messages, handles timeouts, and follows the shards while there are subscribers. It runs every 100 ms. */
   sweep(): void {
     const { listeners, audiences } = this.#subscriptions;
     this.backlog.sweep();
@@ -211,7 +214,7 @@ function sendFrame(channel: Channel | null, operation: number, write: (writer: B
   return true;
 }
 
-/** Returns a function whose call number `count` calls `done`. */
+/** Returns a function that calls `done` once it has itself been called `count` times. */
 function afterCalls(count: number, done: () => void): () => void {
   let left = count;
   return () => {

@@ -31,7 +31,10 @@ export interface LogRead {
   readonly era: number;
 }
 
-/** A `leader` or a `follower` has served the read. `gap`: the leader no longer has the messages. `refused`: another replica should be asked. */
+/**
+ * With `leader` or `follower`, a replica in that role has served the read. `gap` means that the leader no longer has the
+ * messages, and `refused` that the reader should try another replica.
+ */
 const OUTCOMES = ["leader", "follower", "gap", "refused"] as const;
 
 /** The end of a response. Its messages precede it, and are complete up to its position. */
@@ -51,7 +54,7 @@ export function writeLogRead(writer: ByteWriter, { id, shard, mode, after, era }
   for (const field of [id, shard, READ_MODES.indexOf(mode), after, era]) writer.varint(field);
 }
 
-/** Throws `WireError`. */
+/** Decodes a read. Throws `WireError` if it is malformed. */
 export function readLogRead(reader: ByteReader): LogRead {
   const [id, shard, mode] = [reader.varint(), readShard(reader), READ_MODES[reader.varint()]];
   if (mode === undefined) throw new WireError("unknown mode of a message read", reader.offset);
@@ -64,7 +67,7 @@ export function writeLogResponse(writer: ByteWriter, response: LogResponse): voi
     writer.varint(field);
 }
 
-/** Throws `WireError`. */
+/** Decodes the end of a response. Throws `WireError` if it is malformed. */
 export function readLogResponse(reader: ByteReader): LogResponse {
   const [id, outcome, layoutVersion] = [reader.varint(), OUTCOMES[reader.varint()], reader.varint()];
   if (outcome === undefined || (layoutVersion !== 0 && !isLayoutVersion(layoutVersion)))
@@ -73,7 +76,7 @@ export function readLogResponse(reader: ByteReader): LogResponse {
   return { id, outcome, layoutVersion, sequence, index, era: reader.varint(), quietMs: reader.varint() };
 }
 
-/** Throws `WireError`. */
+/** Decodes a shard id. Throws `WireError` if it is out of range. */
 export function readShard(reader: ByteReader): ShardId {
   const shard = reader.varint();
   if (shard >= SHARDS_MAX) throw new WireError("invalid shard", reader.offset);

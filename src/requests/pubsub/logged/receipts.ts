@@ -1,16 +1,16 @@
 /**
- * The publishers that wait until one node has delivered their messages. Logged and direct messages travel on different paths, so a
- * publisher's next message could otherwise overtake its last one.
+ * Tracks the publishers that wait until one node has delivered their messages. Logged and direct messages travel on different
+ * paths, so a publisher's next message could otherwise overtake its last one.
  */
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import { DELIVERY_MS } from "./follower.ts";
 
 export class Receipts {
   readonly #clock: Clock;
-  /** By id, the oldest first. */
+  /** The awaited receipts by id, oldest first. */
   readonly #pending = new Map<number, { readonly untilMs: number; readonly done: () => void }>();
   #lastId = 0;
-  /** The node has missed a deadline. No publisher waits for it until it meets one again. */
+  /** Whether the node has missed a deadline. No publisher waits for it until it meets one again. */
   #isLate = false;
 
   constructor(clock: Clock) {

@@ -13,7 +13,10 @@ const GATHER_MS = 20;
 export class RepeatedPolls {
   readonly #clock: Clock;
   readonly #send: (equal: readonly BlockedClient[]) => void;
-  /** By their joined arguments: how many calls have timed out and not come back. A collision would only delay a call. */
+  /**
+   * The number of timed-out calls that have not been repeated yet, by their joined arguments. A collision of two argument lists
+   * would only delay a call.
+   */
   readonly #expected = new Map<string, { count: number; untilMs: number }>();
   /** Runs of calls with equal arguments. */
   readonly #held: BlockedClient[][] = [];
@@ -25,7 +28,7 @@ export class RepeatedPolls {
     this.#send = send;
   }
 
-  /** `clients` are being told that they have timed out. */
+  /** Records that `clients` have timed out, and will probably repeat their calls. */
   expect(clients: readonly BlockedClient[]): void {
     const nowMs = this.#clock.nowMs();
     for (const [name, { untilMs }] of this.#expected) if (untilMs < nowMs) this.#expected.delete(name);

@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 
-/** From this many calls on, their polls are worth batching. */
+/** Timeouts are rounded once this many calls are pending, because batching them then pays off. */
 export const CROWD_MIN = 16;
 /** A client that polls repeats its call within this time after a timeout. */
 export const RETURN_MS = 500;
@@ -13,13 +13,13 @@ const TICKS_MS = [200, 100, 50, 10];
 
 export class Timeouts {
   readonly #clock: Clock;
-  /** By the time at which they are due. */
+  /** The pending callbacks, grouped by the time at which they are due. */
   readonly #ticks = new Map<number, { readonly timer: Timer; readonly callbacks: Set<() => void> }>();
   readonly #onTick: (fire: () => void) => void;
   #pending = 0;
   /** The wall clock minus the monotonic one. */
   #offsetMs = 0;
-  /** The calls of a large tick are expected back until then. */
+  /** Rounding continues until this time, because many calls have just timed out and are expected to be repeated. */
   #crowdedUntilMs = Number.NEGATIVE_INFINITY;
 
   /** `onTick` must call `fire`, which runs the callbacks that are due. */

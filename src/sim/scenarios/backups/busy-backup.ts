@@ -1,4 +1,7 @@
-/** A cache that overwrites its keys all the time, with a bucket that is slow or away, and a replacement that starts before it ends. */
+/**
+ * In this scenario, a cache constantly overwrites its keys while the bucket is slow or unreachable. A replacement cluster then
+ * starts before the old one has stopped.
+ */
 import { Buffer } from "node:buffer";
 import { isRestoring } from "../../../fleet/cluster/settings/restore-state.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -13,16 +16,19 @@ import type { Scenario } from "../scenario.ts";
 import { ScenarioOver, type ScenarioWorld } from "../scenario-world.ts";
 
 const KEYS = ["page:0", "page:1", "page:2", "page:3"];
-/** With these, a full backup needs more than one segment of a slow bucket. */
+/** These keys never change. They make a full backup larger than one segment of a slow bucket. */
 const CONSTANT_KEYS = 16;
 const USER = "former";
 const VALUE_BYTES = 8_192;
 const WRITE_EVERY_MS = 200;
 const CHANGED_BYTES_PER_MS = (KEYS.length * VALUE_BYTES) / WRITE_EVERY_MS;
 const LIMIT_MS = 60_000;
-/** With a bucket that takes a quarter of the changes, and needs 4 s for the data alone. */
+/**
+ * The highest backup age that is allowed while the bucket can take only a quarter of the changes, and needs 4 s for one copy of
+ * the data.
+ */
 const AGE_MS_MAX = 32_000;
-/** A restore of the latest state replays the writes of this long at most. */
+/** A restore of the latest state may replay at most this many milliseconds of writes. */
 const REPLAYED_MS_MAX = 9_000;
 
 export const busyBackup: Scenario = {
@@ -61,7 +67,7 @@ class BusyRun {
   readonly #lives: readonly FleetLife[];
   readonly #checker: RestorableTimes;
   readonly #wallOffsetMs: number;
-  /** It does not compress. */
+  /** Random text for the values, so that compression does not shrink the backup. */
   readonly #noise: string;
   #writes = 0;
 
@@ -96,7 +102,7 @@ class BusyRun {
     );
   }
 
-  /** Runs `phase`, and then restores its moments. */
+  /** Runs `phase`, and then checks restores to times within it. */
   async checked(phase: () => Promise<void>): Promise<void> {
     const sinceMs = this.#wallMs;
     await phase();
@@ -104,7 +110,7 @@ class BusyRun {
     await this.#checkTimes(sinceMs);
   }
 
-  /** The bucket is just fast enough, so frequent full backups leave no hole. */
+  /** In this phase, the bucket is just fast enough, so frequent full backups leave no hole. */
   async keepUp(): Promise<void> {
     const world = this.#world;
     const sinceMs = this.#wallMs;
@@ -143,7 +149,10 @@ class BusyRun {
     }
   }
 
-  /** More is written meanwhile than the backlog holds. The writer may change, too. */
+  /**
+   * Makes the bucket fail until more has been written than the backlog holds. The node that writes the backup may change
+   * meanwhile.
+   */
   async outage(): Promise<void> {
     const world = this.#world;
     this.#bucket.failureRate = 1;
@@ -209,7 +218,7 @@ class BusyRun {
     return this.#world.nowMs + this.#wallOffsetMs;
   }
 
-  /** The system leader, or any node during an election. */
+  /** The node that writes the backup, which is the leader of the system group. During an election, it is any running node. */
   get #writer(): FleetLife {
     const running = this.#lives.filter(({ process }) => process.running);
     return (running.find(({ node }) => node.groups.get(SYSTEM_GROUP)?.isLeader) ?? running[0]) as FleetLife;

@@ -17,10 +17,10 @@ const WRITE_DELAY_MS_MAX = 500;
 const STALL_MS = 600;
 const TTL_MS = 100;
 
-interface Cast {
+interface Roles {
   readonly group: GroupId;
   readonly leader: FleetLife;
-  /** The follower that is kept ignorant, and the other one. */
+  /** The follower that is kept from learning of the write. `other` is the second follower. */
   readonly holder: FleetLife;
   readonly other: FleetLife;
 }
@@ -187,8 +187,8 @@ export class LeaseTrials {
     for (const life of [leader, holder]) world.lose(life);
   }
 
-  /** Heals the fleet, and reads until every replica of the key has a lease. `preferred` is cast as `other` if it follows. */
-  async #begin(title: string, preferred?: FleetLife): Promise<Cast> {
+  /** Heals the fleet, and reads until every replica of the key has a lease. `preferred` gets the role `other` if it is a follower. */
+  async #begin(title: string, preferred?: FleetLife): Promise<Roles> {
     const world = this.#world;
     const { fleet, view } = world;
     fleet.network.heal();

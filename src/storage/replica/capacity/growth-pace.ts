@@ -15,13 +15,13 @@ import { GAIN_MIN, SPLIT_FILL } from "../../../fleet/placement/planner.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Holding } from "./capacity-limits.ts";
 
-/** A node that is this full is a cache at its limit, which evicts rather than waits. */
+/** Pacing does not begin above this fill. Such a node is a cache at its limit, which should evict keys instead of delaying writes. */
 const FULL = 0.9;
 /** A node that has shrunk to this fill is paced again when it next grows. */
 const RESET_FILL = 0.4;
 /** The share of the remaining memory that a burst may take at once. */
 const BURST_SHARE = 0.25;
-/** Paced writes do not exceed the allowed fill by this much. Only a replica that has arrived does. */
+/** Paced writes never exceed the allowed fill by this much, so a larger excess means that a replica has moved to this node. */
 const OVERSHOOT_MAX = 0.02;
 const DURATION_MS_MIN = 30_000;
 /** Cautious rates for dividing keys and for copying shards. */
@@ -32,11 +32,14 @@ const BYTES_PER_MS = 20_000;
 export interface Relief {
   /** Whether the node's machine holds more of the shards than an even spread would give it. */
   readonly hasSpareMachines: boolean;
-  /** Changes with the number of shards and of machines. */
+  /** A text that changes whenever the number of shards or machines does. */
   readonly layout: string;
 }
 
-/** `replicas`: of shards on `self`, also those that are moving away. null: the cluster does not split by itself now. */
+/**
+ * Estimates whether a split would free memory on `self`. `replicas` counts its shard replicas, including those that are moving
+ * away. Returns null if the cluster would not split automatically now.
+ */
 export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
   if (map === null || !mayReshard(map) || isRestoring(map)) return null;
   const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
@@ -68,8 +71,8 @@ export class GrowthPace {
   #episode: Episode | null = null;
 
   /**
-   * The factor by which the node's shards may exceed their present size; null: growth is not paced. `fill`: of the nearest limit that a
-   * split would relieve. `layout` names the shards and machines of the cluster, whose change is a new chance of relief.
+   * Returns the factor by which the node's shards may grow, or null if growth is not paced. `fill` is the used fraction of the
+   * nearest limit that a split would relieve. After pacing has ended, a change of `layout` lets it begin again.
    */
   allowedGrowth(fill: number, held: Holding, layout: string, nowMs: number): number | null {
     if (fill < RESET_FILL) this.#episode = null;

@@ -1,4 +1,4 @@
-/** What the replicas of this node hold and may hold, and how a split would divide the shards that it leads. */
+/** Reports what the replicas of this node hold and may hold, and how a split would divide the shards that it leads. */
 
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { MemberUsage, ReplicaUsage } from "../../../fleet/cluster/capacity/member-usage.ts";
@@ -15,9 +15,9 @@ const SAMPLE_KEYS = 256;
 const SAMPLES_PER_REPORT = 8;
 /** A sample is renewed when its shard has changed by this share of its size, or has reached this age. */
 const RENEWAL = Object.freeze({ share: 0.1, ageMs: 60_000 });
-/** A group of keys is reported from this share of its shard. Smaller groups spread almost evenly. */
+/** A group of keys is reported if it holds at least this fraction of its shard. Smaller groups spread almost evenly. */
 const GROUP_SHARE_MIN = 1 / 32;
-/** In a sample of only some keys, fewer keys than this may have met by chance, and say nothing about the size of a group. */
+/** In a partial sample, a group needs at least this many keys. Fewer may share a shard by chance. */
 const GROUP_KEYS_MIN = 4;
 
 interface KeptSample {

@@ -23,7 +23,7 @@ import { answerConfirmed, cacheAt } from "../confirmed-reads.ts";
 import { isMisplacedQuery } from "../misplaced-query.ts";
 import { keysReadBy, WrittenKeys } from "./written-keys.ts";
 
-/** A longer backlog is not searched for keys, and reads wait for all of it. */
+/** If the unapplied entries exceed this size, they are not searched for keys, and reads wait until all of them are applied. */
 const SEARCHED_BYTES_MAX = 256 * 1024;
 /** The table of written keys is rebuilt at this size, which removes the keys of applied entries. */
 const KEYS_MAX = 32_768;
@@ -32,7 +32,10 @@ const TIMED_COMMAND = /ttl$|expiretime$/i;
 
 export class LeasedReplica {
   readonly group: RaftGroup<Reply>;
-  /** Holds the unapplied entries up to `#searchedTo`. A log is truncated only when the term changes. */
+  /**
+   * The keys that the unapplied entries up to `#searchedTo` write. The table is valid for one term, because a log is truncated
+   * only when the term changes.
+   */
   #written = new WrittenKeys();
   #searchedTo = 0;
   #searchedTerm = 0;
@@ -50,7 +53,10 @@ export class LeasedReplica {
     return cacheAt(group, group.raft.applied, group.raft.term);
   }
 
-  /** The machine time by which a read judges expiry. It is not before the leader's, and a key that has expired by it is left to the leader. */
+  /**
+   * The machine time against which a read checks expiry. It is never earlier than the leader's time. If a key has expired by this
+   * time, the read goes to the leader.
+   */
   get nowMs(): number {
     const { group } = this;
     return group.isLeader
@@ -110,7 +116,10 @@ export class LeasedReplica {
     );
   }
 
-  /** Only the leader knows which entries are not committed yet. */
+  /**
+   * The highest index whose entry may be visible on some replica. A follower must assume its last index, because only the leader
+   * knows which entries are uncommitted.
+   */
   get #visibleIndex(): number {
     const { raft, isLeader } = this.group;
     return isLeader ? raft.commit : raft.lastIndex;

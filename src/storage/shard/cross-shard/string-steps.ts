@@ -1,4 +1,7 @@
-/** What a step needs of a long string that stays on another node. */
+/**
+ * Cross-shard execution does not copy long strings. This file decides whether a step can run without the value, or on a part of
+ * it.
+ */
 import type { CommandInvocation } from "../execution/shard-context.ts";
 import type { Step } from "../transactions/step.ts";
 
@@ -19,7 +22,11 @@ export function ignoresValue({ command, query }: Step): boolean {
   return command?.type === "set" ? !command.returnOld : IGNORING_VALUES.has((command ?? query)?.type ?? "");
 }
 
-/** The call by which a replica tries a step on a part of a string; null for other steps. @see tried-call.ts */
+/**
+ * Returns the Redis command with which a replica can try a step on a part of a string, or null if the step has no such form.
+ *
+ * @see tried-call.ts
+ */
 export function partialCallOf({ command, query }: Step): CommandInvocation | null {
   const op = command ?? query;
   switch (op?.type) {

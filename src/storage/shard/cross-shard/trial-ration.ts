@@ -12,13 +12,16 @@ import { mayStepGrow, type Step } from "../transactions/step.ts";
 type Write = NonNullable<Step["command"]>;
 
 export class TrialRation {
-  /** The running script began on a full node. */
+  /** Whether the running script began on a full node. */
   isShortOfMemory = false;
   readonly #copies: ShardState;
   readonly #isEnabled: boolean;
-  /** The current job has removed or moved data. */
+  /** Whether the current job has removed or moved data. */
   #hasRemoved = false;
-  /** Some job of the trial may have added data before, or after, its first removal. */
+  /**
+   * Whether some job of the trial may have added data before its first removal. The next field says the same for additions after
+   * it.
+   */
   #addsBeforeRemoval = false;
   #addsAfterRemoval = false;
 
@@ -27,7 +30,10 @@ export class TrialRation {
     this.#isEnabled = version >= SINCE.removalsAtLimit;
   }
 
-  /** A batch in which only some jobs are entitled does not use the reserve. If it is refused, its jobs are tried singly. */
+  /**
+   * Whether the commit may use the memory reserve. A batch in which only some jobs are entitled does not use the reserve. If it
+   * is refused, its jobs are tried singly.
+   */
   get usesReserve(): boolean {
     return this.#isEnabled && this.#addsAfterRemoval && !this.#addsBeforeRemoval;
   }

@@ -8,7 +8,7 @@ import { getRangeQuery, lengthQuery } from "../queries/strings.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 
-/** `key` is the only key of `call`. */
+/** Runs `call` on the scratch state, and returns its reply. `key` must be the only key of the call. */
 export function runTriedCall(scratch: ShardState, key: string, call: CommandInvocation): Reply {
   const { args } = call;
   const [name = "", , first, last] = args;
@@ -17,7 +17,7 @@ export function runTriedCall(scratch: ShardState, key: string, call: CommandInvo
   if (name === "GETRANGE" || name === "STRLEN") {
     const asked = { shard: scratch, cursors: new ScanCursors() };
     const range = { type: "get-range", key, first: Number(first), last: Number(last) } as const;
-    // At machine time nothing is left to expire first.
+    // The query runs at the shard's own machine time, so it never has to wait for an expiry and always returns a reply.
     return (
       name === "STRLEN"
         ? lengthQuery.answer(asked, { type: "length", key }, null)

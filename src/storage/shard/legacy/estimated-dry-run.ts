@@ -1,6 +1,6 @@
 /**
- * The check of a cross-shard transaction's part before `SINCE.completeRollback`. A part runs on copies of its keys if an estimate of its bytes
- * says that it may exceed a limit.
+ * Checks one shard's part of a cross-shard transaction in cluster versions before `SINCE.completeRollback`. A part runs on copies
+ * of its keys if an estimate of its bytes says that it may exceed a limit.
  */
 
 import { plainBytesOf } from "../../store/value-table.ts";
@@ -16,11 +16,14 @@ import type { ShardState } from "../shard-state.ts";
 import { isBounded } from "../transactions/journaling.ts";
 import { carryStep, keysOfSteps, runSteps, type Step } from "../transactions/step.ts";
 
-/** Steps that handle no more than this in total are far from all limits. */
+/** Steps that handle at most this many bytes in total cannot exceed a limit, so they need no dry run. */
 const HARMLESS_BYTES_MAX = 4 * 1024 * 1024;
 const BYTES_PER_PRICED_STEP = 64;
 
-/** The error of the first limit that `steps` would exceed, or null. Steps behind a write to the whole shard are not examined. */
+/**
+ * Returns the error of the first limit that `steps` would exceed, or null. Steps that follow a write to the whole shard are not
+ * examined.
+ */
 export function exceededLimitOnCopies(shard: ShardState, steps: readonly Step[]): Reply {
   if (!mayExceedLimit(shard, steps)) return null;
   const { commands, runner, keyspace, entry } = shard;
@@ -48,7 +51,7 @@ export function exceededLimitOnCopies(shard: ShardState, steps: readonly Step[])
 
 function mayExceedLimit(shard: ShardState, steps: readonly Step[]): boolean {
   if (steps.every(isBounded)) return false;
-  /** By key: its stored size, and what earlier steps have sent to it. */
+  /** The estimated size of each key, which is its stored size plus the bytes that earlier steps have written to it. */
   const sizes = new Map<string, number>();
   let handledBytes = 0;
   for (const step of steps) {

@@ -50,7 +50,10 @@ export function detachValues(whole: readonly Step[]): {
   return { steps, values };
 }
 
-/** The inverse of {@link detachValues}. A value is attached only to the key for which it was staged, and so authorized. */
+/**
+ * The inverse of {@link detachValues}. A value is attached only to the key for which it was staged, because the user's rights
+ * were checked for that key.
+ */
 export function attachValues(
   steps: readonly Step[],
   bySlot: ReadonlyMap<number, DetachedValue>,

@@ -1,27 +1,27 @@
 /**
- * The long strings to which recent replies of one replica refer. A pinned string shares its pages with the stored one, so it takes memory only
- * after its key has changed. Pins are not replicated state, and no reply to a log entry depends on them.
+ * Keeps the long strings to which recent replies of one replica refer. A pinned string shares its pages with the stored one, so
+ * it takes memory only after its key has changed. Pins are not replicated state, and no reply to a log entry depends on them.
  */
 import { PAGE_BYTES, PagedString } from "../../store/collections/paged-string.ts";
 import type { Keyspace } from "../../store/keyspace.ts";
 import type { Reply } from "../reply.ts";
 import { hasReference, rangeOf, replaceReferences, type StringRange } from "./references.ts";
 
-/** Ten seconds of sweeps, which is enough for a reader to find a new leader. */
+/** An unused pin is dropped after this many sweeps. That is ten seconds, which is enough for a reader to find a new leader. */
 const IDLE_SWEEPS_MAX = 100;
 /** Beyond this number, the least recently used pin is dropped. */
 const PINS_MAX = 256;
 
 interface Pin {
   readonly value: PagedString;
-  /** The references that have not been read to their end here. */
+  /** The number of readers that have received a reference and have not finished reading it from this replica. */
   readers: number;
   idleSweeps: number;
 }
 
 export class PinnedStrings {
   readonly #shard: { readonly keyspace: Keyspace };
-  /** The most recently used one is last. */
+  /** The pins by version and key, least recently used first. */
   readonly #pins = new Map<string, Pin>();
 
   constructor(shard: { readonly keyspace: Keyspace }) {
@@ -38,7 +38,10 @@ export class PinnedStrings {
     if (pin !== undefined) pin.readers++;
   }
 
-  /** The whole string that `range` is a part of, or undefined if this replica does not have that version. The caller must not change it. */
+  /**
+   * Returns the whole string that `range` is a part of, or undefined if this replica does not have that version. The caller must
+   * not change it.
+   */
   find(range: StringRange): PagedString | undefined {
     return this.#use(range)?.value;
   }

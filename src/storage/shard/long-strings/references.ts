@@ -7,7 +7,7 @@
 import { TOO_LONG_TO_READ } from "../metering/entry-meter.ts";
 import { ErrorReply, type Reply } from "../reply.ts";
 
-/** `length` bytes from `start` of the string that `key` has in `version`. */
+/** A range of bytes in one version of a key's string. */
 export interface StringRange {
   readonly key: string;
   readonly version: number;
@@ -15,7 +15,10 @@ export interface StringRange {
   readonly length: number;
 }
 
-/** A reference is an error reply, so code that cannot fetch the bytes fails instead of mistaking it for a value. */
+/**
+ * Returns a reference to the range. A reference is an error reply, so code that cannot fetch the bytes fails instead of mistaking
+ * it for a value.
+ */
 export function referenceTo({ key, version, start, length }: StringRange): ErrorReply {
   return new ErrorReply("long-string", `${version} ${start} ${length} ${key}`);
 }
@@ -49,7 +52,10 @@ export function replaceReferences(reply: Reply, resolve: (reference: ErrorReply)
   return isReference(reply) ? resolve(reply) : reply;
 }
 
-/** `reply` for a release that knows no references. A list of values with a long one fails as a whole, as it does in that release. */
+/**
+ * Converts `reply` for a release that knows no references. A list of values with a long one fails as a whole, as it does in that
+ * release.
+ */
 export function withoutReferences(reply: Reply): Reply {
   if (!hasReference(reply)) return reply;
   return Array.isArray(reply) && !reply.some(isReference) ? reply.map(withoutReferences) : TOO_LONG_TO_READ;

@@ -12,24 +12,30 @@ import { LIMIT_SCALE_MAX } from "../limit-scale.ts";
 import type { LockTableRecord } from "../locks/lock-records.ts";
 import { NO_COMPONENTS, ShardState } from "../shard-state.ts";
 
-/** What a child holds beside its keys. It is sent last, when the child has retired. */
+/**
+ * A part of a child's state other than its keys: a lock, a blocked client or a script. These records are sent last, after the
+ * child has retired.
+ */
 export type SideRecord =
   | LockTableRecord
   | WaitRecord
   | { readonly type: "script"; readonly name: string; readonly source: string };
 
 export interface CopyBatch {
-  /** The child's machine time when the batch was made. Times keep their distance from it, so nothing ends early. */
+  /**
+   * The child's machine time when the batch was made. The parent converts deadlines to its own time relative to this, so that
+   * nothing expires early.
+   */
   readonly nowMs: number;
   /** @see ShardState.epochMs */
   readonly epochMs: number;
   readonly records: readonly ChangeRecord[];
-  /** For each of `records` that has an expiry, the child's machine time at which the key ends. */
+  /** For each of `records` that has an expiry, the child's machine time at which the key expires. */
   readonly deadlines: readonly number[];
   readonly sideRecords: readonly SideRecord[];
 }
 
-/** Log entries are stamped in whole milliseconds, rounded down. */
+/** Converted deadlines are extended by this much. Log entries are stamped in whole milliseconds, rounded down. */
 const ROUNDING_MS = 1;
 
 /** An empty state whose keys will be numbered above `baseRevision`. */
@@ -44,18 +50,19 @@ export function createCopyState(parent: ShardState, baseRevision: number): Shard
     commands,
   );
   state.history = new ChangeHistory(1, options.changeHistoryBytesMax, baseRevision);
-  // The sender keeps to the limit, which the child's own transactions may have lifted.
+  // The copy enforces no size limit. The child has already done so, and its transactions may have been allowed to exceed the
+  // limit.
   state.mayOverfill = true;
   return state;
 }
 
-/** Returns false if the batch does not fit the copy, which must then be discarded. */
+/** Applies a batch to the copy. Returns false if the batch does not fit the copy, which must then be discarded. */
 export function addToCopy(parent: ShardState, copy: ShardState, batch: CopyBatch): boolean {
   const offsetMs = parent.machineTimeMs - batch.nowMs + ROUNDING_MS;
   const epochMs = batch.epochMs - offsetMs;
   copy.appliedIndex = parent.appliedIndex;
   copy.clockMarks = { atMs: 0, epochMs, nodes: [] };
-  // As in every copy, the time is 1970, so keys disappear only through records.
+  // The copy's clock is set to 1970, so that no key expires by itself. Keys are removed only by change records.
   copy.machineTimeMs = -epochMs;
   try {
     let expiring = 0;

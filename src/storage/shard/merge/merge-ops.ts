@@ -1,4 +1,7 @@
-/** The log operations of a merge; every export is one. All need `SINCE.shardMerges`, and none can be part of a transaction. */
+/**
+ * The log operations of a merge. This file must export nothing else. All of them need `SINCE.shardMerges`, and none can be part
+ * of a transaction.
+ */
 import { type FieldReader, type FieldWriter, readList } from "../../../foundation/base/field-codec.ts";
 import { shardId } from "../../../foundation/base/ids.ts";
 import { SCRIPT_BYTES_MAX } from "../../../foundation/base/limits.ts";
@@ -22,43 +25,48 @@ import {
 } from "./merge-state.ts";
 
 /**
- * Makes its sender, the leader of the child, the one who fills the parent's copy. Reply: null if the parent has absorbed the child or is
- * about to; 0 if it is not ready; else the sender's ticket, followed by the numbers of the copy's position if it has one.
+ * Registers the leader of the child as the only sender that may fill the parent's copy. The reply is null if the parent has
+ * absorbed the child or is about to, and 0 if the parent is not ready. Otherwise it is the sender's ticket, followed by the
+ * fields of the copy's position if there is one.
  */
 export interface BeginCopyOp {
   readonly type: "begin-copy";
   /** The halving that the copy is for. */
   readonly halvings: number;
   readonly mapVersion: number;
-  /** Of the parent before the merge. */
+  /** The placement of the parent before the merge. */
   readonly placement: ShardPlacement;
-  /** False: what an earlier sender has copied is discarded. */
+  /** Whether to continue the copy of an earlier sender. Otherwise that copy is discarded. */
   readonly resumes: boolean;
 }
 
-/** Reply: 1 if the batch is in the copy, also from an earlier attempt; 0 if the sender has to begin again. */
+/**
+ * Adds a batch to the copy. The reply is 1 if the batch has been applied, now or by an earlier attempt, and 0 if the sender must
+ * begin again.
+ */
 export interface CopyBatchOp extends CopyBatch {
   readonly type: "copy-batch";
   readonly ticket: number;
-  /** 0, 1, 2, ... for each ticket. */
+  /** The number of the batch, counted from 0 for each ticket. */
   readonly number: number;
-  /** Of the copy after this batch. */
+  /** The position of the copy after this batch, or null if the batch is not the last one of its step. */
   readonly position: CopyPosition | null;
 }
 
-/** Proposed only by the leader, when the merge was paused or cancelled. Reply: null. */
+/** Discards the copy. The parent's leader proposes it when the merge is paused or cancelled. The reply is null. */
 export interface DiscardCopyOp {
   readonly type: "discard-copy";
   readonly ticket: number;
 }
 
 /**
- * The shard takes its role at the end of the first entry after which no transaction holds keys, usually this one. Until then it prepares
- * no further transaction. Reply: 1, or 0 if the copy is no longer that of `ticket`.
+ * Tells a child to retire, or a parent to absorb its copy. That happens at the end of the first entry after which no transaction
+ * holds keys, which is usually this entry. Until then the shard prepares no further transaction. The reply is 1 on success, and 0
+ * if the shard is not ready or the copy no longer belongs to `ticket`.
  */
 export interface MergeOp extends MergeOrder {
   readonly type: "merge";
-  /** Only the role `absorb` needs one. */
+  /** The ticket of the copy's sender. It is checked only for the role `absorb`. */
   readonly ticket: number;
 }
 
@@ -67,9 +75,12 @@ const COPY_BATCH = 165;
 const DISCARD_COPY = 166;
 const MERGE = 167;
 
-/** The keys of a copy are numbered this far above the parent's revision. A copy that takes half as many changes of the parent begins again. */
+/**
+ * The creation revisions of copied keys begin this far above the parent's revision, so that the two ranges do not overlap. If the
+ * parent uses up half of the gap during the copy, the copy begins again.
+ */
 const REVISION_GAP = 2 ** 26;
-/** Only extended at the end, because a position is an encoding. */
+/** The index of a type in this list is its encoding, so new types must be added at the end. */
 const SIDE_TYPES = ["tokens", "lock", "wait", "script"] as const;
 const COPIED_TYPES: ReadonlySet<string> = new Set(["set", "more", "command", "expire", "delete", "clear"]);
 
@@ -111,7 +122,8 @@ export const beginCopyOp: LogOpSpec<BeginCopyOp> = {
       shard.isResharding
     )
       return 0;
-    // From here on some senders may route by fewer shards, and only a fence keeps the child's keys out.
+    // The parent needs a fence from now on. Some routers may already use the merged layout, and would otherwise write the child's
+    // keys here too early.
     if (shard.fence === null) shard.place(placement);
     const sender = {
       halvings,

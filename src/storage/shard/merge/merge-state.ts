@@ -5,37 +5,38 @@ import { type FieldReader, type FieldWriter, readList } from "../../../foundatio
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
 import { readShardCount } from "../split/split-state.ts";
 
-/** Leaves enough safe integers to count on. */
+/** The limit for decoded counters. It leaves room to keep counting within the safe integers. */
 const COUNTER_MAX = 2 ** 52;
 
 /** The counters of a child, above which its parent continues. */
 export interface ChildCounters {
   readonly revision: number;
-  /** Of the change stream. */
+  /** The child's last sequence number in the change stream. */
   readonly sequence: number;
   readonly lastSessionId: number;
 }
 
 /**
- * `retire`: this shard is the child, and refuses all requests from now on. `absorb`: it is the parent, and its copy of the child is
- * complete. `salvage`: the same after a forced recovery, with whatever copy it has.
+ * The roles of a shard in a merge. With `retire`, the shard is the child, and refuses all new requests. With `absorb`, it is the
+ * parent, and takes over its complete copy of the child. With `salvage`, which follows a forced recovery, the parent takes over
+ * whatever copy it has.
  */
 export const MERGE_ROLES = ["retire", "absorb", "salvage"] as const;
 
 export interface MergeOrder {
   readonly role: (typeof MERGE_ROLES)[number];
-  /** Of the cluster, including this one. */
+  /** The number of times that the cluster has halved its shards, including this time. */
   readonly halvings: number;
-  /** Of the parent after the merge, or of the child before it. */
+  /** The placement of the parent after the merge, or of the child before it. */
   readonly placement: ShardPlacement;
   readonly child: ChildCounters;
 }
 
 export interface PastMerge {
   readonly halvings: number;
-  /** The number of shards that the parent has been one of since. The child was its own number plus this. */
+  /** The number of shards after the merge. The child's shard number was the parent's plus this. */
   readonly shardCount: number;
-  /** The last revision of the parent alone. */
+  /** The parent's last revision before the merge. */
   readonly revision: number;
   /** The last revision of the child. */
   readonly childRevision: number;
@@ -44,7 +45,7 @@ export interface PastMerge {
 }
 
 export interface MergeState {
-  /** The halvings of the cluster that this shard has taken part in, or was born after. */
+  /** The number of halvings that this shard has taken part in, or that happened before it was created. */
   readonly halvings: number;
   /** The order that waits for prepared transactions to end. */
   readonly pending: MergeOrder | null;
@@ -63,29 +64,35 @@ export const NO_MERGES: MergeState = Object.freeze({
   past: [],
 });
 
-/** What a copy holds of its child: every key that was created up to `walkedTo` or after `walkEnd`, as it was at the mark. */
+/**
+ * Describes how much of a child has been copied. The copy has every key whose creation revision is at most `walkedTo` or above
+ * `walkEnd`, with the value that it had at `sequence`.
+ */
 export interface CopyPosition {
-  /** A mark of the child's change stream. */
+  /** Together with `check`, this identifies a position in the child's change stream. */
   readonly sequence: number;
   readonly check: number;
   readonly walkedTo: number;
   readonly walkEnd: number;
-  /** Of the child at that mark. */
+  /** The child's revision at that position. */
   readonly revision: number;
 }
 
 export interface CopyProgress {
   /** The halving that the copy is for. */
   readonly halvings: number;
-  /** Of the sender's cluster map, which asks for the merge. */
+  /** The version of the cluster map in which the sender saw the merge. */
   readonly mapVersion: number;
-  /** Names the sender. Batches of all others are refused. */
+  /** The ticket identifies the current sender. Batches with any other ticket are refused. */
   readonly ticket: number;
-  /** Batches that this sender has added. */
+  /** The number of batches that this sender has added. */
   readonly batches: number;
   /** The keys of the copy are numbered above this revision, which the parent has not reached. */
   readonly baseRevision: number;
-  /** null: the copy is empty, or ends within a log entry or a collection. */
+  /**
+   * The position from which copying can resume. It is null if the copy is empty, or ends in the middle of a log entry or a
+   * collection.
+   */
   readonly position: CopyPosition | null;
 }
 

@@ -1,6 +1,8 @@
 /**
- * Merges the state of one shard. A child retires: it keeps its state and its sessions, so that it still answers every repeated command.
- * A parent absorbs its copy of the child by one entry, and then moves those keys into its own keyspace in the background, unseen by the log.
+ * Merges the state of one shard. A child retires: it keeps its state and its sessions, so that it still answers every repeated
+ * command. A parent absorbs its copy of the child in one log entry. Each replica then moves those keys into the parent's own
+ * keyspace in the background, which needs no further entries.
+ *
  * @see docs/decisions/0062-splits-and-merges.md
  */
 import { versionFloor } from "../../../foundation/base/version-floor.ts";
@@ -13,19 +15,25 @@ import type { ShardState } from "../shard-state.ts";
 import type { SideRecord } from "./child-copy.ts";
 import type { ChildCounters, CopyProgress, MergeOrder, MergeState } from "./merge-state.ts";
 
-/** One step takes well under a millisecond. */
+/** These limits keep one background step well under a millisecond. */
 const STEP_BYTES = 64 * 1024;
 const STEP_KEYS = 256;
-/** More than a retired child adds to its log and its sessions. A later child of the same number thus repeats none of its ids and sequences. */
+/**
+ * The parent skips this many session ids and sequence numbers, which is more than a retired child can still use. A later child
+ * with the same shard number therefore repeats none of them.
+ */
 const RETIRED_ENTRIES_MAX = 2 ** 20;
-/** Watchers that resume from before an earlier merge have long lost its changes. */
+/**
+ * A shard remembers this many merges. The changes from before older merges have long been dropped, so no watch could resume from
+ * there.
+ */
 const PAST_MERGES_MAX = 8;
 
-/** The keys of a keyspace, numbered anew above `revision`. */
+/** The progress of copying keys into another keyspace, where they get new creation revisions. */
 interface Renumbering {
   readonly from: Keyspace;
   readonly to: Keyspace;
-  /** The last creation revision of `from` that was copied, and the last one of `to`. */
+  /** The creation revision of the last key that was copied from `from`. `revision` is the last one that was assigned in `to`. */
   passed: number;
   revision: number;
   isDone: boolean;
@@ -37,7 +45,7 @@ export class ShardMerger {
   /** Whether a prepared entry holds entries of the keyspace, which moving their keys would invalidate. */
   readonly #isPreparing: () => boolean;
   #union: DividedKeyspace | null = null;
-  /** Of a copy of a shard: the keys of its child, prepared while both were at these revisions. */
+  /** The child's keys as {@link prepareCopy} has renumbered them. They are valid while parent and child stay at `revisions`. */
   #prepared: { readonly keys: Renumbering; readonly revisions: string } | null = null;
 
   constructor(shard: ShardState, waits: BlockedClients, isPreparing: () => boolean) {
@@ -55,7 +63,7 @@ export class ShardMerger {
     return this.#shard.childCopy?.progress ?? null;
   }
 
-  /** The keys of that copy. */
+  /** The keys in the copy of the child, or null if there is no copy. */
   get copiedKeys(): Keyspace | null {
     return this.#shard.childCopy?.state.keyspace ?? null;
   }
@@ -71,7 +79,7 @@ export class ShardMerger {
     return { revision, sequence: appliedIndex + merge.sequenceOffset, lastSessionId };
   }
 
-  /** What this shard holds beside its keys. */
+  /** Returns the shard's state other than its keys: locks, blocked clients and scripts. */
   sideRecords(): readonly SideRecord[] {
     const { locks, scripts } = this.#shard;
     const sources = scripts.entries().map(([name, source]) => ({ type: "script", name, source }) as const);
@@ -85,7 +93,10 @@ export class ShardMerger {
     return this.#union === null;
   }
 
-  /** One step of moving them there. Returns {@link isUnited}. No replica can tell from the results of commands. */
+  /**
+   * Moves some of the absorbed keys into the shard's own keyspace, and returns {@link isUnited}. It does not affect the result of
+   * any command, so each replica can do it at its own pace.
+   */
   unite(isBetweenEntries = true): boolean {
     if (this.isUnited || (isBetweenEntries && this.#isPreparing())) return this.isUnited;
     const [shard, union] = [this.#shard, this.#union as DividedKeyspace];
@@ -112,7 +123,10 @@ export class ShardMerger {
       shard.observers.merged(pending.role === "absorb" ? pending.child.sequence : 0);
   }
 
-  /** For copies of shards: one step of the work that {@link mergeCopy} would do at once. Returns true when none is left. */
+  /**
+   * Does one step of the work of {@link mergeCopy} in advance, so that the merge does not block the event loop. Returns true when
+   * no work is left.
+   */
   prepareCopy(child: ShardMerger): boolean {
     if (!this.unite()) return false;
     const [own, other] = [this.#shard, child.#shard];
@@ -122,7 +136,10 @@ export class ShardMerger {
     return renumber(this.#prepared.keys);
   }
 
-  /** For copies of shards, which apply no entries: takes over the keys of `child` now. */
+  /**
+   * Takes over the keys of `child` at once. This is for copies of shards, such as those of read replicas, which apply no log
+   * entries.
+   */
   mergeCopy(child: ShardMerger, placement: ShardPlacement): void {
     while (!this.prepareCopy(child));
     const { to, revision } = (this.#prepared as { readonly keys: Renumbering }).keys;
@@ -147,7 +164,7 @@ export class ShardMerger {
     }
     if (role === "absorb") shard.raiseRevision(highest, true);
     else {
-      // The child may have handed out versions and fencing tokens that nobody knows any more.
+      // The lost child may have issued versions and fencing tokens that no replica remembers, so both counters jump ahead.
       shard.skipLostHistory(versionFloor(highest));
       shard.locks.tokens.raiseTo(shard.epochMs + Math.floor(shard.machineTimeMs));
       shard.locks.pauseGrants();
@@ -170,7 +187,7 @@ export class ShardMerger {
     };
   }
 
-  /** Returns the highest creation revision that the keys of `copy` may have. */
+  /** Takes over the keys of `copy`. Returns the highest creation revision that the keys of `copy` may have. */
   #takeKeys(copy: ShardState, baseRevision: number): number {
     const shard = this.#shard;
     while (!this.unite(false));
@@ -178,7 +195,7 @@ export class ShardMerger {
       this.#join(copy.keyspace);
       return copy.revision;
     }
-    // A restore or a recovery has raised the revision since the last batch.
+    // The keys need new numbers, because a restore or a recovery has raised the parent's revision since the last batch.
     const keys = renumbering(copy.keyspace, shard.keyspace, shard.revision);
     while (!renumber(keys));
     this.#join(keys.to);
@@ -192,7 +209,7 @@ export class ShardMerger {
     this.#waits.absorb(waits.records());
   }
 
-  /** All keys of `younger` were created after those of the shard. */
+  /** Makes the keys of `younger` part of the shard. All of them must have higher creation revisions than the shard's own keys. */
   #join(younger: Keyspace): void {
     if (younger.size === 0) return;
     this.#union = new DividedKeyspace(younger, () => true, this.#shard.keyspace);
@@ -209,7 +226,7 @@ function renumbering(from: Keyspace, like: Keyspace, revision: number): Renumber
   return { from, to: like.createEmpty(), passed: 0, revision, isDone: false };
 }
 
-/** One step. Returns whether all keys are copied. */
+/** Copies the next few keys, and returns whether all keys have been copied. */
 function renumber(keys: Renumbering): boolean {
   const cursor = keys.from.cursor(keys.passed);
   for (let [left, bytes] = [STEP_KEYS, 0]; left > 0 && bytes < STEP_BYTES && !keys.isDone; left--) {

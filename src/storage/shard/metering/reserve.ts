@@ -5,7 +5,7 @@
  */
 import type { EntryLimits } from "../current-entry.ts";
 
-/** Replicas must agree on these, so a change needs a cluster version. */
+/** The size of the reserve. All replicas must use the same values, so changing them needs a new cluster version. */
 const RESERVE_BYTES = 4 * 1024 * 1024;
 const RESERVE_KEYS = 4_000;
 

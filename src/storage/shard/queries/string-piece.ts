@@ -6,8 +6,8 @@ import type { QuerySpec } from "../query-spec.ts";
 const PIECE_BYTES = 1024 * 1024;
 
 /**
- * The range is what the reader still lacks. Reply: its first bytes, or null if the replica does not have that version. Needs
- * `SINCE.wholeLongStrings`.
+ * Requests the next piece of a long string. The range is the part that the reader still lacks. The reply is the beginning of that
+ * range, or null if the replica does not have that version. The query needs `SINCE.wholeLongStrings`.
  */
 export interface StringPieceQuery extends StringRange {
   readonly type: "string-piece";

@@ -8,7 +8,7 @@ import type { Reply } from "../reply.ts";
 import type { ShardState } from "../shard-state.ts";
 
 const MESSAGE = ">";
-/** The letters that may precede the messages of a result. */
+/** The tags of the parts that may precede the messages in a script's result. */
 const PRECEDING = "!?&@";
 
 export function hasMessages(result: Reply): result is readonly Reply[] {

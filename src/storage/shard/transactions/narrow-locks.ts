@@ -13,10 +13,13 @@ import type { KeyLocks, LockRequest } from "./key-locks.ts";
 import { keysOf } from "./keys-of.ts";
 import { carryStep, isScript, isSingle, keysOfSteps, type Step } from "./step.ts";
 
-/** Each found key costs a script one more run. After this many it locks the whole shard, so that it cannot starve. */
+/**
+ * A script runs again each time that it meets a locked key which it has not declared. After this many such keys it locks the
+ * whole shard, so that it cannot starve.
+ */
 const FOUND_KEYS_MAX = 8;
 
-/** {@link LockRequest.foundKeys} for a command that arrives now. */
+/** Returns {@link LockRequest.foundKeys} for a command that arrives now. */
 export function initialFoundKeys(
   shard: ShardState,
   locks: KeyLocks,
@@ -41,12 +44,15 @@ export function initialFoundKeys(
   }
 }
 
-/** {@link LockRequest.foundKeys} after a script has met the locked `key`. null: it has used the whole shard. */
+/**
+ * Returns {@link LockRequest.foundKeys} after a script has met the locked `key`. A `key` of null means that the script has used
+ * the whole shard.
+ */
 export function withFoundKey(foundKeys: readonly string[], key: string | null): readonly string[] | null {
   return key === null || foundKeys.length >= FOUND_KEYS_MAX ? null : [...foundKeys, key];
 }
 
-/** The keys that `request` locks; null: the whole shard. */
+/** Returns the keys that `request` locks, or null if it locks the whole shard. */
 export function lockedKeysOf(request: LockRequest, commands: ShardCommands): readonly string[] | null {
   const { session, sequence, command, foundKeys } = request;
   if (foundKeys === null) return keysOf(command, commands);
@@ -65,7 +71,10 @@ export function lockedKeysOf(request: LockRequest, commands: ShardCommands): rea
   return keys;
 }
 
-/** Makes a chained script wait for its predecessor. No stored key equals it, because their characters are bytes. */
+/**
+ * Returns a pseudo-key whose lock makes a chained script wait for its predecessor. It begins with a character above 255, so it
+ * cannot equal a stored key.
+ */
 function chainKey(session: number, sequence: number): string {
   return `\u0100${session}:${sequence}`;
 }

@@ -18,23 +18,23 @@ const OFFSET_MASK = PAGE_BYTES - 1;
 const GROWTH_BYTES = 2_048;
 
 interface Page {
-  /** May be shorter than a page. The missing bytes are zero. */
+  /** The array may be shorter than a page. The missing bytes are zero. */
   readonly bytes: Uint8Array;
   /** The token of the only string that may write to `bytes`. */
   readonly owner: object | null;
 }
 
 const ZERO_PAGE: Page = { bytes: new Uint8Array(0), owner: null };
-/** Where short slices are assembled. One serves all strings. */
+/** A scratch buffer in which short slices are assembled. All strings share it. */
 const staging = new Uint8Array(PAGE_BYTES);
 
 /** `length`, `charCodeAt` and `slice` work as those of a binary string, for positions that are not negative. */
 export class PagedString {
   #pages = new SharedItems<Page>();
   #length = 0;
-  /** Replaced at each copy, which makes all pages read-only. */
+  /** Identifies the pages that this string may write to. Each copy replaces the token, which makes all existing pages read-only. */
   #token: object = {};
-  /** The last result of {@link toString}, so that repeated reads share one copy until the garbage collector wants it. */
+  /** The last result of {@link toString}, so that repeated reads share one copy until the garbage collector frees it. */
   #flat: WeakRef<{ readonly text: string }> | null = null;
 
   static from(text: string): PagedString {
@@ -47,7 +47,7 @@ export class PagedString {
     return this.#length;
   }
 
-  /** `at` must be below the length. */
+  /** Returns the byte at position `at`, which must be below the length. */
   charCodeAt(at: number): number {
     return (this.#pages.items[at >>> PAGE_SHIFT] as Page).bytes[at & OFFSET_MASK] ?? 0;
   }
@@ -68,7 +68,10 @@ export class PagedString {
     return readLatin1(joined, 0, length);
   }
 
-  /** Views on the bytes from `start` to before `end`, which leave out some that are zero. They are valid until the next change. */
+  /**
+   * Yields views of the bytes from `start` up to `end`, skipping zero bytes that are not stored. The views are valid until the
+   * next change.
+   */
   *storedBytes(start: number, end: number): Generator<Uint8Array, void> {
     const pages = this.#pages.items;
     for (let first = start - (start & OFFSET_MASK); first < end; first += PAGE_BYTES) {
@@ -77,12 +80,12 @@ export class PagedString {
     }
   }
 
-  /** The whole string in consecutive slices of `bytesMax`. */
+  /** Yields the whole string in consecutive slices of `bytesMax`. */
   *slices(bytesMax: number): Generator<string, void> {
     for (let start = 0; start < this.#length; start += bytesMax) yield this.slice(start, start + bytesMax);
   }
 
-  /** All bytes as a binary string. V8 has none of 512 MiB, so check the length first. */
+  /** Returns all bytes as a binary string. The caller must check the length first, because V8 cannot create a string of 512 MiB. */
   toString(): string {
     let flat = this.#flat?.deref();
     if (flat === undefined) {
@@ -147,7 +150,7 @@ export class PagedString {
     return all;
   }
 
-  /** Takes constant time, amortized. */
+  /** Returns a copy that shares the pages of this string. It takes amortized constant time. */
   copy(): PagedString {
     const copy = new PagedString();
     copy.#pages = this.#pages.copy();
@@ -157,7 +160,7 @@ export class PagedString {
     return copy;
   }
 
-  /** Parts of whole pages, each of at most `bytesMax` or one page. They share the pages of this string. */
+  /** Yields parts of whole pages, each of at most `bytesMax` or one page. They share the pages of this string. */
   *split(bytesMax: number): Generator<PagedString, void> {
     const whole = this.copy();
     const pagesPerPart = Math.max(1, Math.floor(bytesMax / PAGE_BYTES));
@@ -180,7 +183,7 @@ export class PagedString {
     this.#flat = null;
   }
 
-  /** The length, and the bytes of each page without its trailing zeros. */
+  /** Writes the length, and the bytes of each page without its trailing zeros. */
   write(writer: ValueWriter): void {
     writer.varint(this.#length);
     for (const { bytes } of this.#pages.items) {
@@ -200,7 +203,7 @@ export class PagedString {
     return paged;
   }
 
-  /** The bytes of page `index`, owned by this string and at least `bytesMin` long. */
+  /** Returns the bytes of page `index`, owned by this string and at least `bytesMin` long. */
   #writable(index: number, bytesMin: number): Uint8Array {
     const page = this.#pages.items[index] as Page;
     if (page.owner === this.#token && page.bytes.length >= bytesMin) return page.bytes;

@@ -19,7 +19,10 @@ export interface ChainProgress {
   readonly costMs: number;
 }
 
-/** null if an earlier release has written some of `path`, or it is empty. Rejects with {@link HistoryDamage}. */
+/**
+ * Reads the progress from the last segment of `path`. Returns null if the path is empty, or if an earlier release has written
+ * part of it. Rejects with {@link HistoryDamage} if the segment is damaged.
+ */
 export async function readProgress(
   store: ObjectStore,
   chain: Chain,
@@ -31,12 +34,12 @@ export async function readProgress(
 
 /** What is recorded about one chain outside its folder. */
 export class ChainRecord {
-  /** A head or the claim records that its full backup was stored. */
+  /** Whether a head or the claim records that its full backup was stored. */
   readonly isCompleted: boolean;
   readonly #chain: Chain;
   readonly #headMs: number;
   readonly #tails: readonly Tail[];
-  /** The cluster has stopped for good after the last segment, and none has followed it. */
+  /** Whether the cluster has stopped for good after the last segment, and no other cluster has taken the location over. */
   readonly #isFinal: boolean;
 
   constructor(chain: Chain, head: Head | undefined, tails: readonly Tail[], isFinal: boolean) {
@@ -53,7 +56,10 @@ export class ChainRecord {
     return missing ?? (isShort ? `the end of ${folderOf(this.#chain)} is missing` : null);
   }
 
-  /** The restorable times. `timeline` is that of the first `length` segments; null: of some other part of the chain. */
+  /**
+   * Returns the restorable time spans. `timeline` describes the first `length` segments, or some other part of the chain if
+   * `length` is null.
+   */
   spans(timeline: Timeline, length: number | null): Span[] {
     // Earlier releases date a full backup by its completion, which may be after its last state.
     const unchangedUntilMs = Math.max(
@@ -67,7 +73,7 @@ export class ChainRecord {
       .filter(hasTimes);
   }
 
-  /** Whether the state after the first `length` segments is that of all later times. */
+  /** Whether the data has never changed after the first `length` segments, so that they restore any later time too. */
   isFinalAt(timeline: Timeline, length: number | null): boolean {
     return this.#isFinal && this.#tailsAt(timeline, length).length > 0;
   }
@@ -98,7 +104,10 @@ export function chainRecords(
   };
 }
 
-/** A restore does not depend on the contents of a head, so an unreadable one records nothing. */
+/**
+ * Returns the end of the previous chain as a head records it. An unreadable head yields null instead of an error, because a
+ * restore does not depend on its contents.
+ */
 async function tailIn(store: ObjectStore, { name }: Head): Promise<Tail | null> {
   try {
     return await readNote(store, `${HEADS}/${name}`);

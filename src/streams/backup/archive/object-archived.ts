@@ -1,4 +1,7 @@
-/** The object exists, but its storage class allows no reading. That is no damage, so a restore never falls back to an earlier state. */
+/**
+ * Thrown if an object exists but its storage class does not allow reading it. This does not count as damage, so a restore does
+ * not fall back to an earlier state.
+ */
 export class ObjectArchived extends Error {
   override readonly name = "ObjectArchived";
 

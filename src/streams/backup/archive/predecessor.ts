@@ -1,4 +1,7 @@
-/** Before a restored cluster serves, it finds out whether the owner of the location has written on and stopped during the restore. */
+/**
+ * Before a restored cluster serves, it checks whether the cluster that owns the backup location has written more and then stopped
+ * during the restore. The restored data would then be outdated.
+ */
 import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
 import { markOf, viewLocation } from "./claims.ts";
 import { LEASE_MS } from "./succession.ts";
@@ -25,7 +28,7 @@ export async function hasEndedSince(
   pause: (ms: number) => Promise<void>,
 ): Promise<boolean> {
   let last = { mark, atMs: 0 };
-  // Only the pauses count, as in `Ownership.admission`.
+  // The watched time is the sum of the pauses, without the time of the requests, as in `Ownership.admission`.
   for (let watchedMs = 0; ; watchedMs += POLL_MS) {
     const view = await viewLocation(store, "recent");
     const present = await markOf(store, view);

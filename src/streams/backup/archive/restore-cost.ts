@@ -14,7 +14,7 @@ const RECORD_MS = 0.008;
 const COMMAND_MS = 0.012;
 const ARGUMENT_MS = 0.001;
 const BYTES_PER_MS = 64 * 1024;
-/** Of a request, among many that run at once. */
+/** The cost of downloading one segment, while many downloads run at once. */
 export const SEGMENT_MS = 2;
 /** Any restore takes at least this long, since it starts a cluster. */
 const START_MS = 600;
@@ -23,7 +23,10 @@ const GROWTH_MAX = 2;
 /** Below this cost, a chain is not compared with the data. */
 export const SMALL_MS = 100;
 
-/** The cost of `item`, divided into what a full backup holds too and what it does not. */
+/**
+ * Returns the cost of restoring `item`. `dataMs` is the part that a full backup would cost too, and `changesMs` the part that it
+ * would save.
+ */
 export function costOf(item: HistoryItem): { readonly dataMs: number; readonly changesMs: number } {
   const cost = { dataMs: 0, changesMs: 0 };
   if (item.type === "eventual")
@@ -54,11 +57,14 @@ function recordCostMs(record: ChangeRecord): number {
 /** The data of one full backup. */
 export interface DataSample {
   readonly replayMs: number;
-  /** As stored. */
+  /** The size of the backup in the object store. */
   readonly bytes: number;
 }
 
-/** What a full backup of the present data would cost. It follows the members' accounted sizes, calibrated by the last full backup. */
+/**
+ * Estimates what a full backup of the present data would cost. It follows the members' accounted sizes, calibrated by the last
+ * full backup.
+ */
 export class DataCost {
   readonly #node: Pick<RestoringNode, "usages" | "router" | "eventual">;
   readonly #uploads: Uploads;
@@ -72,7 +78,7 @@ export class DataCost {
     this.#uploads = uploads;
   }
 
-  /** As of the last measurement. */
+  /** The estimated cost as of the last measurement. */
   get ms(): number {
     const { replayMs, bytes, sizeMs } = this.#sample;
     return (this.#sizeMs / sizeMs) * Math.max(sizeMs, replayMs, bytes / this.#uploads.bytesPerMs);
@@ -82,7 +88,7 @@ export class DataCost {
     return chainMs > START_MS + GROWTH_MAX * this.ms;
   }
 
-  /** Returns false if the size of some shard is unknown. */
+  /** Measures the present size of the data. Returns false if the size of some shard is unknown. */
   async measure(): Promise<boolean> {
     const { router, eventual } = this.#node;
     const sizes = presentSizes(await this.#node.usages());

@@ -8,7 +8,7 @@ import { decodeItem, type HistoryItem } from "../history/history-item.ts";
 import { type History, HistoryDamage } from "../history/restore-point.ts";
 import { type Chain, type ChainPath, folderOf, pathOf, type Segment } from "./layout.ts";
 
-/** Most segments hold one second of changes, so latency dominates. */
+/** Segments are downloaded ahead up to these limits. Most hold only one second of changes, so the latency of requests dominates. */
 const READ_AHEAD = Object.freeze({ segments: 32, bytes: 48 * 1024 * 1024 });
 /** A restore reads a history several times, and downloads small segments only once. */
 const CACHE_BYTES = Object.freeze({ segment: 256 * 1024, total: 16 * 1024 * 1024 });
@@ -23,7 +23,10 @@ export async function describeChain(store: ObjectStore, chain: Chain): Promise<C
   return { ...pathOf(chain, objects.keys()), chain, objects };
 }
 
-/** The history in the listed path. It ends with {@link HistoryDamage} if something is `missing` after it. `pause` precedes each item. */
+/**
+ * Returns the history in the listed segments. If `missing` is set, reading it ends with {@link HistoryDamage}. `pause` is awaited
+ * before each item.
+ */
 export function historyOf(
   store: ObjectStore,
   { chain, path, objects }: ChainListing,
@@ -44,7 +47,7 @@ export function historyOf(
     return bytes;
   };
   return async function* () {
-    // A failure is thrown at its turn, because the reader may stop before it.
+    // A failed download is thrown only when the reader reaches its segment, because the reader may stop earlier.
     const ahead: Promise<PromiseSettledResult<Uint8Array | null>[]>[] = [];
     let aheadBytes = 0;
     for (const [at, segment] of segments.entries()) {
@@ -65,7 +68,10 @@ export function historyOf(
   };
 }
 
-/** The last batch in `path` that `isWanted`. Rejects with {@link HistoryDamage}, also if there is none. */
+/**
+ * Returns the last batch in `path` for which `isWanted` is true. Rejects with {@link HistoryDamage} if there is none, or a
+ * segment is damaged.
+ */
 export async function lastBatch(
   store: ObjectStore,
   chain: Chain,

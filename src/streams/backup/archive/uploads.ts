@@ -2,19 +2,22 @@
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
 
-/** The time of a smaller upload is latency. */
+/** Uploads below this size measure the store's latency, and larger ones its bandwidth. */
 export const LARGE_BYTES = 64 * 1024;
 export const SEGMENT_BYTES_MIN = 2 * LARGE_BYTES;
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
-/** An upload cannot be withdrawn when a full backup replaces its chain, so it should not hold the store for longer. */
+/**
+ * Segments are sized to upload in about this time. A running upload cannot be cancelled, so a longer one would delay a full
+ * backup that replaces its chain.
+ */
 const TRANSFER_MS_AIM = 2_000;
 
 export class Uploads {
   /** The size at which a segment ends. */
   segmentBytes = SEGMENT_BYTES_MAX;
-  /** Of the last large upload. */
+  /** The bandwidth of the last large upload. */
   bytesPerMs = Number.POSITIVE_INFINITY;
-  /** A full backup has run out of temporary storage, so it or the next one does without. */
+  /** Whether a full backup has run out of temporary storage. That backup, or the next one, then runs without a spool. */
   hasSpoolFailed = false;
   readonly #store: ObjectStore;
   readonly #clock: Pick<Clock, "nowMs">;
@@ -25,7 +28,7 @@ export class Uploads {
     this.#clock = clock;
   }
 
-  /** Resolves with the time of the transfer, without the latency of a request. */
+  /** Stores an object. Resolves with the time of the transfer, without the latency of a request. */
   async put(name: string, bytes: Uint8Array): Promise<number> {
     const startedAtMs = this.#clock.nowMs();
     await this.#store.put(name, bytes);

@@ -8,16 +8,22 @@ import { decodeItem, encodeItem, type HistoryItem } from "./history-item.ts";
 import type { History } from "./restore-point.ts";
 
 const OUTLINE_BYTES_MAX = 32 * 1024 * 1024;
-/** Beyond this size an outline is given up unless it leaves out several times as much. */
+/** An outline that grows beyond `bytes` is abandoned unless the omitted strings are at least `savingMin` times its size. */
 const TRIAL = Object.freeze({ bytes: 4 * 1024 * 1024, savingMin: 4 });
 const OMITTED_LENGTH_MIN = 128;
-/** These strings are kept, because commands on them fail or give another length with other contents. */
+/**
+ * HyperLogLog strings are kept whole, because the success of commands on them and the length of the result depend on their
+ * contents.
+ */
 const HYPERLOGLOG = Object.freeze({ prefix: "HYLL", lengthMax: 1024 * 1024 });
 const FRAME_OVERHEAD_BYTES = 256;
-/** The first character of a string in the outline. */
+/** The first character of a string in the outline says whether the string itself or only its length follows. */
 const [WHOLE, LENGTH] = ["=", "#"];
 
-/** The outline may be read as far as the first pass has read. `pause` precedes each of its items. */
+/**
+ * Returns `history` with an outline, which its first pass records. Later passes must not read further than the first has. `pause`
+ * is awaited before each item of the outline.
+ */
 export function withOutline(history: History, pause: () => Promise<void>): History {
   let outline: readonly Uint8Array[] | null = null;
   let isFirst = true;
@@ -63,7 +69,10 @@ export function withOutline(history: History, pause: () => Promise<void>): Histo
   };
 }
 
-/** V8 repeats a character without allocating the result. */
+/**
+ * Decodes a string of the outline. An omitted string becomes a filler of the same length, which V8 represents without allocating
+ * its bytes.
+ */
 function fillIn(value: string): string {
   return value.startsWith(WHOLE) ? value.slice(1) : "0".repeat(Number(value.slice(1)));
 }

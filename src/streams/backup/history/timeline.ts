@@ -1,24 +1,30 @@
 /**
- * The times to which a history can be restored. A shard that was sent as a snapshot again lacks the changes before that snapshot, which
- * leaves a hole. Writers and readers derive the timeline from the same batches, so they agree on it.
+ * Computes the times to which a history can be restored. A shard that was sent as a snapshot again lacks the changes before that
+ * snapshot, which leaves a hole. Writers and readers derive the timeline from the same batches, so they agree on it.
  */
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 
-/** Commits carry their leaders' time and cuts the consumer's. They differ by less than this. */
+/**
+ * The allowance for clock differences. Commits carry the time of their shard's leader, and cuts carry the time of the node that
+ * reads the stream.
+ */
 export const CLOCK_SKEW_MS = 5_000;
 
-/** Wall-clock times, both included. It is empty if it ends before it begins. */
+/** A span of wall-clock time that includes both ends. It is empty if it ends before it begins. */
 export type Span = readonly [fromMs: number, toMs: number];
 
-/** Stored as JSON. */
+/** The restorable times of a history. It is stored as JSON, so the names of its fields are part of the backup format. */
 export interface Timeline {
-  /** Ascending. Only the last one can be empty, and it ends at the time of the latest restorable state. */
+  /**
+   * The restorable spans in ascending order. Only the last one can be empty, and it ends at the time of the latest restorable
+   * state.
+   */
   readonly spans: readonly Span[];
   /** The latest time of any event. */
   readonly eventMs: number;
-  /** Of the last batch. */
+  /** Whether the state after the last batch is consistent. */
   readonly isConsistent: boolean;
-  /** The clock was set back, so later changes would pass for earlier ones. The spans grow no more. */
+  /** Whether the clock was set back. Later changes could then be mistaken for earlier ones, so the spans stop growing. */
   readonly isSetBack: boolean;
 }
 

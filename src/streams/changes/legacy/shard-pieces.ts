@@ -5,11 +5,14 @@ import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapsh
 
 interface DumpSetting {
   readonly tellsLibraries: boolean;
-  /** A machine time in milliseconds since 1970. */
+  /** Converts a machine time into milliseconds since 1970. */
   readonly wallMsOf: (machineMs: number) => number;
 }
 
-/** What the file has of one shard, in pieces that take little time each and may be empty. `snapshot` tells collections whole. */
+/**
+ * Yields one shard's part of the file, in pieces that are quick to produce and may be empty. `snapshot` must deliver each
+ * collection in one record.
+ */
 export function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
   const keys = new RdbKeys(false);
   for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {

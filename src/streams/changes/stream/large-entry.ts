@@ -22,13 +22,16 @@ import { collectionKindOf, type StoredValue } from "../../../storage/store/value
 /** The time that a backup has to read a large entry. */
 export const LARGE_ENTRY_KEEP_MS = 120_000;
 const PART_BYTES = 1024 * 1024;
-/** Two chains read at once during a full backup, and an interrupted reader leaves its place behind. */
+/**
+ * The number of read positions that are remembered. Two backup chains read at once during a full backup, and an interrupted
+ * reader leaves its position behind.
+ */
 const READINGS_MAX = 4;
 
-/** A `set` whose value the frame of its entry lacks. */
+/** A `set` record whose value is sent separately from the frame of its entry. */
 export interface DeferredRecord {
   readonly record: RecordBody;
-  /** About the size of this record and all deferred ones before it. */
+  /** The approximate size of this record and all deferred ones before it. */
   readonly totalBytes: number;
 }
 
@@ -39,16 +42,16 @@ interface Reading {
   position: number;
 }
 
-/** The sender's side. */
+/** Holds a large entry on the sending node, and encodes it as it is read. */
 export class LargeEntry {
-  /** About the size of all its frames. */
+  /** The approximate size of all frames of the entry. */
   readonly bytes: number;
   readonly #head: EntryHead;
   readonly #frame: Uint8Array;
   readonly #deferred: readonly DeferredRecord[];
   #readings: Reading[] = [];
 
-  /** Copies `frame`. */
+  /** The constructor copies `frame`, so the caller may reuse its buffer. */
   constructor(head: EntryHead, frame: Uint8Array, deferred: readonly DeferredRecord[]) {
     this.bytes = frame.length + (deferred.at(-1)?.totalBytes ?? 0);
     this.#head = head;
@@ -56,7 +59,7 @@ export class LargeEntry {
     this.#deferred = deferred;
   }
 
-  /** Up to `bytesMax` of its frames from `start`. Returns null unless `start` is 0 or the end of a recent read. */
+  /** Returns up to `bytesMax` of its frames from `start`. Returns null unless `start` is 0 or the end of a recent read. */
   read(start: number, bytesMax: number): Uint8Array | null {
     const reading =
       start === 0
@@ -90,9 +93,9 @@ export class LargeEntry {
   }
 }
 
-/** The receiver's side, for the frames that one node sends of one shard. */
+/** Reassembles large entries on the receiving node, from the frames that one node sends for one shard. */
 export class EntryAssembler {
-  /** Of the frames with values whose entry has not arrived. */
+  /** The size of the received value frames whose entry has not arrived yet. */
   bytes = 0;
   #sets: SetRecord[] = [];
 

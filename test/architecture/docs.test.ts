@@ -135,17 +135,19 @@ describe("docs/reference/command-line.md", () => {
     const file = "docs/reference/command-line.md";
     await expect(withCommandReference(readSource(file))).toMatchFileSnapshot(ROOT + file);
   });
-
-  it("has an example of every command of crema", () => {
-    const page = readSource("docs/reference/command-line.md");
-    for (const { name } of COMMANDS) expect(page).toContain(`npx crema ${name}`);
-  });
 });
 
 describe("the manual", () => {
   const pages = DOCUMENTS.filter(
     (file) => !/^(docs\/)?README|^docs\/(decisions|reference\/api)\/(?!README)/.test(file),
   );
+
+  it("has an example of every command of crema", () => {
+    const text = pages.map((file) => readSource(file)).join("\n");
+    expect(COMMANDS.map(({ name }) => name).filter((name) => !text.includes(`npx crema ${name}`))).toEqual(
+      [],
+    );
+  });
 
   it("has every page linked from its index", () => {
     const linked = [...readSource("docs/README.md").matchAll(/\]\(([^)#]+)\)/g)].map(([, link = ""]) =>

@@ -171,16 +171,22 @@ it.skipIf(lacksPrograms("chromium"))(
   },
 );
 
-// `npm run picture` draws it.
+// `npm run picture` draws it, with the flags of the commands above the picture.
 it.runIf(process.env.CREMA_PICTURE)("is in the README as it is", async () => {
-  const [ada] = await startNamed(new TestCluster(), "127.0.0.1");
-  const page = await opened(`http://${ada?.ready.http}/`, { width: 1000, height: 760, isDark: false });
-  await untilShown(page, "16 of 16 shards led");
+  const cluster = new TestCluster();
+  const flags = { host: "127.0.0.1", "cluster-enabled": "no" };
+  const { cluster: seed, http } = await cluster
+    .launch({ ...flags, name: "one", shards: "auto" })
+    .untilReady();
+  for (const name of ["two", "three"]) await cluster.launch({ ...flags, name, seed }).untilReady();
+  await cluster.untilSettled();
+  const page = await opened(`http://${http}/`, { width: 1000, height: 760, isDark: false });
+  await untilShown(page, "3 of 3 members alive · 1 of 1 shard");
   await untilShown(page, "The cluster is balanced.");
   await waitUntil("the page shows some load", WAIT_MS, async () => {
     for (let number = 0; number < 100; number++)
       for (const init of [{ method: "PUT", body: "x".repeat(1_000) }, {}, {}])
-        await (await fetch(`http://${ada?.ready.http}/kv/user:${number}`, init)).arrayBuffer();
+        await (await fetch(`http://${http}/kv/user:${number}`, init)).arrayBuffer();
     return (await page.text()).includes("100 %") || null;
   });
   writeFileSync(process.env.CREMA_PICTURE ?? "", await page.screenshot(false));

@@ -271,7 +271,8 @@ class MemberNames {
   within(text: string): NamedText {
     if (this.node === null || !mentionsId(text)) return { message: text, nodes: {} };
     const members = new Map<string, LabelledMember>();
-    // Gossip remembers former members. Their names count only where they are mentioned, so that a successor has its name to itself.
+    // Gossip remembers former members. They are included only if the text mentions them, so that a new member with the same
+    // name needs no id to distinguish it.
     for (const { id, state, address, meta } of this.node.gossip.members())
       if (state === "alive" || state === "suspect" || text.includes(id))
         members.set(id, { nodeId: id, name: meta.name, address: formatAddress(address) });

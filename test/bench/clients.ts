@@ -1,5 +1,5 @@
 /**
- * `npm run bench:clients -- --clients N`: what so many clients cost three nodes while they are connected, and what is left of it when all have gone.
+ * `npm run bench -- clients --clients N`: what so many clients cost three nodes while they are connected, and what is left of it when all have gone.
  * Each writes, reads and watches. Everything that a node holds is counted but the logs of its shards, which are bounded.
  */
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { keyText, valueText } from "./job.ts";
 import { median } from "./pairing.ts";
 import { memoryOf, type OurMemory } from "./scale/key-memory.ts";
 
-const USAGE = "npm run bench:clients -- [--clients N]";
+const USAGE = "npm run bench -- clients [--clients N]";
 /** Connecting at a time. */
 const AT_ONCE = 25;
 /** They all write the same keys: data is not what is measured. */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:failover -- --kills N --shards N|auto`: after `kill -9` of a node, how long until writes to the shards that it led succeed again,
+ * `npm run bench -- failover --kills N --shards N|auto`: after `kill -9` of a node, how long until writes to the shards that it led succeed again,
  * with default settings. With `--freeze` the node is stopped instead: its connections stay open, as when a cable is pulled. Three nodes, all shards written to meanwhile; the node is started again at its address, and the next one is
  * killed when all is whole and evenly led. Prints the distribution over all shards of all kills.
  * Then, unless `--freeze` is given, it prints the latency beside a slow member, also for etcd. `--kills 0` measures only that.

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:horizontal`: what more machines give, with fixed and automatic numbers of shards. All nodes share the cores of this
+ * `npm run bench -- horizontal`: what more machines give, with fixed and automatic numbers of shards. All nodes share the cores of this
  * machine, so each gets the same small processor quota.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ import { prefillWork } from "./stage.ts";
 import { waitUntil } from "./wait-until.ts";
 import { WorkerProcess } from "./worker-process.ts";
 
-const USAGE = `npm run bench:horizontal -- [options]
+const USAGE = `npm run bench -- horizontal [options]
   --nodes LIST     sizes of the fleet; default 3,6,9
   --shards LIST    numbers of shards, or auto; default auto,1,2,8,16
   --command NAME   SET or EVAL; default SET

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:large`: how the cost of large requests grows from N to 10 N, and whether they cause elections. Processor time is that of all
+ * `npm run bench -- large`: how the cost of large requests grows from N to 10 N, and whether they cause elections. Processor time is that of all
  * nodes. With more than three nodes, the node that receives a request lacks some of its shards.
  */
 import { parseArgs } from "node:util";
@@ -15,7 +15,7 @@ const { nodes, only } = understood(() => {
     options: { nodes: { type: "string", default: "3" }, only: { type: "string", default: "" } },
   });
   return { nodes: wholeNumber("--nodes", values.nodes), only: new RegExp(values.only) };
-}, "npm run bench:large -- [--nodes N] [--only PATTERN]");
+}, "npm run bench -- large [--nodes N] [--only PATTERN]");
 
 const cluster = await startCrema({ nodes, shards: 16, dataDirectory: null, profileDirectory: null });
 const client = await RespClient.open(cluster.ports[0]);

@@ -1,4 +1,4 @@
-/** `npm run bench:local`: the embedded stores against lru-cache and lmdb-js. The rows are in `local/rows.ts`. */
+/** `npm run bench -- local`: the embedded stores against lru-cache and lmdb-js. The rows are in `local/rows.ts`. */
 import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import type { Result } from "./local/rows.ts";
 import { type Plot, plotSvg } from "./plots/plot.ts";
 import { table } from "./table.ts";
 
-const USAGE = "npm run bench:local -- [--only PATTERN] [--keys N] [--rounds N] [--svg DIRECTORY]";
+const USAGE = "npm run bench -- local [--only PATTERN] [--keys N] [--rounds N] [--svg DIRECTORY]";
 const SIZES = [100_000, 1_000_000];
 const PLOT_SIZES = [1_000, 10_000, 100_000, 1_000_000];
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:locks`: how often one contended lock changes hands on three nodes. Each waiter releases at once and queues again. Processor
+ * `npm run bench -- locks`: how often one contended lock changes hands on three nodes. Each waiter releases at once and queues again. Processor
  * time is that of the nodes and of this process, which runs the clients.
  */
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { startCrema } from "./clusters/crema.ts";
 import { exitInOrder, expectBuilt, understood, wholeNumber } from "./command-line.ts";
 import { sampleCpu } from "./machine.ts";
 
-const USAGE = "npm run bench:locks -- [--waiters N] [--clients N] [--seconds N]";
+const USAGE = "npm run bench -- locks [--waiters N] [--clients N] [--seconds N]";
 
 expectBuilt();
 exitInOrder();

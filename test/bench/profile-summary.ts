@@ -1,5 +1,5 @@
 /**
- * `npm run bench:profile -- FILE`: where the time of a .cpuprofile went, by function and by folder, as text.
+ * `npm run bench -- profile FILE`: where the time of a .cpuprofile went, by function and by folder, as text.
  */
 import { readFileSync } from "node:fs";
 
@@ -19,7 +19,7 @@ const FOLDERS_SHOWN = 20;
 
 const [file] = process.argv.slice(2);
 if (file === undefined) {
-  console.error("npm run bench:profile -- FILE.cpuprofile");
+  console.error("npm run bench -- profile FILE.cpuprofile");
   process.exitCode = 2;
 } else summarise(JSON.parse(readFileSync(file, "utf8")));
 

@@ -1,17 +1,14 @@
 /**
- * `npm run bench:queue -- --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
+ * `npm run bench -- queue --jobs N --rounds N --shards N|auto`: BullMQ's jobs per second on three nodes, with its default prefix, with a placement rule and with a
  * hash tag, and on one redis-server. A producer and a worker use different nodes. The cases take turns, and each reports its median.
  */
-import { createRequire } from "node:module";
-import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { Queue, Worker } from "bullmq";
 import type { Cluster } from "./clusters/cluster.ts";
 import { startCrema } from "./clusters/crema.ts";
 import { startRedis } from "./clusters/redis.ts";
 import { shardsOf } from "./command-line.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
-
-const { Queue, Worker } = createRequire(resolve("test/ecosystem/programs/package.json"))("bullmq");
 
 const { values } = parseArgs({
   options: {

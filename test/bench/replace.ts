@@ -1,5 +1,5 @@
 /**
- * `npm run bench:replace`: one of three nodes is replaced, and a new Redis replica takes its full sync of the same data. It prints how long
+ * `npm run bench -- replace`: one of three nodes is replaced, and a new Redis replica takes its full sync of the same data. It prints how long
  * each takes and, with `--rate`, the latency of a steady load meanwhile. Half of the requests are writes, which wait for one replica in Redis.
  */
 import { randomBytes } from "node:crypto";
@@ -18,7 +18,7 @@ import { Overwriter } from "./soak/overwriter.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 import { waitUntil } from "./wait-until.ts";
 
-const USAGE = "npm run bench:replace -- [--megabytes 1000] [--shards 1] [--rate N] [--checkout DIRECTORY]";
+const USAGE = "npm run bench -- replace [--megabytes 1000] [--shards 1] [--rate N] [--checkout DIRECTORY]";
 const VALUE_BYTES = 1_000;
 const WARM_UP_MS = 20_000;
 const QUIET_MS = 5_000;

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:replica -- --megabytes N --seconds N`: a read replica of three nodes that are written at half their maximum rate.
+ * `npm run bench -- replica --megabytes N --seconds N`: a read replica of three nodes that are written at half their maximum rate.
  * Prints the rate of its first sync, and its lag: the time from the acknowledgement of a write until the replica returns it.
  */
 import { setTimeout as delay } from "node:timers/promises";

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:restore:overwrites -- --seconds N --keys N`: a client overwrites strings and hashes at full speed, and the node is killed.
+ * `npm run bench -- restore-overwrites --seconds N --keys N`: a client overwrites strings and hashes at full speed, and the node is killed.
  * It fails unless the location then restores within three times the time of a full backup of the same state.
  */
 import { deepEqual, ok } from "node:assert/strict";

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:restore -- --megabytes N`: five nodes hold N MiB, written among short-lived keys. All are killed, and return one by one
+ * `npm run bench -- restore --megabytes N`: five nodes hold N MiB, written among short-lived keys. All are killed, and return one by one
  * from SeaweedFS. It fails unless the contents are equal and the peak memory stays below 1.5 times that of a serving node. Needs Linux.
  *
  * With `--against-drain`, one node holds the data. It is drained into a second, which is killed and restored. That fails if the restore

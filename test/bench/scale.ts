@@ -1,5 +1,5 @@
 /**
- * `npm run bench:scale`: our cluster alone, in memory, as one thing after the other grows: shards, nodes, values, keys. A fresh cluster
+ * `npm run bench -- scale`: our cluster alone, in memory, as one thing after the other grows: shards, nodes, values, keys. A fresh cluster
  * for each row; the median of some measurements of SET, then of linearizable GET. As keys grow, what each costs in memory.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ import {
 import { scaleRow } from "./scale/scale-row.ts";
 import { GROWTH, type Growing, sizeText } from "./scale/sizes.ts";
 
-const USAGE = `npm run bench:scale -- [options]
+const USAGE = `npm run bench -- scale [options]
   --only PATTERN   what grows, as a regular expression: shards, nodes, valueBytes, keys
   --seconds S      length of one measurement; default 3
   --times N        measurements of SET and of GET for each size; default 3

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:soak`: a durable node is overwritten with fifty times its data, with one shard and with 16. It prints the peaks of disk
+ * `npm run bench -- soak`: a durable node is overwritten with fifty times its data, with one shard and with 16. It prints the peaks of disk
  * and resident memory, plots both over time, and fails if they exceed the sizing rules of the manual.
  */
 import { writeFileSync } from "node:fs";
@@ -10,7 +10,7 @@ import { allowedBy } from "./soak/sizing-rules.ts";
 import { MIB, peak, runSoak, type SoakResult } from "./soak/soak-run.ts";
 
 const USAGE =
-  "npm run bench:soak -- [--mib 64] [--rounds 50] [--value-bytes 16384] [--shards 1,16] [--checkout DIRECTORY] [--plot FILE]";
+  "npm run bench -- soak [--mib 64] [--rounds 50] [--value-bytes 16384] [--shards 1,16] [--checkout DIRECTORY] [--plot FILE]";
 /** Each point of the plot is the peak of its interval. */
 const POINTS = 100;
 

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:split -- --keys N [--durable]`: the longest wait of a write while the only shard of three nodes splits, and for as long
+ * `npm run bench -- split --keys N [--durable]`: the longest wait of a write while the only shard of three nodes splits, and for as long
  * before the split. Each node has one client that overwrites stored keys, one at a time.
  */
 import { mkdtemp, rm } from "node:fs/promises";

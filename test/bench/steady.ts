@@ -1,5 +1,5 @@
 /**
- * `npm run bench:steady`: how long reads take while nodes take checkpoints, while shards move, while large values pass, against the
+ * `npm run bench -- steady`: how long reads take while nodes take checkpoints, while shards move, while large values pass, against the
  * same reads on the same nodes when nothing of it happens.
  */
 
@@ -16,7 +16,7 @@ import { type SteadyRow, type SteadyWindow, steadyRun } from "./steady/steady-ru
 import { TRANSFERS } from "./steady/transfer.ts";
 
 const KINDS = [CHECKPOINTS, REBALANCE, DRAIN, ...TRANSFERS, ...LARGE_COLLECTIONS];
-const USAGE = `npm run bench:steady -- [options]
+const USAGE = `npm run bench -- steady [options]
   --only PATTERN  what disturbs, as a regular expression: ${KINDS.map(({ name }) => name).join(", ")}
   --rounds N      pairs of a disturbed and a quiet window for each; default 5
   --seconds S     length of a window; default 5. A rebalance takes as long as it takes

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:waiting -- --rounds N --shards N|auto --only TEXT`: what blocked clients cost on three nodes and on one redis-server. It measures
+ * `npm run bench -- waiting --rounds N --shards N|auto --only TEXT`: what blocked clients cost on three nodes and on one redis-server. It measures
  * the servers' processor time while idle clients poll, and the time for single jobs beside idle workers. The servers take turns, and each
  * case reports the medians. The command fails if a ratio exceeds its floor.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:workers`: one machine with two workers against one without, in alternating runs. Processor time is that of the parent
+ * `npm run bench -- workers`: one machine with two workers against one without, in alternating runs. Processor time is that of the parent
  * and its workers. Scripts also run on two unrelated nodes at once, which shows how much a second process can gain on this machine.
  */
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { sampleCpu } from "./machine.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const USAGE =
-  "npm run bench:workers -- [--only scripts|set] [--pairs N] [--seconds S] [--in-flight N] [--profile DIR]";
+  "npm run bench -- workers [--only scripts|set] [--pairs N] [--seconds S] [--in-flight N] [--profile DIR]";
 /** They let V8 compile. */
 const WARM_UP_PAIRS = 4;
 const KEYS = 10_000;

@@ -15,6 +15,7 @@ import { SCENARIOS } from "../../src/sim/scenarios/all-scenarios.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
 import { readArguments as readBenchArguments } from "../bench/arguments.ts";
 import { ROWS } from "../bench/rows.ts";
+import { SUBCOMMANDS, splitSubcommand } from "../bench/subcommands.mjs";
 import { targetNames } from "../fuzz/target.ts";
 import { ALL_MUTANTS } from "../sim/mutants/all-mutants.ts";
 import { readCurl } from "./curl.ts";
@@ -115,14 +116,21 @@ function checkNpm([verb = "", ...argv]: readonly string[]): void {
   if (name === "fuzz")
     for (const target of valuesOf("--target", options).filter((word) => word !== "NAME"))
       expectThat(targetNames(`${ROOT}test/fuzz/targets`).includes(target), `there is no target ${target}`);
-  if (name === "bench") {
+  if (name === "bench") checkBench(options);
+}
+
+function checkBench(argv: readonly string[]): void {
+  const { name, args: options } = splitSubcommand(argv);
+  if (name === "help") return;
+  expectThat(SUBCOMMANDS.has(name), `there is no benchmark ${name}`);
+  if (name === "compare") {
     const { only } = readBenchArguments(options);
     expectThat(
       ROWS.some((row) => only.test(row.name)),
       `no row matches ${only}`,
     );
-  } else if (name.startsWith("bench:") && /--[a-z]/.test(options.join(" "))) {
-    const program = readSource(/test\/bench\/[\w/-]+(?=\.js$)/.exec(script)?.[0].concat(".ts") ?? "");
+  } else {
+    const program = readSource(`test/bench/${SUBCOMMANDS.get(name).file}`);
     for (const [, option] of options.join(" ").matchAll(/--([a-z][a-z-]*)/g))
       expectThat(new RegExp(`${option}"?: \\{ type: `).test(program), `${name} has no --${option}`);
   }

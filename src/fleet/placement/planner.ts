@@ -39,7 +39,7 @@ const SHARDS_PER_MACHINE_MAX = 8;
 const SPLIT_KEYS = 2_000_000;
 /** Shards that exceed the size or key threshold by this factor split without waiting. */
 const URGENT_FACTOR = 2;
-/** Each doubling of the shards costs up to this factor of throughput, by `npm run bench:horizontal`. */
+/** Each doubling of the shards costs up to this factor of throughput, by `npm run bench -- horizontal`. */
 const DOUBLING_COST = 1.3;
 /** During a merge, the machines hold this multiple of the data, because half of it is copied. */
 const MERGE_MEMORY = 1.5;

@@ -4,7 +4,7 @@ import { exitInOrder, expectBuilt, understood, wholeNumber } from "../command-li
 import { compareAtEqualMemory } from "./equal-memory.ts";
 import { compareOnTraces, readTraces } from "./traces.ts";
 
-const USAGE = `npm run bench:hit-ratio -- [options]
+const USAGE = `npm run bench -- hit-ratio [options]
 
   --traces FOLDER   hit ratio by cache size on each *.txt or *.txt.gz file, with one key per line
   --svg FOLDER      with --traces: write the plot hit-ratio.svg there

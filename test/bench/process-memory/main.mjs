@@ -1,7 +1,7 @@
 /**
  * Resident memory and longest pauses of one node with Node.js' default heap. Needs Linux.
  *
- *     npm run bench:memory -- SCENARIO [MILLIONS [VALUE_BYTES [NODE_FLAGS]]]
+ *     npm run bench -- memory SCENARIO [MILLIONS [VALUE_BYTES [NODE_FLAGS]]]
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";

@@ -1,0 +1,38 @@
+/**
+ * The subcommands of `npm run bench`. `file` is the program in this folder. `needsLibraries` marks a program that uses the client libraries
+ * of `test/ecosystem`, which are installed before it starts.
+ */
+export const SUBCOMMANDS = new Map(
+  Object.entries({
+    compare: { file: "main.ts", summary: "throughput and latency against Redis and etcd (the default)" },
+    checkpoint: { file: "checkpoint.bench.ts", summary: "writing and loading checkpoint files" },
+    clients: { file: "clients.ts", summary: "memory per connected client" },
+    failover: { file: "failover.ts", summary: "the pause of writes when a leader dies or is slow" },
+    "hit-ratio": { file: "hit-ratio/main.ts", summary: "hit ratios of the eviction policies" },
+    horizontal: { file: "horizontal.ts", summary: "throughput by number of machines" },
+    large: { file: "large-requests.ts", summary: "processor time of large requests" },
+    local: { file: "local.ts", summary: "the embedded stores against lru-cache and lmdb-js" },
+    locks: { file: "locks.ts", summary: "handovers of a contended lock" },
+    memory: { file: "process-memory/main.mjs", summary: "resident memory of a node" },
+    profile: { file: "profile-summary.ts", summary: "a summary of a .cpuprofile" },
+    queue: { file: "queue.ts", summary: "BullMQ jobs per second" },
+    replace: { file: "replace.ts", summary: "the time to replace a node" },
+    replica: { file: "replica.ts", summary: "first sync and lag of a read replica" },
+    restore: { file: "restore.ts", summary: "restoring a fleet from a backup" },
+    "restore-overwrites": { file: "restore-overwrites.ts", summary: "restoring after many overwrites" },
+    scale: { file: "scale.ts", summary: "throughput by shards, nodes, values and keys" },
+    sentinel: { file: "sentinel.ts", summary: "the pauses of Sentinel clients", needsLibraries: true },
+    soak: { file: "soak.ts", summary: "disk and memory under overwrites" },
+    split: { file: "split.ts", summary: "write latency during a split" },
+    steady: { file: "steady.ts", summary: "read latency beside background work" },
+    waiting: { file: "waiting.ts", summary: "the cost of blocked clients" },
+    "worker-designs": { file: "worker-designs.mjs", summary: "ways to share a port between processes" },
+    workers: { file: "workers.ts", summary: "two workers against one" },
+  }),
+);
+
+/** Splits a command line into the name of a subcommand and its arguments. A line that is empty or begins with a flag runs `compare`. */
+export function splitSubcommand(argv) {
+  const [first = "-", ...rest] = argv;
+  return first.startsWith("-") ? { name: "compare", args: argv } : { name: first, args: rest };
+}

@@ -7,6 +7,7 @@ import { type Shards, secondsOf, shardsOf, wholeNumber } from "./command-line.ts
 export interface BenchArguments {
   readonly json: boolean;
   readonly list: boolean;
+  readonly readLeases: boolean;
   readonly pairs: number;
   readonly seconds: number;
   readonly warmUpSeconds: number;
@@ -23,6 +24,7 @@ export const USAGE = `npm run bench -- [options]
   --seconds S     length of one measurement; default 5
   --warm-up S     load on our nodes before the first row of each command or application; default 20
   --shards LIST   numbers of shards, or auto; all rows run for each; default 16
+  --read-leases   our nodes run with read leases
   --json          [{ "name", "ours", "peer", "ratio", "unit", "shards" }] instead of tables
   --svg DIR       writes the plot of the applications, applications.svg, there
   --list          names of the rows
@@ -40,6 +42,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
     options: {
       json: { type: "boolean", default: false },
       list: { type: "boolean", default: false },
+      "read-leases": { type: "boolean", default: false },
       pairs: { type: "string", default: PAIRS_DEFAULT },
       seconds: { type: "string", default: SECONDS_DEFAULT },
       "warm-up": { type: "string", default: WARM_UP_DEFAULT },
@@ -53,6 +56,7 @@ export function readArguments(argv: readonly string[]): BenchArguments {
   return {
     json: values.json,
     list: values.list,
+    readLeases: values["read-leases"],
     pairs: wholeNumber("--pairs", values.pairs),
     seconds: secondsOf("--seconds", values.seconds),
     warmUpSeconds: secondsOf("--warm-up", values["warm-up"]),

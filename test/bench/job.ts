@@ -77,7 +77,7 @@ export interface EtcdWork {
 /** The public API within the process of the node itself; `get` and `peek` read one after the other. */
 export interface EmbeddedWork {
   readonly type: "embedded";
-  readonly command: "get" | "peek" | "put";
+  readonly command: "get" | "consistentGet" | "peek" | "put";
   readonly outstanding: number;
   /** What each write to an eventual keyspace waits for; null: the keys of the strong path. */
   readonly eventual: Consistency | null;

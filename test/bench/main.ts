@@ -56,7 +56,7 @@ async function run(): Promise<number> {
 
 /** Runs all rows on clusters with these shards. Appends the rows that fail to `failures`. */
 async function runRows(shards: Shards, programs: Programs, failures: string[]): Promise<RowResult[]> {
-  const stage = new Stage(programs, given.profile, shards, given.against ?? undefined);
+  const stage = new Stage(programs, given.profile, shards, given.against ?? undefined, given.readLeases);
   const interrupt = (): void => void stage.close().finally(() => process.exit(130));
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   const results: RowResult[] = [];
@@ -140,6 +140,7 @@ function headingOf(programs: Programs): string {
   }
   lines.push("keys of 16 bytes, values of 64, 100,000 keys; three copies; etcd always syncs to disk");
   lines.push(`${given.pairs} pairs of ${given.seconds} s each, after a warm-up`);
+  if (given.readLeases) lines.push("our nodes run with --read-leases");
   if (given.pairs < PAIRS_FOR_PUBLICATION) lines.push("fewer than five pairs: for trying only");
   return lines.join("\n");
 }

@@ -5,7 +5,7 @@
 import { parseArgs } from "node:util";
 import { Queue, Worker } from "bullmq";
 import type { Cluster } from "./clusters/cluster.ts";
-import { startCrema } from "./clusters/crema.ts";
+import { leaseFlags, startCrema } from "./clusters/crema.ts";
 import { startRedis } from "./clusters/redis.ts";
 import { shardsOf } from "./command-line.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
@@ -17,6 +17,8 @@ const { values } = parseArgs({
     concurrency: { type: "string", default: "32" },
     nodes: { type: "string", default: "3" },
     shards: { type: "string", default: "16" },
+    "read-leases": { type: "boolean", default: false },
+    checkout: { type: "string", default: "." },
     profile: { type: "string" },
   },
 });
@@ -60,6 +62,8 @@ const crema = await startCrema({
   shards: shardsOf(values.shards),
   dataDirectory: null,
   profileDirectory: values.profile ?? null,
+  flags: leaseFlags(values["read-leases"]),
+  checkout: values.checkout,
 });
 const opened: Cluster[] = [crema];
 try {

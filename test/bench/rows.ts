@@ -48,7 +48,12 @@ const against = {
   }),
 };
 
-export const APPLICATION_ROWS: readonly Row[] = APPLICATION_NAMES.flatMap((name) =>
+/** This workload has few connections, as most programs do. It is not part of the applications' geometric mean. */
+export const READ_MOSTLY = { ...resp("read-mostly", 3, 1), data: { ...DEFAULT_DATA, keys: 1_600 } };
+
+export const APPLICATION_ROWS: readonly Row[] = APPLICATION_NAMES.filter(
+  (name) => name !== READ_MOSTLY.command,
+).flatMap((name) =>
   [1, 16].map((pipeline) => {
     const work = { ...resp(name, 64, pipeline), data: { ...DEFAULT_DATA, keys: 1_600 } };
     const title = `application: ${name}, ${shapeText(64, pipeline)}`;
@@ -57,6 +62,13 @@ export const APPLICATION_ROWS: readonly Row[] = APPLICATION_NAMES.flatMap((name)
 );
 
 export const ROWS: readonly Row[] = [
+  against.redisWait(
+    `read-mostly, ${shapeText(3, 1)}`,
+    side("crema-cache", READ_MOSTLY),
+    "redis-cache",
+    READ_MOSTLY,
+    "with-batch",
+  ),
   ...APPLICATION_ROWS,
   ...writesAgainstEtcd("SET in memory", "crema"),
   ...readsAgainstEtcd(),
@@ -359,6 +371,12 @@ function embedded(): readonly Row[] {
       peer: null,
     },
     ...eventual(),
+    {
+      name: "consistentGet() on a follower, against get()",
+      figure: "rate",
+      ours: side("embedded-follower", { ...get, command: "consistentGet" }),
+      peer: side("embedded-follower", get),
+    },
   ];
 }
 

@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { startBare } from "./clusters/bare.ts";
 import type { Cluster, ClusterKind } from "./clusters/cluster.ts";
-import { startCrema } from "./clusters/crema.ts";
+import { type CremaOptions, leaseFlags, startCrema } from "./clusters/crema.ts";
 import { startEmbedded, startLocal } from "./clusters/embedded.ts";
 import { startEtcd } from "./clusters/etcd.ts";
 import { withSubscriber } from "./clusters/followed.ts";
@@ -35,7 +35,8 @@ export class Stage {
   readonly #profileDirectory: string | null;
   readonly #otherCheckout: string;
   readonly #running = new Map<ClusterKind, Performer>();
-  readonly #shape: { readonly nodes: number; readonly shards: number | "auto" };
+  readonly #shape: Pick<CremaOptions, "nodes" | "shards" | "flags">;
+  readonly #readLeases: boolean;
 
   /** `otherCheckout`: the build that this one is compared with. */
   constructor(
@@ -43,8 +44,10 @@ export class Stage {
     profileDirectory: string | null,
     shards: number | "auto",
     otherCheckout = ".",
+    readLeases = false,
   ) {
-    this.#shape = { nodes: NODES, shards };
+    this.#shape = { nodes: NODES, shards, flags: leaseFlags(readLeases) };
+    this.#readLeases = readLeases;
     this.#otherCheckout = otherCheckout;
     this.#programs = programs;
     this.#profileDirectory = profileDirectory;
@@ -117,6 +120,7 @@ export class Stage {
           ...this.#shape,
           dataDirectory: null,
           profileDirectory: null,
+          flags: {},
           checkout: this.#otherCheckout,
         });
       case "crema-durable":
@@ -126,14 +130,14 @@ export class Stage {
           ...this.#shape,
           dataDirectory: null,
           profileDirectory,
-          flags: secretFlags(directory),
+          flags: { ...this.#shape.flags, ...secretFlags(directory) },
         });
       case "crema-cache":
         return startCrema({
           ...this.#shape,
           dataDirectory: null,
           profileDirectory,
-          flags: { "max-memory": CACHE_MEMORY },
+          flags: { ...this.#shape.flags, "max-memory": CACHE_MEMORY },
         });
       case "crema-followed":
         return startCrema({ ...this.#shape, dataDirectory: null, profileDirectory }).then(withSubscriber);
@@ -152,11 +156,13 @@ export class Stage {
       case "bare-one":
         return startBare(1, null);
       case "embedded-one":
-        return startEmbedded(1, this.#shape.shards);
+        return startEmbedded(1, this.#shape.shards, this.#readLeases);
       case "embedded-three":
-        return startEmbedded(3, this.#shape.shards);
+        return startEmbedded(3, this.#shape.shards, this.#readLeases);
+      case "embedded-follower":
+        return startEmbedded(3, this.#shape.shards, this.#readLeases, "follower");
       case "embedded-near":
-        return startEmbedded(1, this.#shape.shards, true);
+        return startEmbedded(1, this.#shape.shards, this.#readLeases, "near");
       case "map":
       case "lru-cache":
         return startLocal(kind);

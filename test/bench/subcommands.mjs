@@ -5,6 +5,7 @@
 export const SUBCOMMANDS = new Map(
   Object.entries({
     compare: { file: "main.ts", summary: "throughput and latency against Redis and etcd (the default)" },
+    calls: { file: "calls.ts", summary: "function calls per operation" },
     checkpoint: { file: "checkpoint.bench.ts", summary: "writing and loading checkpoint files" },
     clients: { file: "clients.ts", summary: "memory per connected client" },
     failover: { file: "failover.ts", summary: "the pause of writes when a leader dies or is slow" },
@@ -28,6 +29,7 @@ export const SUBCOMMANDS = new Map(
     waiting: { file: "waiting.ts", summary: "the cost of blocked clients" },
     "worker-designs": { file: "worker-designs.mjs", summary: "ways to share a port between processes" },
     workers: { file: "workers.ts", summary: "two workers against one" },
+    zones: { file: "zones.ts", summary: "latency with clients in three zones" },
   }),
 );
 

@@ -20,6 +20,7 @@ export type ClusterKind =
   | "embedded-one"
   | "embedded-three"
   | "embedded-near"
+  | "embedded-follower"
   | "map"
   | "lru-cache";
 

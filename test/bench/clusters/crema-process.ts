@@ -24,6 +24,8 @@ export interface ProcessOptions {
   readonly profileDirectory?: string | null;
   /** Whether {@link CremaProcess.collectGarbage} can be called. */
   readonly collects?: boolean;
+  /** Whether {@link CremaProcess.takeCallCounts} can be called. This slows the node down. */
+  readonly countsCalls?: boolean;
   /** The built checkout whose program runs. Default: this one. */
   readonly checkout?: string;
   /** Receives each line of its log. */
@@ -34,12 +36,19 @@ export class CremaProcess {
   readonly server: ServerProcess;
   #ready: ReadyLine | null = null;
   #collections = 0;
+  readonly #callCounts: Record<string, number>[] = [];
 
   /** `flags` as on its command line, without dashes. */
   constructor(
     label: string,
     flags: Readonly<Record<string, string>>,
-    { profileDirectory = null, collects = false, checkout = ".", onLine }: ProcessOptions = {},
+    {
+      profileDirectory = null,
+      collects = false,
+      countsCalls = false,
+      checkout = ".",
+      onLine,
+    }: ProcessOptions = {},
   ) {
     if (profileDirectory !== null) mkdirSync(profileDirectory, { recursive: true });
     const log =
@@ -59,6 +68,7 @@ export class CremaProcess {
       ...(collects
         ? ["--expose-gc", "--import", new URL("./collect-on-signal.js", import.meta.url).href]
         : []),
+      ...(countsCalls ? ["--import", new URL("./count-on-signal.js", import.meta.url).href] : []),
       join(checkout, "dist/cli/crema-node.js"),
       ...Object.entries({ ...defaults, ...flags }).flatMap(([name, value]) => [`--${name}`, value]),
       "--exit-with-parent",
@@ -69,6 +79,7 @@ export class CremaProcess {
         onLine?.(line);
         log?.write(`${line}\n`);
         if (line === COLLECTED_LINE) this.#collections++;
+        if (line.startsWith('{"callCounts":')) this.#callCounts.push(JSON.parse(line).callCounts);
         if (this.#ready === null && line.includes('"crema-node ready"')) this.#ready = JSON.parse(line);
       },
     });
@@ -100,11 +111,12 @@ export class CremaProcess {
     return (await (await this.#ask("/rebalance")).json()) as RebalanceStatus;
   }
 
-  /** What its metrics page says now, by the full name of the sample. The reader throws for a name that is not there. */
-  async metrics(): Promise<(name: string) => number> {
+  /** What its metrics page says now, by the full name of the sample. The reader throws for a name that is not there, unless it is given `ifAbsent`. */
+  async metrics(): Promise<(name: string, ifAbsent?: number) => number> {
     const page = await (await this.#ask("/metrics")).text();
-    return (name) => {
+    return (name, ifAbsent) => {
       const line = page.split("\n").find((candidate) => candidate.startsWith(`${name} `));
+      if (line === undefined && ifAbsent !== undefined) return ifAbsent;
       if (line === undefined) throw new Error(`${this.server.label} has no metric ${name}`);
       return Number(line.slice(name.length));
     };
@@ -127,6 +139,16 @@ export class CremaProcess {
       this.server.expectRunning();
       return this.#collections > before ? null : "it has not said so";
     });
+  }
+
+  /** Returns how often each function has been called since the last call of this method. */
+  async takeCallCounts(): Promise<Record<string, number>> {
+    this.server.signal("SIGUSR2");
+    await waitUntil(`${this.server.label} has reported its calls`, COLLECTED_WITHIN_MS, () => {
+      this.server.expectRunning();
+      return this.#callCounts.length > 0 ? null : "no report";
+    });
+    return this.#callCounts.shift();
   }
 
   async #ask(path: string, init: RequestInit = {}): Promise<Response> {

@@ -18,6 +18,10 @@ export interface CremaOptions {
   readonly profileDirectory: string | null;
   /** Further flags of every node. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** Further flags of each single node, in the order of their start. */
+  readonly nodeFlags?: readonly Readonly<Record<string, string>>[];
+  /** @see CremaProcess.takeCallCounts */
+  readonly countsCalls?: boolean;
   /** Garbage can be collected when it is wanted. @see CremaProcess.collected */
   readonly collects?: boolean;
   /** The built checkout whose program runs. Default: this one. */
@@ -28,18 +32,24 @@ export interface CremaCluster extends Cluster {
   readonly nodes: readonly CremaProcess[];
 }
 
+/** Returns no flag for "off", because earlier releases do not know the option. */
+export function leaseFlags(readLeases: boolean): Readonly<Record<string, string>> {
+  return readLeases ? { "read-leases": "true" } : {};
+}
+
 export async function startCrema({
   nodes: count,
   shards,
   dataDirectory,
   profileDirectory,
   flags = {},
-  collects = false,
-  checkout = ".",
+  nodeFlags = [],
+  ...processOptions
 }: CremaOptions): Promise<CremaCluster> {
   const flagsOf = (number: number): Readonly<Record<string, string>> => ({
     shards: String(shards),
     ...flags,
+    ...nodeFlags[number - 1],
     ...(dataDirectory === null ? {} : { "data-dir": join(dataDirectory, `node-${number}`), fsync: "always" }),
   });
   const nodes: CremaProcess[] = [];
@@ -47,13 +57,11 @@ export async function startCrema({
     await Promise.all(nodes.map(({ server }) => server.stop()));
   };
   try {
-    const first = new CremaProcess("node 1", flagsOf(1), { profileDirectory, collects, checkout });
+    const first = new CremaProcess("node 1", flagsOf(1), { ...processOptions, profileDirectory });
     nodes.push(first);
     const { cluster } = await first.untilReady();
     for (let number = 2; number <= count; number++)
-      nodes.push(
-        new CremaProcess(`node ${number}`, { ...flagsOf(number), seed: cluster }, { collects, checkout }),
-      );
+      nodes.push(new CremaProcess(`node ${number}`, { ...flagsOf(number), seed: cluster }, processOptions));
     await Promise.all(nodes.map((node) => node.untilReady()));
     await waitUntil("the cluster is settled", SETTLED_WITHIN_MS, async () =>
       missingToSettle(await first.status(), count),

@@ -9,15 +9,21 @@ import type { Cluster } from "./cluster.ts";
 
 const PROGRAM = "./embedded/embedded-main.js";
 
-/** `near`: the first program keeps what it has read in a near cache. */
-export async function startEmbedded(nodes: number, shards: Shards, near = false): Promise<Cluster> {
+/** With the role `near`, the working program has a near cache. With `follower`, the last program does the work. */
+export async function startEmbedded(
+  nodes: number,
+  shards: Shards,
+  readLeases: boolean,
+  role: "node" | "near" | "follower" = "node",
+): Promise<Cluster> {
   const ports = await freePorts(nodes);
   // Each is ready once all are members, so nobody waits for another one here.
   const starting = ports.map((port, at) =>
     WorkerProcess.start(`embedded node ${at + 1}`, PROGRAM, [
-      near ? "near" : "node",
+      role,
       String(nodes),
       String(shards),
+      String(readLeases),
       String(port),
       ...(at === 0 ? [] : [`127.0.0.1:${ports[0]}`]),
     ]),
@@ -28,7 +34,8 @@ export async function startEmbedded(nodes: number, shards: Shards, near = false)
     for (const worker of workers) worker.close();
   };
   const failed = started.find((result) => result.status === "rejected");
-  const [inside, ...others] = workers;
+  // The founder leads the only shard of a small cluster, so a follower is the node that was started last.
+  const [inside, ...others] = role === "follower" ? workers.toReversed() : workers;
   if (failed !== undefined || inside === undefined) {
     await close();
     throw failed?.reason;

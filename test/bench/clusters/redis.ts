@@ -17,15 +17,18 @@ export interface RedisOptions {
   readonly replicas: number;
   /** With a limit, the primary evicts the least recently used keys. */
   readonly maxMemory?: string;
+  /** Returns the port through which the replicas reach the primary. By default they connect directly. */
+  readonly relayTo?: (primary: number) => Promise<number>;
 }
 
 export async function startRedis(
   program: string,
   dataDirectory: string,
-  { durable, replicas, maxMemory = "0" }: RedisOptions,
+  { durable, replicas, maxMemory = "0", relayTo }: RedisOptions,
 ): Promise<Cluster> {
   const ports = await freePorts(1 + replicas);
   const [primary = 0] = ports;
+  const upstream = (await relayTo?.(primary)) ?? primary;
   const servers = ports.map((port, at) => {
     const directory = join(dataDirectory, `node-${at + 1}`);
     mkdirSync(directory);
@@ -42,7 +45,7 @@ export async function startRedis(
       ["appendfsync", "always"],
       // The file may grow: to write it anew meanwhile would disturb.
       ["auto-aof-rewrite-percentage", "0"],
-      ...(at === 0 ? [] : [["replicaof", "127.0.0.1", String(primary)]]),
+      ...(at === 0 ? [] : [["replicaof", "127.0.0.1", String(upstream)]]),
     ];
     const argv = settings.flatMap(([name, ...values]) => [`--${name}`, ...values]);
     return new ServerProcess(`redis ${at + 1}`, program, argv);

@@ -8,6 +8,7 @@ import type { Tally } from "../tally.ts";
 /** What the load uses of a node. */
 export interface InProcessCache {
   get(key: string): Promise<string | null>;
+  consistentGet?(key: string): Promise<string | null>;
   /** null: no such key; undefined: it is not here. */
   peek(key: string): string | null | undefined;
   put(key: string, value: string): Promise<unknown>;
@@ -80,7 +81,8 @@ export class EmbeddedLoad implements Load {
   #goOn(command: EmbeddedWork["command"]): Promise<void> {
     switch (command) {
       case "get":
-        return this.#readOn();
+      case "consistentGet":
+        return this.#readOn(command === "consistentGet");
       case "peek":
         return this.#peekOn();
       case "put":
@@ -89,12 +91,13 @@ export class EmbeddedLoad implements Load {
   }
 
   /** Counts a read as what it took on average since the last look at the clock. */
-  async #readOn(): Promise<void> {
+  async #readOn(isLinearizable: boolean): Promise<void> {
     let at = 0;
     while (!this.#stopping) {
       const beganMs = performance.now();
       for (let count = 0; count < READS_PER_LOOK; count++) {
-        const value = await this.#cache.get(this.#keys[at] as string);
+        const key = this.#keys[at] as string;
+        const value = await (isLinearizable ? this.#cache.consistentGet(key) : this.#cache.get(key));
         if (value === null) throw new Error(`${this.#keys[at]} was put and is not found`);
         at = at + 1 === KEY_COUNT ? 0 : at + 1;
       }

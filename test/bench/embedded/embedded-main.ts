@@ -1,6 +1,6 @@
 /**
  * A node inside this process and a program that uses it through the public API; or, with `map` and `lru-cache`, the same program with one of these
- * behind the same signature. Arguments: `map`; `lru-cache`; or `node`, how many there will be, the shards, its cluster port, and its seeds; `near` instead of
+ * behind the same signature. Arguments: `map`; `lru-cache`; or `node`, how many there will be, the shards, whether it uses read leases, its cluster port, and its seeds; `near` instead of
  * `node`: values are kept near.
  */
 import { join } from "node:path";
@@ -16,7 +16,7 @@ import { EmbeddedLoad, type InProcessCache, LocalCache } from "./embedded-load.t
 
 const SETTLED_WITHIN_MS = 60_000;
 
-const [kind, nodes = "1", shards = "16", port = "0", ...seeds] = process.argv.slice(2);
+const [kind, nodes = "1", shards = "16", readLeases = "false", port = "0", ...seeds] = process.argv.slice(2);
 if (kind === "map" || kind === "lru-cache") {
   const cache = new LocalCache(kind === "map" ? new Map() : new LRUCache({ max: KEY_COUNT }));
   serveJobs((work, _ports, tally, once) => new EmbeddedLoad(work, cache, tally, once));
@@ -25,6 +25,9 @@ if (kind === "map" || kind === "lru-cache") {
   await waitUntil("the cluster is settled", SETTLED_WITHIN_MS, async () =>
     missingToSettle(await node.status(), Number(nodes)),
   );
+  const leadsAll = (await node.status()).shards.every(({ leader }) => leader === node.nodeId);
+  if (kind === "follower" && seeds.length > 0 && leadsAll)
+    throw new Error("the founder has lost its leadership");
   const near = node.namespace<string>("near", { near: { maxEntries: KEY_COUNT } });
   // Nothing is kept before somebody has asked for something.
   if (kind === "near") await near.get("first");
@@ -50,5 +53,10 @@ function cacheFor(work: Work, node: CremaNode): InProcessCache | null {
 async function openNode(port: number, seeds: readonly string[]): Promise<CremaNode> {
   const url = pathToFileURL(join(process.cwd(), "dist/src/index.js")).href;
   const product: typeof import("../../../src/index.ts") = await import(url);
-  return await product.CremaNode.open({ port, seeds, shards: shardsOf(shards) });
+  return await product.CremaNode.open({
+    port,
+    seeds,
+    shards: shardsOf(shards),
+    readLeases: readLeases === "true",
+  });
 }

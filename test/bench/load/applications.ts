@@ -15,6 +15,7 @@ interface Application {
   readonly keys: number;
   /** Popularity follows Zipf's law; otherwise the keys take turns. */
   readonly isSkewed: boolean;
+  readonly zipfExponent?: number;
   readonly write: (key: string, number: number) => Operation["commands"];
   /** `nextKey` draws a key that the sequence also writes. */
   readonly read?: (nextKey: () => string) => Operation["commands"];
@@ -81,6 +82,15 @@ const APPLICATIONS = {
   // In these two, a key has expired or was evicted before the sequence returns to it.
   "expiring keys": { operations: 320_000, keys: 320_000, isSkewed: false, write: set(100, 1) },
   "full cache": { operations: 160_000, keys: 160_000, isSkewed: false, write: set(1_000, 3_600) },
+  "read-mostly": {
+    operations: 32_000,
+    keys: 20_000,
+    isSkewed: true,
+    zipfExponent: 1.2,
+    readShare: 0.87,
+    read: get,
+    write: set(800, 3_600),
+  },
 } satisfies Record<string, Application>;
 
 export type ApplicationName = keyof typeof APPLICATIONS;
@@ -91,9 +101,17 @@ export function isApplication(name: string): name is ApplicationName {
 }
 
 export function operationsOf(name: ApplicationName): Operation[] {
-  const { operations, keys, isSkewed, readShare = 0, read, write }: Application = APPLICATIONS[name];
+  const {
+    operations,
+    keys,
+    isSkewed,
+    zipfExponent = ZIPF_EXPONENT,
+    readShare = 0,
+    read,
+    write,
+  }: Application = APPLICATIONS[name];
   const random = new Random(1, 2);
-  const nextRank = zipfRanks(random, keys, ZIPF_EXPONENT);
+  const nextRank = zipfRanks(random, keys, zipfExponent);
   const written = Array.from(
     { length: Math.round(operations * (1 - readShare)) },
     (_, at) => `${name.replace(" ", "-")}:${isSkewed ? nextRank() : at % keys}`,

@@ -3,7 +3,8 @@
  * the same node at which others read small ones.
  */
 import type { CremaCluster } from "../clusters/crema.ts";
-import { DEFAULT_DATA, type RespWork } from "../job.ts";
+import { DEFAULT_DATA, keyText, type RespWork, valueText } from "../job.ts";
+import { request } from "../load/resp-batches.ts";
 import { waitUntil } from "../wait-until.ts";
 import { BackgroundLoad } from "./background-load.ts";
 import type { Disturbance, DisturbanceKind, Evidence } from "./disturbance.ts";
@@ -12,6 +13,8 @@ const MEBIBYTE = 1_024 ** 2;
 /** Far from the small keys; more than one shard, few enough to be held by three nodes and two clients. */
 const KEYS = Object.freeze({ firstKey: 500_000_000, keys: 5 });
 const BEGUN_WITHIN_MS = 30_000;
+const SMALL_REQUEST_BYTES = request("GET", keyText(0)).length;
+const SMALL_REPLY_BYTES = `$${DEFAULT_DATA.valueBytes}\r\n${valueText(0)}\r\n`.length;
 
 /** `perSecond`: of each client; null: as many as are answered. */
 interface Transferred {
@@ -79,14 +82,17 @@ class Transfer implements Disturbance {
     return [this.#writer.pid, this.#reader.pid];
   }
 
-  /** Bytes of the Redis door, of which small values are next to nothing. */
+  /** Returns the traffic of the first node's Redis port without the small reads, which alone can amount to a mebibyte a second. */
   async evidence(): Promise<Evidence> {
     const [node] = this.#cluster.nodes;
     if (node === undefined) throw new Error("no node runs");
     const metric = await node.metrics();
+    const commands = metric('crema_resp_commands_total{command="get"}', 0);
+    const largeMib = (name: string, smallBytes: number) =>
+      Math.round((metric(name) - commands * smallBytes) / MEBIBYTE);
     return {
-      "MiB stored": metric("crema_resp_read_bytes_total") / MEBIBYTE,
-      "MiB read": metric("crema_resp_written_bytes_total") / MEBIBYTE,
+      "MiB stored": largeMib("crema_resp_read_bytes_total", SMALL_REQUEST_BYTES),
+      "MiB read": largeMib("crema_resp_written_bytes_total", SMALL_REPLY_BYTES),
     };
   }
 

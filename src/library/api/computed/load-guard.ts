@@ -11,7 +11,7 @@ import { binaryFromText } from "../../../network/wire/binary-text.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { type CacheValue, putCommand } from "../cache-values.ts";
 import { MarkComparingTags } from "../legacy/mark-comparing-tags.ts";
-import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
+import { type LoadRequests, type Located, stepAt, versionAt } from "./load-requests.ts";
 import { LoadTags } from "./tags.ts";
 
 /** If the loading program dies, another one takes over after this long. */
@@ -29,7 +29,7 @@ export class ValueKeys {
   }
 
   get guard(): Located {
-    return this.#requests.locate(guardKeyOf(this.value.key), this.value.shard);
+    return this.#requests.locate(guardKeyOf(this.value.key), this.value.key);
   }
 }
 
@@ -42,6 +42,8 @@ export class LoadGuard {
   readonly #conditions: readonly TransactionCondition[];
   /** The guard and the keys given to {@link hold}, while they are held. */
   #held: TransactionCondition[];
+  /** The held keys whose renewal is unanswered. A second renewal would only queue behind the first, and add to the overload. */
+  readonly #renewing = new Set<TransactionCondition>();
   #timer: Timer | null = null;
 
   private constructor(
@@ -55,7 +57,7 @@ export class LoadGuard {
     this.version = version;
     const Tags = requests.source.router.allows(SINCE.loadGuards) ? LoadTags : MarkComparingTags;
     this.tags = new Tags(requests, keys.value.key);
-    this.#held = [{ ...keys.guard, version }];
+    this.#held = [versionAt(keys.guard, version)];
     this.#conditions = [...this.#held, ...more];
     this.#renewLater();
   }
@@ -68,7 +70,7 @@ export class LoadGuard {
     guardVersion: number,
   ): Promise<LoadGuard | null> {
     const { guard } = keys;
-    const unchanged = { ...keys.value, version: valueVersion };
+    const unchanged = versionAt(keys.value, valueVersion);
     // Unless the shard removes guards, a concurrent write may show only in the version of the value.
     const more = requests.source.router.allows(SINCE.loadGuards) ? [] : [unchanged];
     const put = putCommand(guard.key, LOADING, { ttlMs: GUARD_MS }, 0);
@@ -106,8 +108,12 @@ export class LoadGuard {
     this.#timer?.cancel();
     const removals = this.#held
       .splice(0)
-      .map(({ shard, key, version }) =>
-        this.#requests.write(shard, { type: "delete-if-version", key, expectedVersion: version }),
+      .map((held) =>
+        this.#requests.write(held, {
+          type: "delete-if-version",
+          key: held.key,
+          expectedVersion: held.version,
+        }),
       );
     await Promise.all(removals.map((removal) => removal.catch(ignoreOutage)));
   }
@@ -128,18 +134,21 @@ export class LoadGuard {
   #renewLater(): void {
     this.#timer = this.#requests.source.clock.setTimer(RENEW_EVERY_MS, () => {
       this.#renewLater();
-      for (const held of this.#held) void this.#renew(held);
+      for (const held of this.#held) if (!this.#renewing.has(held)) void this.#renew(held);
     });
   }
 
   async #renew(held: TransactionCondition): Promise<void> {
     const renewal = stepAt(held, { type: "expire", key: held.key, ttlMs: GUARD_MS, condition: "always" });
+    this.#renewing.add(held);
     try {
       if ((await this.#requests.writeIf([renewal], [held])) !== null) return;
       this.#held = this.#held.filter((each) => each !== held);
     } catch (error) {
       ignoreOutage(error);
       if ((error as CremaError).code === "CREMA_CLOSED") this.#timer?.cancel();
+    } finally {
+      this.#renewing.delete(held);
     }
   }
 }

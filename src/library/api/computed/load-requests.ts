@@ -1,4 +1,7 @@
-/** The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary, and each request names its shard. */
+/**
+ * The requests of one `getOrSet` or `getOrSetMany` call. Keys are binary. A load can outlast a split or a merge, so the shard of a key is
+ * looked up only when a request is sent. Copying a {@link Located} would fix its shard; use {@link stepAt} and {@link versionAt} instead.
+ */
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { promisedReply, throwFaults } from "../../../requests/contracts/promised-reply.ts";
@@ -24,6 +27,22 @@ export interface Located {
   readonly key: string;
 }
 
+class KeyLocation implements Located {
+  readonly key: string;
+  readonly #routingKey: string;
+  readonly #source: DataSource;
+
+  constructor(source: DataSource, key: string, routingKey: string) {
+    this.key = key;
+    this.#routingKey = routingKey;
+    this.#source = source;
+  }
+
+  get shard(): ShardId {
+    return this.#source.router.shardOf(this.#routingKey);
+  }
+}
+
 /** Requests of one call that are outstanding at a time. */
 const AT_ONCE = 1_000;
 
@@ -40,31 +59,32 @@ export class LoadRequests {
     this.#timeoutMs = timeoutMs ?? source.cache.requestTimeoutMs;
   }
 
-  /** Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
-  locate(key: string, shard?: ShardId): Located {
-    const own = this.source.cache.shardOf(key);
-    return { key, shard: shard ?? own };
+  /** Locates `key` on the shard of `routingKey`. Throws CREMA_KEY_INVALID and CREMA_NOT_READY. */
+  locate(key: string, routingKey = key): Located {
+    // This call only validates the key.
+    this.source.cache.shardOf(key);
+    return new KeyLocation(this.source, key, routingKey);
   }
 
-  read(shard: ShardId, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
+  read(at: Located, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
     return this.#send((sink) =>
-      readUnordered(this.source.cache.requests, shard, query, consistency, this.#timeoutMs, sink),
+      readUnordered(this.source.cache.requests, at.shard, query, consistency, this.#timeoutMs, sink),
     );
   }
 
-  async lookUp({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
-    const reply = await this.read(shard, { type: "get-versioned", key }, consistency);
+  async lookUp(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
+    const reply = await this.read(at, { type: "get-versioned", key: at.key }, consistency);
     return storedOrNull(reply);
   }
 
   /** As {@link lookUp} for a key of Crema's own, which is no cache hit or miss. */
-  async inspect({ shard, key }: Located, consistency?: Consistency): Promise<StoredValue | null> {
-    const query = uncounted(this.source.router, { type: "get-versioned", key });
-    return storedOrNull(await this.read(shard, query, consistency));
+  async inspect(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
+    const query = uncounted(this.source.router, { type: "get-versioned", key: at.key });
+    return storedOrNull(await this.read(at, query, consistency));
   }
 
-  write(shard: ShardId, command: StepCommand): Promise<Reply> {
-    return this.#send((sink) => this.source.cache.requests.write(shard, command, this.#timeoutMs, sink));
+  write(at: Pick<Located, "shard">, command: StepCommand): Promise<Reply> {
+    return this.#send((sink) => this.source.cache.requests.write(at.shard, command, this.#timeoutMs, sink));
   }
 
   /** The replies to `steps`; null if a condition does not hold. Rejects if a step is refused. */
@@ -73,7 +93,9 @@ export class LoadRequests {
     conditions: readonly TransactionCondition[] = [],
   ): Promise<readonly Reply[] | null> {
     const { requests } = this.source.cache;
-    const reply = await this.#send((sink) => requests.transact(steps, conditions, this.#timeoutMs, sink));
+    const reply = await this.#send((sink) =>
+      requests.transact(steps.map(withFixedShard), conditions.map(withFixedShard), this.#timeoutMs, sink),
+    );
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
   }
 
@@ -109,6 +131,28 @@ export class LoadRequests {
   }
 }
 
-export function stepAt({ shard }: Located, command: StepCommand): TransactionStep {
-  return { shard, command, query: null };
+export function stepAt(at: Located, command: StepCommand): TransactionStep {
+  return {
+    get shard() {
+      return at.shard;
+    },
+    command,
+    query: null,
+  };
+}
+
+/** Returns the condition that the key at `at` has `version`. */
+export function versionAt(at: Located, version: number): TransactionCondition {
+  return {
+    get shard() {
+      return at.shard;
+    },
+    key: at.key,
+    version,
+  };
+}
+
+/** The router relies on the shards of a request staying the same once it has taken that request. */
+function withFixedShard<Part extends Pick<Located, "shard">>(part: Part): Part {
+  return { ...part };
 }

@@ -102,7 +102,7 @@ export class LoadTags {
   /** For how long `tag` has not been invalidated. */
   protected async ageOf(tag: string): Promise<number> {
     const mark = this.locate(TAG_MARK_PREFIX, tag);
-    return (await this.requests.read(mark.shard, { type: "tag-age", key: mark.key })) as number;
+    return (await this.requests.read(mark, { type: "tag-age", key: mark.key })) as number;
   }
 
   protected locate(prefix: string, tag: string): Located {

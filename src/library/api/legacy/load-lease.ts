@@ -5,7 +5,7 @@
 import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
 import { putCommand } from "../cache-values.ts";
 import { GUARD_MS, type LoadGuard } from "../computed/load-guard.ts";
-import type { LoadRequests } from "../computed/load-requests.ts";
+import { type LoadRequests, versionAt } from "../computed/load-requests.ts";
 
 /** A lease with this value excludes only programs of release 0.2.0. */
 const GUARDED_LEASE = "guarded";
@@ -32,9 +32,9 @@ export class LoadLease {
     if (this.#requests.source.hasLogin === true) return true;
     const lease = this.#requests.locate(this.#key);
     const put = putCommand(lease.key, GUARDED_LEASE, { ttlMs: GUARD_MS, ifAbsent: true }, 0);
-    const reply = await this.#requests.write(lease.shard, { ...put, returnOld: true });
+    const reply = await this.#requests.write(lease, { ...put, returnOld: true });
     const [version, holder] = reply as [number | null, string | null];
-    if (version !== null) guard.hold({ ...lease, version });
+    if (version !== null) guard.hold(versionAt(lease, version));
     return version !== null || holder === GUARDED_LEASE;
   }
 }

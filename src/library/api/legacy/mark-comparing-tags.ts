@@ -9,7 +9,7 @@ import {
   TAG_RECORD_PREFIX,
 } from "../../../foundation/base/computed-keys.ts";
 import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
-import { stepAt } from "../computed/load-requests.ts";
+import { stepAt, versionAt } from "../computed/load-requests.ts";
 import { LoadTags } from "../computed/tags.ts";
 
 export class MarkComparingTags extends LoadTags {
@@ -34,7 +34,7 @@ export class MarkComparingTags extends LoadTags {
   protected override async ageOf(tag: string): Promise<number> {
     const mark = this.locate(TAG_MARK_PREFIX, tag);
     const stored = await this.requests.lookUp(mark);
-    this.conditions.push({ ...mark, version: stored?.version ?? 0 });
+    this.conditions.push(versionAt(mark, stored?.version ?? 0));
     return stored === null ? TAG_MARK_MS : TAG_MARK_MS - (stored.ttlMs ?? TAG_MARK_MS);
   }
 }

@@ -1,12 +1,11 @@
 /** Conditional writes at cluster version 1, which has no transactions. They are not atomic. */
-import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
 import type { StoredValue } from "../cache-values.ts";
 
 interface Requests {
   lookUp(key: TransactionCondition): Promise<StoredValue | null>;
-  write(shard: ShardId, command: NonNullable<TransactionStep["command"]>): Promise<Reply>;
+  write(at: TransactionStep, command: NonNullable<TransactionStep["command"]>): Promise<Reply>;
 }
 
 /** Reads the conditions, then sends each step. Returns null if a condition does not hold. */
@@ -17,5 +16,5 @@ export async function writeSequentially(
 ): Promise<readonly Reply[] | null> {
   for (const condition of conditions)
     if (((await requests.lookUp(condition))?.version ?? 0) !== condition.version) return null;
-  return Promise.all(steps.map(({ shard, command }) => command && requests.write(shard, command)));
+  return Promise.all(steps.map((step) => step.command && requests.write(step, step.command)));
 }

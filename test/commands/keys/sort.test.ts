@@ -42,6 +42,14 @@ describe("SORT", () => {
     expect(played(transcript)).toEqual(linesOf(transcript));
   });
 
+  it.each(["\0", "2\0", "2\0x"])("refuses the weight %j, as Redis 8.8 does", (weight) => {
+    const shard = new CallDriver().upgrade();
+    shard.call("RPUSH l a");
+    shard.set("w:a", weight);
+    for (const request of ["SORT_RO l BY w:*", "SORT l BY w:* STORE to"])
+      expect(shard.told(request)).toBe("ERR One or more scores can't be converted into double");
+  });
+
   it("by strings, which other keys have", () => {
     const shard = new CallDriver();
     shard.call("RPUSH l a b c");

@@ -69,6 +69,13 @@ export const target: Target = {
       const valid = await server.ask("ZCOUNT", key, "0", `(${2 ** 52}`);
       return typeof valid === "number" && valid !== (await server.ask("ZCARD", key));
     };
+    // Redis 7.2 ends a weight at its first zero byte, and so reads most bitmaps as 0. Crema refuses such a weight, as Redis 8.8 does.
+    const sortsByZeroByte = async (args: readonly string[]): Promise<boolean> => {
+      if (!args[0].startsWith("sort") || args.some((arg) => /^alpha$/i.test(arg))) return false;
+      const pattern = args.findLast((_, at) => /^by$/i.test(args[at - 1] ?? "")) ?? "#";
+      const weights = await server.ask("SORT_RO", args[1] ?? "", "BY", "nosort", "GET", pattern);
+      return Array.isArray(weights) && weights.some((weight) => weight?.includes("\0"));
+    };
     try {
       await ask(["FLUSHALL"]);
       const values = new OrdinaryValues(random);
@@ -76,7 +83,8 @@ export const target: Target = {
       for (let done = 0; done < REQUESTS; done++) {
         const valid = generate(pick(random, ofData), values, random);
         const args = random.nextBelow(10) === 0 ? mutate(valid, values, random) : valid;
-        if (isComparable(args) && !hasEmptyKey(args) && !(await readsInvalidGeohash(args))) await ask(args);
+        if (!isComparable(args) || hasEmptyKey(args)) continue;
+        if (!(await readsInvalidGeohash(args)) && !(await sortsByZeroByte(args))) await ask(args);
       }
       for (const key of (await ask(["KEYS", "*"])) as string[]) {
         if (key.startsWith("hyperloglog:")) {

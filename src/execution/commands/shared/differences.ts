@@ -8,7 +8,8 @@ export const SCAN_LIMIT = "Examines at most 100,000 members per request.";
 export const LEX_ORDER =
   "If scores differ, a lexicographical range assumes that the members ascend with them.";
 export const STORED_DISTANCE = "The last digit of a stored distance may differ.";
-export const SORT_ORDER = "Compares strings byte by byte.";
+export const SORT_ORDER =
+  "Compares strings byte by byte. Refuses a number with a zero byte, as Redis 8.8 does.";
 export const MULTI_KEY_WRITE = "Atomic [across shards](#keys-on-several-shards).";
 export const MULTI_KEY_READ =
   "Never shows part of a transaction, but [across shards](#keys-on-several-shards) may show a later single write without an earlier one.";

@@ -1,7 +1,8 @@
 /** Read leases on whole nodes in virtual time. The scenario `read-leases` covers holders that are cut off or stall. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
 import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
+import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
 import { choosePrimary } from "../../src/runtime/server/sentinel/primary-choice.ts";
 import { driftingClockOf } from "../../src/sim/drifting-clock.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
@@ -62,6 +63,20 @@ test("a read waits for its node's unanswered write of the same key, and for no o
   void follower.node.cache.put("key", "new");
   expect(await read(follower, "other")).toEqual({ value: null, ms: 0 });
   expect((await read(follower)).value).toBe("new");
+});
+
+test("a read waits for its program's upload of a long string to the same key", async () => {
+  const { leader, read } = await openFleet(1);
+  void leader.node.cache.put("key", "x".repeat(VALUE_BYTES_MAX + 1));
+  expect((await read(leader)).value.length).toBe(VALUE_BYTES_MAX + 1);
+});
+
+test("an embedded read under a lease resolves in the first microtask", async () => {
+  const { follower } = await openFleet();
+  const onValue = vi.fn();
+  void follower.node.cache.consistentGet("key").then(onValue);
+  await null;
+  expect(onValue).toHaveBeenCalledWith("old");
 });
 
 test("a read sees the element that an unapplied push has made a blocked client move", async () => {

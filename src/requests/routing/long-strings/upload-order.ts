@@ -47,6 +47,15 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     return this.#router.readHere(shard, query);
   }
 
+  get usesLeases(): boolean {
+    return this.#router.usesLeases;
+  }
+
+  /** During an upload, the caller falls back to {@link read}, which waits if the upload concerns its keys. */
+  override readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
+    return this.#line.size === 0 ? this.#router.readLeased(shard, query, followsWrites) : undefined;
+  }
+
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     const isUpload = hasLongValue(command);
     if (!isUpload && this.#line.size === 0) this.#router.write(shard, command, timeoutMs, sink);

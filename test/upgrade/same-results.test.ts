@@ -1,6 +1,6 @@
 /**
  * Until the cluster version is raised, replicas of an earlier and of this release apply the same log. Generated commands, alone and in scripts, must
- * give both the same replies and the same state.
+ * give both the same replies, prices and state.
  */
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -48,6 +48,8 @@ async function compare(context, release, requests: Iterable<readonly string[]>, 
       await server.ask(...args);
       expect(pair.failure).toBe(null);
       expect(pair.machine.digest(), args.slice(0, 12).join(" ")).toBe(old.cache.digest());
+      if (release !== "0.2.0")
+        expect(pair.machine.lastEntrySteps, args.slice(0, 12).join(" ")).toBe(old.cache.lastEntrySteps);
     }
   } finally {
     await server.close();

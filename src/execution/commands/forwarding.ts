@@ -81,12 +81,8 @@ export function forwardedToShard(spec: ShardCommand): CommandSpec {
 
 /** A command on one key whose arguments {@link forward} passes on unchanged is on the byte path without declaring it. */
 function byteCommandOf(spec: ShardCommand): ByteCommand | undefined {
-  const { form = "plain", resolve, subcommands, waits, asQuery, findPatterns, findKeys } = spec;
-  const isRewritten =
-    (resolve ?? subcommands ?? waits ?? asQuery ?? findPatterns ?? findKeys) !== undefined ||
-    spec.isTimed === true ||
-    spec.keysInReply !== undefined;
-  if (isRewritten || spec.lastKey !== 1 || spec.group === "stream") return undefined;
+  if (!passesUnchanged(spec) || spec.isTimed === true || spec.group === "stream") return undefined;
+  const { form = "plain" } = spec;
   const tag = spec.flags.includes("write") ? CALL : callQuery.tag;
   const encode: ArgumentEncoder = (args, to) => {
     to.u8(tag);
@@ -98,6 +94,18 @@ function byteCommandOf(spec: ShardCommand): ByteCommand | undefined {
       ? { form: plainForm, formFor: (args) => FORMS[form(args)] }
       : { form: FORMS[form] };
   return { encode, ...forms, ...(spec.group === "list" ? { needsPlainLists: true } : {}) };
+}
+
+/** Whether the command has one key, and no hook that changes its arguments, its route or its reply. */
+export function passesUnchanged(spec: ShardCommand): boolean {
+  const { resolve, subcommands, waits, asQuery, findPatterns, findKeys, keysInReply } = spec;
+  const hook = resolve ?? subcommands ?? waits ?? asQuery ?? findPatterns ?? findKeys ?? keysInReply;
+  return hook === undefined && spec.lastKey === 1;
+}
+
+/** Returns the form in which the reply of the command is written. */
+export function replyFormOf({ form = "plain" }: ShardCommand, args: readonly string[]): ReplyForm {
+  return form === "plain" ? plainForm : FORMS[typeof form === "function" ? form(args) : form];
 }
 
 function subcommandsOf(members: ShardSubcommands, run: (context: CommandContext) => void): Subcommands {
@@ -151,7 +159,8 @@ function forward(context: CommandContext, spec: ShardCommand): void {
   else context.readOn(shard, callOp(asked, atMs), form);
 }
 
-function callOp(args: readonly string[], atMs: number | null): CallOp {
+/** `atMs` is the time of a timed command, and null for others. */
+export function callOp(args: readonly string[], atMs: number | null): CallOp {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 
@@ -173,7 +182,7 @@ function trimmingArguments(
 
 /** How the answer is written. In another database than 0 the shard knows keys by names that the client does not. */
 function formOf({ args, database }: CommandContext, spec: ShardCommand): ReplyForm {
-  const form = FORMS[typeof spec.form === "function" ? spec.form(args) : (spec.form ?? "plain")];
+  const form = replyFormOf(spec, args);
   const { keysInReply } = spec;
   if (database === 0 || keysInReply === undefined) return form;
   return (writer, value) => form(writer, withKeys(value, keysInReply));

@@ -52,8 +52,13 @@ export class CallCounts {
     if (!isTold) {
       this.#toldNames = this.#names.slice(0, this.#used);
       this.#toldCounts = this.#counts.slice(0, this.#used * OUTCOMES.length);
-      const counts = (at: number) => this.#counts.slice(at * OUTCOMES.length, (at + 1) * OUTCOMES.length);
-      this.#told = this.#toldNames.map((name, at) => [name, ...counts(at)].join(" ")).join(" ");
+      const counts = this.#counts;
+      this.#told = this.#toldNames
+        .map((name, at) => {
+          const first = at * OUTCOMES.length;
+          return `${name} ${counts[first]} ${counts[first + 1]} ${counts[first + 2]}`;
+        })
+        .join(" ");
     }
     return this.#told;
   }

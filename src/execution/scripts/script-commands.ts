@@ -2,10 +2,12 @@
 
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CommandIndex } from "../../storage/shard/execution/command-table.ts";
+import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import { REDIS_COMMANDS } from "../access/redis-commands.ts";
 import { type CommandFacts, hasOneKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { DATA_COMMANDS } from "../commands/command-table.ts";
+import { passesUnchanged } from "../commands/forwarding.ts";
 
 /** A command, and what has to be known of it for every call: worked out once, because a script calls again and again. */
 export interface ScriptCommand {
@@ -16,6 +18,8 @@ export interface ScriptCommand {
   readonly needsMemory: boolean;
   /** Its first argument is its only key. */
   readonly hasOneKey: boolean;
+  /** The part that executes in the shard, if a script can call it without the routing that a node does first; otherwise null. */
+  readonly direct: ShardCommand | null;
 }
 
 const commands = new CommandIndex<ScriptCommand>(
@@ -26,6 +30,7 @@ const commands = new CommandIndex<ScriptCommand>(
     writes: spec.flags.includes("write"),
     needsMemory: spec.flags.includes("denyoom"),
     hasOneKey: spec.firstKey === 1 && hasOneKey(spec),
+    direct: spec.inShard !== null && passesUnchanged(spec.inShard) ? spec.inShard : null,
   })),
   ({ spec }) => spec.name,
 );

@@ -8,6 +8,7 @@ import {
   VALUE_BYTES_MAX,
 } from "../../foundation/base/limits.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
+import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../../storage/shard/metering/prices.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
@@ -16,6 +17,7 @@ import { detached } from "../../storage/store/flat-string.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
+import { callOp, replyFormOf } from "../commands/forwarding.ts";
 import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
 import {
   channelTooLong,
@@ -70,7 +72,7 @@ export interface RunLimits {
   readonly mayGrow: boolean;
 }
 
-/** A command that is running, or the result of one that needs no shard. */
+/** A command that is running, or the result of one that has ended. */
 type Begun = ScriptCall | LuaValue | ScriptFailure;
 
 export class ScriptRun {
@@ -145,10 +147,12 @@ export class ScriptRun {
   #begin(command: ScriptCommand | undefined, args: readonly string[], interpreter: Interpreter): Begun {
     const { entryMeter } = this.#shardApi.shard;
     entryMeter.beginScriptCommand(COMMAND_STEPS);
-    entryMeter.charge(argumentSteps(args));
+    const bytes = totalLength(args);
+    // This is the price of checking, hashing and copying the arguments.
+    entryMeter.charge(args.length * STEPS_PER_LOOKUP + copySteps(4 * bytes));
     return command === undefined
       ? this.#carryOutOther((args[0] as string).toLowerCase(), args, interpreter)
-      : this.#start(command, args, interpreter);
+      : this.#start(command, args, bytes, interpreter);
   }
 
   #end(
@@ -174,16 +178,13 @@ export class ScriptRun {
     return result;
   }
 
-  #start(
-    command: ScriptCommand,
-    args: readonly string[],
-    interpreter: Interpreter,
-  ): ScriptCall | ScriptFailure {
+  #start(command: ScriptCommand, args: readonly string[], bytes: number, interpreter: Interpreter): Begun {
     const { spec } = command;
     if (!arityAllows(spec.arity, args.length)) return new ScriptFailure(WRONG_NUMBER);
     const database = this.#database;
     const named = database === 0 ? args : argumentsIn(database, spec, args);
-    const refusal = this.#refusalOf(command, args, named);
+    const tooLarge = sizeRefusalOf(command, args, bytes, database, this.#shardApi);
+    const refusal = tooLarge === null ? this.#refusalOf(command, args, named) : this.#limit(tooLarge);
     if (refusal !== null) return new ScriptFailure(refusal);
     this.#ration?.limit(command);
     interpreter.spend(COMMAND_STEPS);
@@ -191,9 +192,44 @@ export class ScriptRun {
     const searched = command.isFast ? 0 : this.#collectionBytes(spec, named) >>> SEARCHED_PER_STEP_SHIFT;
     interpreter.spend(searched);
     this.#shardApi.shard.entryMeter.prepay(searched);
-    const call = new ScriptCall(spec, command.writes ? named.map(storable) : named, this.#shardApi, database);
+    const given = command.writes ? this.#storable(named) : named;
+    if (command.direct !== null && this.#command.execute === undefined)
+      return this.#runDirectly(command, command.direct, given, interpreter);
+    const call = new ScriptCall(spec, given, this.#shardApi, database);
     spec.run(call);
     return call;
+  }
+
+  /** Runs a command whose key is known to be on this shard. Only an error needs a {@link ScriptCall}, which classifies it. */
+  #runDirectly(
+    { spec, writes }: ScriptCommand,
+    direct: ShardCommand,
+    args: readonly string[],
+    interpreter: Interpreter,
+  ): Begun {
+    const api = this.#shardApi;
+    const op = callOp(args, direct.isTimed === true ? Math.floor(api.wallMs()) : null);
+    const reply = writes ? api.apply(op) : api.answer(op);
+    if (reply instanceof ErrorReply) {
+      const failed = new ScriptCall(spec, args, api, this.#database);
+      failed.reply(reply);
+      return failed;
+    }
+    this.#hasWritten ||= writes;
+    return this.#told(replyFormOf(direct, args), reply, interpreter);
+  }
+
+  /** Returns `args` in a form that keeps no larger string of the script alive once it is stored. A declared key needs no copy. */
+  #storable(args: readonly string[]): readonly string[] {
+    const { keys } = this.#command;
+    const stored = args.slice();
+    for (let at = 0; at < args.length; at++) {
+      const text = args[at] as string;
+      if (text.length < SHARED_LENGTH_MIN) continue;
+      const declared = at === 1 && keys.length <= SEARCHED_KEYS_MAX ? keys.indexOf(text) : -1;
+      stored[at] = declared < 0 ? detached(text) : (keys[declared] as string);
+    }
+    return stored;
   }
 
   #resultOf(call: ScriptCall, writes: boolean, interpreter: Interpreter): LuaValue | ScriptFailure {
@@ -249,6 +285,11 @@ export class ScriptRun {
     if (form === integerForm && typeof value === "number") {
       interpreter.allocate(VALUE_BYTES);
       return value;
+    }
+    if (form === plainForm && (value === null || typeof value === "number")) {
+      this.#grantFor(VALUE_BYTES, interpreter);
+      interpreter.allocate(VALUE_BYTES);
+      return value ?? (this.isResp3 ? undefined : false);
     }
     const writer = new LuaReplyWriter(this.isResp3);
     form(writer, value);
@@ -346,8 +387,6 @@ export class ScriptRun {
   /** `named`: `args` with the names that keys have in the database. */
   #refusalOf(command: ScriptCommand, args: readonly string[], named: readonly string[]): string | null {
     const { spec } = command;
-    const tooLarge = sizeRefusalOf(command, args, this.#database, this.#shardApi);
-    if (tooLarge !== null) return this.#limit(tooLarge);
     if (command.isForbidden) return NOT_ALLOWED;
     if (spec.group === "stream" && spec.mayWait?.(args) === true)
       return `ERR ${spec.name} command is not allowed with BLOCK option from scripts`;
@@ -392,20 +431,16 @@ export class ScriptRun {
   }
 }
 
-/** The price of checking, hashing and copying the arguments of a command. */
-function argumentSteps(args: readonly string[]): number {
+function totalLength(args: readonly string[]): number {
   let bytes = 0;
   for (const { length } of args) bytes += length;
-  return args.length * STEPS_PER_LOOKUP + copySteps(4 * bytes);
+  return bytes;
 }
 
 /** V8 shares the characters of a longer string with its slices and concatenations. */
 const SHARED_LENGTH_MIN = 13;
-
-/** A copy of `text` that keeps no larger string of the script alive once it is stored. */
-function storable(text: string): string {
-  return text.length < SHARED_LENGTH_MIN ? text : detached(text);
-}
+/** With more declared keys than this, copying a key is cheaper than finding it among them. */
+const SEARCHED_KEYS_MAX = 16;
 
 /** Ends a script that has done nothing yet, and whose first key lies elsewhere. It cannot catch this. */
 export class WrongShard {
@@ -432,15 +467,12 @@ export class ScriptFailure {
 function sizeRefusalOf(
   command: ScriptCommand,
   args: readonly string[],
+  bytes: number,
   database: number,
   gate: VersionGate,
 ): string | null {
-  let refusal: string | null = null;
-  let bytes = 0;
-  for (const { length } of args) {
-    bytes += length;
-    if (length > VALUE_BYTES_MAX) refusal ??= valueTooLarge(length);
-  }
+  const tooLong = bytes > VALUE_BYTES_MAX ? args.find(({ length }) => length > VALUE_BYTES_MAX) : undefined;
+  let refusal = tooLong === undefined ? null : valueTooLarge(tooLong.length);
   if (bytes > COMMAND_BYTES_MAX) refusal ??= valueTooLarge(bytes);
   if (command.hasOneKey) return refusal ?? refusalOfKey(args[1] as string, database, gate);
   forEachKey(command.spec, args, (key) => {

@@ -11,7 +11,7 @@ import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import { amplifies } from "../../storage/shard/metering/amplifiers.ts";
 import { ScanCursors } from "../../storage/shard/queries/scan-cursors.ts";
 import type { Query } from "../../storage/shard/query.ts";
-import { type ErrorReply, refusal } from "../../storage/shard/reply.ts";
+import { type ErrorReply, type Reply, refusal } from "../../storage/shard/reply.ts";
 import type { CopyRules, ScriptOrder, ScriptStep } from "../../storage/shard/scripts/script-runner.ts";
 import type { Consistency, ReplySink, ShardApi } from "../../storage/shard/shard-api.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";
@@ -44,6 +44,8 @@ export class ScriptShardApi implements ShardApi {
   /** The key that was looked for last: a script names the same one again and again. */
   #lastKey: string | undefined;
   #lastShard: ShardId;
+  /** The script runs without pauses on the only shard, so no key needs to be located. */
+  readonly #ownsAllKeys: boolean;
   readonly #atMs: number;
   readonly #onCopy: CopyRules | undefined;
   readonly #execute: ScriptOrder["execute"];
@@ -69,6 +71,10 @@ export class ScriptShardApi implements ShardApi {
     // Whoever was asked has found the shard by the keys that are declared.
     this.#lastKey = command.execute === undefined ? command.keys[0] : undefined;
     this.#lastShard = shardId(command.shard);
+    this.#ownsAllKeys =
+      command.shardCount === 1 &&
+      command.shard === 0 &&
+      (command.execute ?? command.onCopy ?? shard.fence) === null;
   }
 
   /** Built from the script's log entry and the shard's rules, so that every replica uses the same map whatever its node knows. */
@@ -92,7 +98,7 @@ export class ScriptShardApi implements ShardApi {
   }
 
   shardOf(key: string): ShardId {
-    if (key !== this.#lastKey) {
+    if (!this.#ownsAllKeys && key !== this.#lastKey) {
       this.#lastShard = (this.#fence ?? this.shardMap).shardOf(key);
       this.#lastKey = key;
     }
@@ -110,17 +116,19 @@ export class ScriptShardApi implements ShardApi {
       return;
     }
     if (shard === ANY_SHARD && this.#onCopy === undefined) throw new OtherShardsNeeded();
+    sink.reply(this.apply(command));
+  }
+
+  /** Applies `command` to the shard of the script. A cross-shard script must use {@link write}. */
+  apply(command: LogOp): Reply {
     const refused =
       this.#onCopy === undefined ? this.#refusalOf(command) : refusal(this.#onCopy.writeRefusal);
-    if (refused !== null) {
-      sink.reply(refused);
-      return;
-    }
+    if (refused !== null) return refused;
     const rewritten = logOpSpec(command).rewrites?.(this.shard, command) ?? 0;
     if (rewritten > 0) this.spend(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
     this.shard.entryMeter.prepay(rewritten >>> REWRITTEN_PER_STEP_SHIFT);
     const step = { command: command as SingleOp, query: null };
-    sink.reply(this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index));
+    return this.#refusalOfGrowth(step.command) ?? runStep(this, step, this.#index);
   }
 
   /** The leader has not seen what a script writes. Commands that compute their value check its exact size themselves. */
@@ -139,12 +147,16 @@ export class ScriptShardApi implements ShardApi {
       if (refused === null) this.#queued.push({ shard, step: { command: null, query }, sink });
       else sink.reply(refused);
     } else if (shard === ANY_SHARD) throw new OtherShardsNeeded();
-    else
-      sink.reply(
-        this.#refusalOf(query) ??
-          this.#onCopy?.refusalOf(query) ??
-          runStep(this, { command: null, query }, this.#index),
-      );
+    else sink.reply(this.answer(query));
+  }
+
+  /** Answers `query` from the shard of the script. A cross-shard script must use {@link read}. */
+  answer(query: Query): Reply {
+    return (
+      this.#refusalOf(query) ??
+      this.#onCopy?.refusalOf(query) ??
+      runStep(this, { command: null, query }, this.#index)
+    );
   }
 
   /** Returns false if an operation has to wait. The next call continues with that one. */

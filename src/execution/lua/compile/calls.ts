@@ -1,11 +1,13 @@
 /**
  * Calls of functions and methods. Most have few arguments, so those go without a loop.
  */
+import { listFor } from "../../../foundation/base/short-list.ts";
 import type { Frame } from "../runtime/closure.ts";
 import { described, indexValue, type Site } from "../runtime/indexing.ts";
 import type { Interpreter } from "../runtime/interpreter.ts";
 import { isMany, LuaFunction, type LuaResults, type LuaValue } from "../runtime/value.ts";
 import type { Evaluate, EvaluateMany } from "./compilation.ts";
+import { type Operand, readLeaf } from "./operands.ts";
 
 /** Keeps the first place of the arguments for the object of a method. */
 const PLACEHOLDER: Evaluate = () => undefined;
@@ -13,7 +15,7 @@ const PLACEHOLDER: Evaluate = () => undefined;
 /** A list of expressions; `rest` is the last one if it may have many values. */
 export interface Arguments {
   readonly interpreter: Interpreter;
-  readonly single: readonly Evaluate[];
+  readonly single: readonly Operand[];
   readonly rest: EvaluateMany | null;
 }
 
@@ -22,14 +24,26 @@ export function listOfArguments({ interpreter, single, rest }: Arguments): (fram
   const [first, second, third] = single;
   if (rest === null && single.length <= 3) {
     if (first === undefined) return () => [];
-    if (second === undefined) return (frame) => [first(frame)];
-    if (third === undefined) return (frame) => [first(frame), second(frame)];
-    return (frame) => [first(frame), second(frame), third(frame)];
+    if (second === undefined)
+      return (frame) => [typeof first === "function" ? first(frame) : readLeaf(first, frame)];
+    if (third === undefined)
+      return (frame) => [
+        typeof first === "function" ? first(frame) : readLeaf(first, frame),
+        typeof second === "function" ? second(frame) : readLeaf(second, frame),
+      ];
+    return (frame) => [
+      typeof first === "function" ? first(frame) : readLeaf(first, frame),
+      typeof second === "function" ? second(frame) : readLeaf(second, frame),
+      typeof third === "function" ? third(frame) : readLeaf(third, frame),
+    ];
   }
   return (frame) => {
-    const args: LuaValue[] = [];
+    const args = listFor<LuaValue>(single.length);
     // Loops that can be part of a recursion use an index: `for ... of` makes the frame of cold code much larger.
-    for (let at = 0; at < single.length; at++) args.push((single[at] as Evaluate)(frame));
+    for (let at = 0; at < single.length; at++) {
+      const operand = single[at] as Operand;
+      args[at] = typeof operand === "function" ? operand(frame) : readLeaf(operand, frame);
+    }
     if (rest !== null) append(interpreter, args, rest(frame));
     return args;
   };
@@ -46,7 +60,7 @@ export function append(interpreter: Interpreter, list: LuaValue[], results: LuaR
 
 export function call(
   interpreter: Interpreter,
-  callee: Evaluate,
+  callee: Operand,
   args: Arguments,
   site: Site,
   isStatement = false,
@@ -54,7 +68,7 @@ export function call(
   const { line } = site;
   const list = listOfArguments(args);
   return (frame) => {
-    const target = callee(frame);
+    const target = typeof callee === "function" ? callee(frame) : readLeaf(callee, frame);
     const values = list(frame);
     interpreter.line = line;
     if (isStatement) interpreter.statementArgs = values;

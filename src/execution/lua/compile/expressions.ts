@@ -11,6 +11,7 @@ import { firstOf, isMany, LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { Capture, Expression, FunctionTree, TableField } from "../syntax/tree.ts";
 import { type Arguments, call, callMethod } from "./calls.ts";
 import type { Compilation, Evaluate, EvaluateMany } from "./compilation.ts";
+import { intern, leafOf, type Operand, readLeaf } from "./operands.ts";
 import { binary, joined, unary } from "./operators.ts";
 import { tableOf } from "./tables.ts";
 
@@ -19,6 +20,12 @@ export function compileExpression(compilation: Compilation, expression: Expressi
   const evaluated = compilation.evaluated?.get(expression);
   if (evaluated !== undefined) return (frame) => firstOf(evaluated(frame));
   return compilation.node(() => build(compilation, expression));
+}
+
+/** As {@link compileExpression} and at the same price, but without a closure for a constant or a variable. */
+export function compileOperand(compilation: Compilation, expression: Expression): Operand {
+  if (compilation.evaluated?.has(expression) === true) return compileExpression(compilation, expression);
+  return compilation.node(() => leafOf(expression) ?? build(compilation, expression));
 }
 
 /** Code for all values of a call or `...`; of anything else for its one. */
@@ -41,7 +48,7 @@ export function compileArguments(compilation: Compilation, list: readonly Expres
   compilation.list(single.length);
   return {
     interpreter: compilation.interpreter,
-    single: single.map((expression) => compileExpression(compilation, expression)),
+    single: single.map((expression) => compileOperand(compilation, expression)),
     rest: hasRest ? compileMany(compilation, last) : null,
   };
 }
@@ -63,7 +70,7 @@ function buildMany(compilation: Compilation, expression: ManyExpression, isState
         return varargs;
       };
     case "call": {
-      const callee = compileExpression(compilation, expression.callee);
+      const callee = compileOperand(compilation, expression.callee);
       const args = compileArguments(compilation, expression.args);
       return call(
         interpreter,
@@ -118,17 +125,17 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
       return (frame) => (frame.closure.captures[index] as Cell).value;
     }
     case "global": {
-      const { name, line } = expression;
-      const site = { line, subject: "" };
+      const name = intern(expression.name);
+      const site = { line: expression.line, subject: "" };
       return () => interpreter.globals.get(name) ?? indexValue(interpreter, interpreter.globals, name, site);
     }
     case "index": {
-      const object = compileExpression(compilation, expression.object);
-      const key = compileExpression(compilation, expression.key);
+      const object = compileOperand(compilation, expression.object);
+      const key = compileOperand(compilation, expression.key);
       const site = { line: expression.line, subject: subjectOf(expression.object) };
       return (frame) => {
-        const table = object(frame);
-        const name = key(frame);
+        const table = typeof object === "function" ? object(frame) : readLeaf(object, frame);
+        const name = typeof key === "function" ? key(frame) : readLeaf(key, frame);
         if (typeof name === "string") interpreter.read(name);
         if (table instanceof LuaTable) {
           const value = table.get(name);
@@ -174,7 +181,7 @@ function build(compilation: Compilation, expression: Expression): Evaluate {
     }
     case "concat": {
       compilation.list(expression.parts.length);
-      const parts = expression.parts.map((part) => compileExpression(compilation, part));
+      const parts = expression.parts.map((part) => compileOperand(compilation, part));
       return joined(interpreter, parts, expression.parts.map(subjectOf), expression.line);
     }
   }

@@ -2,6 +2,7 @@
  * Operators on values that are already compiled. Two numbers take the short way; whatever else is left to
  * `runtime/arithmetic`.
  */
+import { listFor } from "../../../foundation/base/short-list.ts";
 import {
   areEqual,
   arithmetic,
@@ -18,6 +19,7 @@ import type { Interpreter } from "../runtime/interpreter.ts";
 import { LuaTable, type LuaValue } from "../runtime/value.ts";
 import type { BinaryOperator, UnaryOperator } from "../syntax/tree.ts";
 import type { Evaluate } from "./compilation.ts";
+import { type Operand, readLeaf } from "./operands.ts";
 
 export function binary(
   interpreter: Interpreter,
@@ -113,13 +115,16 @@ export function unary(
 /** `a .. b .. c`: text is joined at once; metatables are asked from the right, pair by pair. */
 export function joined(
   interpreter: Interpreter,
-  parts: readonly Evaluate[],
+  parts: readonly Operand[],
   subjects: readonly string[],
   line: number,
 ): Evaluate {
   return (frame) => {
-    const values: LuaValue[] = [];
-    for (let at = 0; at < parts.length; at++) values.push((parts[at] as Evaluate)(frame));
+    const values = listFor<LuaValue>(parts.length);
+    for (let at = 0; at < parts.length; at++) {
+      const part = parts[at] as Operand;
+      values[at] = typeof part === "function" ? part(frame) : readLeaf(part, frame);
+    }
     let result = values.pop();
     for (let at = values.length - 1; at >= 0; at--) {
       const left = values[at];

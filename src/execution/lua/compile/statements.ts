@@ -159,6 +159,7 @@ function compileIf(
   const [first] = compiled;
   if (first !== undefined && compiled.length === 1) {
     const { condition, body } = first;
+    if (otherwise.length === 0) return (frame) => (isTrue(condition(frame)) ? body(frame) : GO_ON);
     return (frame) => (isTrue(condition(frame)) ? body(frame) : last(frame));
   }
   return (frame) => {

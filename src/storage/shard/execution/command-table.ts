@@ -20,8 +20,9 @@ export class CommandIndex<Entry> {
     for (const entry of entries) {
       const name = nameOf(entry);
       assert(!this.#byName.has(name), "a command is declared once", { name });
-      this.#byName.set(name, entry);
-      this.#byName.set(name.toUpperCase(), entry);
+      // V8 interns property names, as the Lua compiler does the constants of a script, so that a lookup compares only addresses.
+      for (const spelling of Object.keys({ [name]: null, [name.toUpperCase()]: null }))
+        this.#byName.set(spelling, entry);
     }
   }
 

@@ -77,10 +77,11 @@ export const callOp: LogOpSpec<CallOp> = {
   /** Each member that it names means to write the texts around it anew. A long call has much more, and so an entry of its own. */
   rewrites(shard, call) {
     const { args } = call;
-    const made = madeBy(shard, args);
+    const spec = shard.commands.find(args[0] ?? "");
+    const made = spec?.makes === undefined ? undefined : madeBy(shard, args);
     if (made !== undefined) return made.isEdit ? rewrittenBytes(shard, made.key, made.bytes) : made.bytes;
-    const bytes = isOrdered(shard.commands.find(args[0] ?? "")) ? REORDERED_BYTES : REWRITTEN_BYTES;
-    return args.length * bytes + effortOf(shard, call) * EFFORT_BYTES;
+    const bytes = isOrdered(spec) ? REORDERED_BYTES : REWRITTEN_BYTES;
+    return args.length * bytes + (spec?.effort === undefined ? 0 : effortOf(shard, call) * EFFORT_BYTES);
   },
   notifies: NO_EVENTS,
   replicates: ({ args }, reply, after) => {

@@ -19,8 +19,8 @@ export class RuleSet {
   }
 
   /**
-   * Whether `command` may be run, in any case. `subcommand`: what follows it in the request; needed for commands that are families, like CONFIG,
-   * and for the rights `crema|status`, `crema|manage`, `crema|backup` and `crema|restore`.
+   * Returns whether the rules allow `command`, ignoring its case. `subcommand` is the next word of the request. It is needed for commands
+   * such as CONFIG, and for the rights `crema|status`, `crema|manage`, `crema|backup` and `crema|restore`.
    */
   mayRun(command: string, subcommand?: string): boolean {
     return this.isUnrestricted || this.#commands.allows(command, subcommand);
@@ -36,22 +36,22 @@ export class RuleSet {
     return this.#commands.allowedPartsOf(command);
   }
 
-  /** `key` is a binary string. */
+  /** Returns whether the rules allow reading `key`, which is a binary string. */
   mayRead(key: string): boolean {
     return this.mayUse(key, "read");
   }
 
-  /** `key`: a binary string. */
+  /** Returns whether the rules allow writing `key`, which is a binary string. */
   mayWrite(key: string): boolean {
     return this.mayUse(key, "write");
   }
 
-  /** Whether there is no key that this user may not read. */
+  /** Whether the rules allow reading every key. */
   get mayReadAll(): boolean {
     return this.isUnrestricted || this.#keys.allowsReadingAll;
   }
 
-  /** One rule has to allow all of `access`. */
+  /** Returns whether a single rule allows all of `access` to `key`. A read rule and a write rule do not add up. */
   mayUse(key: string, access: KeyAccess): boolean {
     return this.isUnrestricted || this.#keys.allows(key, access);
   }
@@ -61,7 +61,7 @@ export class RuleSet {
     return this.#keys.allowsPrefix(prefix, access);
   }
 
-  /** Whether this user may publish to the channel `name` and hear it; `isPattern`: all that it matches. */
+  /** Returns whether the rules allow publishing and subscribing to the channel `name`. With `isPattern`, `name` is a pattern of PSUBSCRIBE. */
   mayHear(name: string, isPattern: boolean): boolean {
     return this.isUnrestricted || this.#channels.allows(name, isPattern);
   }

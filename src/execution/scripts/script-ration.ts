@@ -1,6 +1,7 @@
 /**
  * Limits the growth of a script that began on a full shard. The script may always use the memory that it has freed. After it has removed or
- * moved data it may also use the reserve, so that it can end a job. Needs `SINCE.removalsAtLimit`.
+ * moved data it may also use the reserve, so that a worker of a job queue can complete its job.
+ * Needs `SINCE.removalsAtLimit`.
  */
 import { withReserve } from "../../storage/shard/metering/reserve.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";

@@ -294,7 +294,7 @@ export class LiveMap<Value> implements ReadonlyMap<string, Value> {
     }
   }
 
-  /** Listeners run later in the turn. One that throws then cannot stop the map, and one that is added right after opening misses nothing. */
+  /** Calls the listeners later in the turn, so that an exception cannot stop the map, and a listener added right after opening misses no event. */
   #emit<Type extends keyof LiveMapEvents<Value>>(type: Type, event: LiveMapEvents<Value>[Type]): void {
     this.#deps.source().clock.defer(() => {
       for (const listener of this.#listeners[type]) listener(event);

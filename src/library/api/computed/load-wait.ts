@@ -43,7 +43,7 @@ export const LOAD_OPTIONS: Readonly<Record<keyof LoadOptions, true>> = Object.fr
   loadIfFull: true,
 });
 const LOAD_TIMEOUT_MS = 30_000;
-/** A timer cannot wait longer. */
+/** The longest delay that a timer of Node.js supports. */
 export const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Throws `RangeError` for an invalid duration, and `TypeError` for an invalid flag. */
@@ -71,9 +71,9 @@ export function checkChosenTtl(ttlMs: number): void {
 /** The wait of one caller, which its signal or timeout can end early. */
 export class LoadWait<Terms extends LoadTerms = LoadTerms> {
   readonly terms: Terms;
-  /** Each leaves a load that this caller waits for. */
+  /** These callbacks run when the wait ends. Each removes this caller from a load that it has joined. */
   readonly onEnd = new Set<(reason: unknown) => void>();
-  /** Why the caller waits no longer; null while it does. */
+  /** The reason for which the wait has ended, or null while the caller is still waiting. */
   ended: { readonly reason: unknown } | null = null;
   readonly #clock: Pick<Clock, "setTimer">;
 
@@ -86,7 +86,7 @@ export class LoadWait<Terms extends LoadTerms = LoadTerms> {
     if (this.ended !== null) throw this.ended.reason;
   }
 
-  /** Idempotent. */
+  /** Ends the wait with `reason`, and leaves all loads. Further calls have no effect. */
   end(reason: unknown): void {
     if (this.ended !== null) return;
     this.ended = { reason };

@@ -131,11 +131,7 @@ test("a session that is opened before anybody writes follows the leadership", ()
 function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
   const proposed: string[] = [];
   const due: (() => void)[] = [];
-  const batcher = new Batcher(
-    { nowMs: () => 0 },
-    (work) => due.push(work),
-    () => {},
-  );
+  const batcher = new Batcher({ nowMs: () => 0 }, (work) => due.push(work));
   const shards = {
     group: () => ({ isLeader: true }),
     propose(_shard: ShardId, command: Uint8Array, sink: AttemptSink) {
@@ -153,7 +149,11 @@ function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
     batching: batcher,
     version: { allows: () => true },
     replicas: () => [],
-    finish: (request, reply, error) => (error === null ? request.complete(reply) : request.abandon(error)),
+    finish: (request, reply, error) => {
+      request.finished = true;
+      if (error === null) request.sink.reply(reply);
+      else request.sink.fail(error);
+    },
     counters: { retries: 0, busy: 0, sessionsOpened: 0 },
   });
   lane.prepare();
@@ -181,13 +181,14 @@ function leadingLane(onProposal: (key: string, sink: AttemptSink) => void) {
   };
 }
 
-test("a batch that is dissolved while it is still open is sent at the end of its turn, before later requests", () => {
+test("a batch that is sealed early is sent at the end of its turn, before later requests", () => {
   const { lane, proposed, batched, endTurn } = leadingLane(() => {});
   batched("slow");
   endTurn();
   batched("open");
   // The leader's silence makes the lane look for another one.
   for (let sweeps = 0; sweeps < 4; sweeps++) lane.sweep(0);
+  expect(lane.unanswered()).toHaveLength(2);
   batched("later");
   endTurn();
   expect(proposed).toEqual(["slow", "open", "later"]);
@@ -201,4 +202,23 @@ test("a write that a refused caller adds does not overtake the rest of the batch
   batched("second");
   endTurn();
   expect(proposed).toEqual(["refused", "second", "added"]);
+});
+
+test("a write that is withdrawn from an unsent batch is never proposed", () => {
+  const { lane, proposed, batched, endTurn } = leadingLane(() => {});
+  for (const key of ["first", "withdrawn", "last"]) batched(key);
+  lane.withdraw(lane.unanswered()[1], null);
+  endTurn();
+  expect(proposed).toEqual(["first", "last"]);
+});
+
+test("a retry sends only the unanswered writes of a batch", () => {
+  const { lane, proposed, batched, endTurn } = leadingLane((key, sink) =>
+    key === "applied" || proposed.length > 3 ? sink.answered(1, 2) : sink.dropped("unknown"),
+  );
+  for (const key of ["applied", "second", "third"]) batched(key);
+  endTurn();
+  lane.sweep(0);
+  expect(proposed).toEqual(["applied", "second", "third", "second", "third"]);
+  expect(lane.unanswered()).toEqual([]);
 });

@@ -29,11 +29,10 @@ import { readLayoutVersion } from "../../storage/shard/split/split-state.ts";
 import type { AttemptFailure, AttemptSink, BatchSink, EncodedCommands } from "../contracts/attempt.ts";
 import type { ServedSpan, Tracer } from "../contracts/tracing.ts";
 import { BatchResponder } from "./batches/batch-responder.ts";
-import { BATCH_REQUESTS_MAX, RequestBatch } from "./batches/request-batch.ts";
+import { BATCH_REQUESTS_MAX, type RequestBatch } from "./batches/request-batch.ts";
 import { OutstandingRequests } from "./outstanding-requests.ts";
 import type { PendingRequest, RequestKind } from "./pending-request.ts";
 import { NOT_TOLD } from "./read-floor.ts";
-import type { ListedRequest } from "./request-list.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
@@ -141,19 +140,18 @@ export class Forwarding {
   }
 
   /** As {@link send}, in one frame for all requests of `batch`. */
-  sendBatch(channel: Channel, batch: RequestBatch): boolean {
+  sendBatch(channel: Channel, batch: RequestBatch, round: number): boolean {
     const writer = channel.beginFrame(FRAME_REQUESTS, "light");
     if (writer === null) return false;
     const outstanding = this.#outstandingOn(channel);
-    batch.firstNumber = outstanding.nextNumber;
-    writer.varint(batch.firstNumber);
+    writer.varint(outstanding.nextNumber);
     writer.u8(KINDS.indexOf(batch.kind) + IN_ROUND + BATCH);
-    writer.varint(batch.round);
+    writer.varint(round);
     writer.varint(batch.shard);
     writer.varint(batch.count);
     writer.raw(batch.bytes);
     channel.endFrame();
-    for (let left = batch.count; left > 0; left--) outstanding.add(batch);
+    for (const request of batch.requests) outstanding.add(request);
     this.counters.sent += batch.count;
     return true;
   }
@@ -236,8 +234,7 @@ export class Forwarding {
       const end = number + reader.count(1, BATCH_REQUESTS_MAX);
       for (let next = number; next < end; next++) {
         const reply = decodeReply(reader);
-        const request = outstanding.take(next);
-        if (request !== null) answer(request, next, reply, index);
+        outstanding.take(next)?.answered(reply, index);
       }
       return;
     }
@@ -245,16 +242,14 @@ export class Forwarding {
     if (request === null) return;
     if (status === REPLIED) {
       const reply = outstanding.arriving.whole(number, decodeReply(reader));
-      answer(request, number, reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
+      request.answered(reply, reader.remaining > 0 ? reader.varint() : NOT_TOLD);
       return;
     }
     outstanding.arriving.forget(number);
     const failure = FAILURES[status - 1];
     if (failure === undefined) throw new WireError("unknown response status", reader.offset);
     if (failure === "not-leader") this.#learnHint(request.shard, channel.remote.node, reader);
-    if (request instanceof RequestBatch)
-      request.dropAt(number - request.firstNumber, failure, channel.remote.node);
-    else request.dropped(failure, channel.remote.node);
+    request.dropped(failure, channel.remote.node);
   }
 
   /** Sends one answer, a large one when its turn has come. */
@@ -422,11 +417,6 @@ function checkedCommands(bytes: Uint8Array, count: number): EncodedCommands {
   }
   reader.expectEnd();
   return { bytes, count, ends };
-}
-
-function answer(request: ListedRequest, number: number, reply: Reply, index: number): void {
-  if (request instanceof RequestBatch) request.answerAt(number - request.firstNumber, reply, index);
-  else request.answered(reply, index);
 }
 
 /** A frame that stayed open would make every later write to the channel fail. */

@@ -5,7 +5,7 @@ import type { BootNonce, NodeId, ShardId } from "../../foundation/base/ids.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import type { Replicas } from "../../storage/replica/shard-service.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
-import type { BatchContext } from "./batches/lane-batches.ts";
+import type { BatchContext } from "./batches/open-batches.ts";
 import type { Forwarding } from "./forwarding.ts";
 import type { QuorumLoss } from "./group-quorum.ts";
 import type { PendingRequest } from "./pending-request.ts";

@@ -2,10 +2,10 @@
 import type { CremaError, CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import { isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../storage/shard/reply.ts";
+import { ErrorReply, isMisplaced, isShardSplit, type Reply, SHARD_SPLIT } from "../../storage/shard/reply.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import { Batcher } from "./batches/batcher.ts";
-import type { LaneBatches } from "./batches/lane-batches.ts";
+import type { OpenBatches } from "./batches/open-batches.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { deadlineError, misplacedError, PendingRequest, type RoutedRequest } from "./pending-request.ts";
 import type { RouterDeps } from "./router-deps.ts";
@@ -46,11 +46,7 @@ export class Lanes {
     const { node, clock, layout } = deps;
     this.#deps = deps;
     this.#layout = layout;
-    this.batcher = new Batcher(
-      clock,
-      (work) => node.beforeSending(work),
-      () => this.#inLanes--,
-    );
+    this.batcher = new Batcher(clock, (work) => node.beforeSending(work));
     this.handover = new Handover({
       clock,
       layout,
@@ -75,7 +71,7 @@ export class Lanes {
       channel: (peer) => node.channel(peer),
       leaderSilent: (shard, leader) => node.leaderSilent(shard, leader),
       quorumLoss: (shard) => node.quorumLoss(shard),
-      finish: (request, reply, error) => this.#finish(request, reply, error),
+      finish: this.#finish.bind(this),
       counters: deps.counters,
     };
   }
@@ -104,7 +100,7 @@ export class Lanes {
   }
 
   /** null: requests to `shard` are sent singly now. Call {@link countBatched} for each that joins a batch. */
-  batchesOf(shard: ShardId): LaneBatches | null {
+  batchesOf(shard: ShardId): OpenBatches | null {
     const lane = this.of(shard);
     return this.handover.admits(lane) ? lane.openBatches : null;
   }
@@ -165,23 +161,22 @@ export class Lanes {
   }
 
   #finish(request: PendingRequest, reply: Reply, failure: CremaError | null): void {
-    if (request.finished) return;
+    request.finished = true;
     const { node, counters } = this.#deps;
-    const isRefused = isMisplaced(reply) || isShardSplit(reply);
+    const isRefused = reply instanceof ErrorReply && (isMisplaced(reply) || isShardSplit(reply));
     const error = isRefused ? misplacedError(request.shard) : failure;
     this.#inLanes--;
     request.span?.ended(error);
     if (this.handover.retries(request, reply)) {
-      request.finished = true;
       counters.retries++;
     } else if (error === null) {
-      request.complete(reply);
+      request.sink.reply(reply);
     } else {
       // The session was replaced while its shard confirmed the layout.
       if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
       if (UNDECIDED.has(error.code)) node.undecided(request.shard);
       if (isRefused) node.misplaced?.();
-      request.abandon(error);
+      request.sink.fail(error);
     }
   }
 

@@ -4,9 +4,9 @@
  */
 
 import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { BatchQueue } from "./batches/batch-queue.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";
-import type { RequestList } from "./request-list.ts";
 
 export class LocalReads {
   /** How new a replica must be. */
@@ -20,8 +20,8 @@ export class LocalReads {
   }
 
   /** The oldest local read in `pending` that has no attempt in flight. Any replica can answer it. */
-  static oldestUnsent(pending: RequestList): PendingRequest | null {
-    return pending.select(({ kind, inFlight }) => kind === "local-read" && inFlight === 0)[0] ?? null;
+  static oldestUnsent(pending: BatchQueue): PendingRequest | null {
+    return pending.requests().find(({ kind, inFlight }) => kind === "local-read" && inFlight === 0) ?? null;
   }
 
   /** Whether `request` will be answered by the replica here, or else handed out by {@link takeLate}. */

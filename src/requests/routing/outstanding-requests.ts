@@ -1,18 +1,18 @@
 /**
  * The requests that one peer has not answered, by the numbers under which they were sent. Numbers ascend and are never used again, so an
  * answer that comes twice answers nobody. Most are answered before some hundred more are sent: those lie in a ring, and
- * only what is still unanswered when its place is needed goes to a table. A batch is added once for each of its requests.
+ * only what is still unanswered when its place is needed goes to a table.
  */
 
-import type { ListedRequest } from "./request-list.ts";
+import type { PendingRequest } from "./pending-request.ts";
 import { ResponseAssembler } from "./response-parts.ts";
 
 const RING_SIZE = 1_024;
 
 export class OutstandingRequests {
-  readonly #ring: (ListedRequest | null)[] = Array.from({ length: RING_SIZE }, () => null);
+  readonly #ring: (PendingRequest | null)[] = Array.from({ length: RING_SIZE }, () => null);
   /** Those that were sent more than a ring ago. */
-  readonly #late = new Map<number, ListedRequest>();
+  readonly #late = new Map<number, PendingRequest>();
   #next = 1;
   /** Of answers that come in parts. */
   readonly arriving = new ResponseAssembler();
@@ -22,7 +22,7 @@ export class OutstandingRequests {
     return this.#next;
   }
 
-  add(request: ListedRequest): void {
+  add(request: PendingRequest): void {
     const place = this.#next % RING_SIZE;
     const before = this.#ring[place];
     if (before !== null && before !== undefined) this.#late.set(this.#next - RING_SIZE, before);
@@ -31,7 +31,7 @@ export class OutstandingRequests {
   }
 
   /** Takes out who was sent under `number`; null: nobody waits for it. */
-  take(number: number): ListedRequest | null {
+  take(number: number): PendingRequest | null {
     if (number >= this.#next) return null;
     if (number >= this.#next - RING_SIZE) {
       const place = number % RING_SIZE;
@@ -45,7 +45,7 @@ export class OutstandingRequests {
   }
 
   /** Takes out all, in the order in which they were sent. */
-  takeAll(): readonly ListedRequest[] {
+  takeAll(): readonly PendingRequest[] {
     const all = [...this.#late].sort(([one], [other]) => one - other).map(([, request]) => request);
     this.#late.clear();
     for (let number = Math.max(1, this.#next - RING_SIZE); number < this.#next; number++) {

@@ -8,8 +8,8 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { textFromBinary } from "../../network/wire/binary-text.ts";
 import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { encodeSessionOp } from "../../network/wire/log-op-codec.ts";
-import { encodeQuery } from "../../network/wire/query-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../network/wire/log-op-codec.ts";
+import { encodeQuery, readQuery } from "../../network/wire/query-codec.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
@@ -46,16 +46,14 @@ export interface RequestOwner {
 export class PendingRequest implements AttemptSink {
   readonly kind: RequestKind;
   readonly shard: ShardId;
-  /** Set for a write. */
-  readonly command: LogOp | null;
-  /** Set for a read. */
-  readonly query: Query | null;
+  #command: LogOp | null;
+  #query: Query | null;
   /** It is sent as this command of this session or not at all. */
   readonly isNumbered: boolean;
   /** On the monotonic clock; whole, for V8 makes an object of each fraction. */
   deadlineMs: number;
   readonly #owner: RequestOwner;
-  readonly #sink: ReplySink;
+  readonly sink: ReplySink;
   session: number;
   sequence: number;
   /** Attempts handed out whose end is not known yet. */
@@ -73,10 +71,9 @@ export class PendingRequest implements AttemptSink {
   span: RequestSpan | null = null;
   /** The round of its lane in which it was sent last. Only the lane sets it. */
   round = 0;
-  /** The list that holds it, and its neighbours there. Only {@link RequestList} sets them. */
-  list: object | null = null;
-  before: object | null = null;
-  after: object | null = null;
+  /** The batch that holds this request in its lane, and the offset of its encoding if that batch has a buffer. */
+  batch: { readonly writer: ByteWriter | null } | null = null;
+  offset = 0;
 
   constructor(
     owner: RequestOwner,
@@ -94,40 +91,41 @@ export class PendingRequest implements AttemptSink {
     this.#owner = owner;
     this.kind = kind;
     this.shard = shard;
-    this.command = command;
-    this.query = query;
+    this.#command = command;
+    this.#query = query;
     this.deadlineMs = Math.ceil(deadlineMs);
-    this.#sink = sink;
+    this.sink = sink;
   }
 
-  /** Answers the caller. Only the first of `complete` and `abandon` has an effect. */
-  complete(reply: Reply): void {
-    if (this.finished) return;
-    this.finished = true;
-    this.#sink.reply(reply);
+  /** The operation of a write. It is decoded from the batch on first use, which must happen before the caller is answered. */
+  get command(): LogOp | null {
+    if (this.#command === null && this.kind === "write" && this.batch?.writer != null)
+      this.#command = decodeSessionOp(this.batch.writer.reader(this.offset)).command;
+    return this.#command;
   }
 
-  abandon(error: CremaError): void {
-    if (this.finished) return;
-    this.finished = true;
-    this.#sink.fail(error);
+  /** The query of a read. It is decoded like {@link command}. */
+  get query(): Query | null {
+    if (this.#query === null && this.kind === "read" && this.batch?.writer != null)
+      this.#query = readQuery(this.batch.writer.reader(this.offset));
+    return this.#query;
   }
 
   /** To be sent again, under another number. */
   asRouted(): RoutedRequest {
     const { kind, shard, command, query, deadlineMs, isOrdered } = this;
-    return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.#sink, number: null };
+    return { kind, shard, command, query, deadlineMs, isOrdered, sink: this.sink, number: null };
   }
 
   /** Whether it outlives its deadline while it may have been applied. @see ReplySink.overdue */
   get isPersistent(): boolean {
-    return this.#sink.overdue !== undefined;
+    return this.sink.overdue !== undefined;
   }
 
   /** Reports that the deadline of a persistent request has passed, and removes the deadline. */
   outliveDeadline(): void {
     this.deadlineMs = Number.POSITIVE_INFINITY;
-    this.#sink.overdue?.(deadlineError(this));
+    this.sink.overdue?.(deadlineError(this));
   }
 
   /** What the node is asked that gets it. */
@@ -152,7 +150,7 @@ export class PendingRequest implements AttemptSink {
     this.refusal = null;
     this.inFlight++;
     this.uncertain++;
-    this.#sink.onAttempt?.({ session: this.session, sequence: this.sequence });
+    this.sink.onAttempt?.({ session: this.session, sequence: this.sequence });
   }
 
   answered(reply: Reply, index: number): void {

@@ -37,7 +37,7 @@ import type {
 import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
-import type { LaneBatches } from "./batches/lane-batches.ts";
+import type { OpenBatches } from "./batches/open-batches.ts";
 import { BlockingCalls } from "./blocking/blocking-calls.ts";
 import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";
 import { Lanes, SWEEP_MS } from "./lanes.ts";
@@ -242,12 +242,7 @@ export class Router implements EmbeddedApi, ByteRequests {
     timeoutMs: number,
     sink: ReplySink,
   ): boolean {
-    const batches = this.#batchesOf(shard);
-    if (
-      batches === null ||
-      !this.#lanes.batcher.encode(batches, isWrite ? "write" : "read", encode, args, timeoutMs, sink)
-    )
-      return false;
+    if (this.#batchesOf(shard)?.add(isWrite, encode, args, timeoutMs, sink) !== true) return false;
     if (!isWrite) this.counters.reads++;
     this.#lanes.countBatched();
     return true;
@@ -516,7 +511,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   /** null: requests to `shard` are sent singly now. Each traced request has a span of its own. */
-  #batchesOf(shard: ShardId): LaneBatches | null {
+  #batchesOf(shard: ShardId): OpenBatches | null {
     return this.tracer === null ? this.#lanes.batchesOf(shard) : null;
   }
 

@@ -1,6 +1,6 @@
 /**
- * The requests of this node to one shard, in order. The lane sends each to the shard's leader as it comes; when an attempt
- * fails it stalls, finds the leader, and sends everything unanswered again, oldest first.
+ * The requests of this node to one shard, as an ordered queue of batches. The lane sends each batch to the shard's leader. When an attempt
+ * fails, it stalls, finds the leader, and sends everything unanswered again, oldest first.
  *
  * Three promises are kept here:
  *  - Order: what was asked first is decided first, also across a change of leaders, so a pipeline of SET and GET on one
@@ -13,17 +13,20 @@
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../network/wire/byte-reader.ts";
 import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { readQueries } from "../../network/wire/query-codec.ts";
 import { isKeyRead } from "../../storage/replica/batched-requests.ts";
-import { keysReadBy, keysWrittenBy } from "../../storage/replica/leases/written-keys.ts";
+import { keysReadBy } from "../../storage/replica/leases/written-keys.ts";
 import { replySizeError } from "../../storage/replica/request-limits.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
-import { type BatchLane, LaneBatches } from "./batches/lane-batches.ts";
-import { type BatchKind, RequestBatch } from "./batches/request-batch.ts";
+import { BatchQueue } from "./batches/batch-queue.ts";
+import { type BatchLane, OpenBatches } from "./batches/open-batches.ts";
+import { RequestBatch } from "./batches/request-batch.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { LeaderSearch } from "./leader-search.ts";
@@ -42,14 +45,13 @@ import {
   resentError,
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
-import { type ListedRequest, RequestList } from "./request-list.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
 import { sessionRequest } from "./session-request.ts";
 import { ZoneReads } from "./zone-reads.ts";
 
 /** A longer lane is not searched for the keys of its writes. */
-const SEARCHED_REQUESTS_MAX = 128;
+const SEARCHED_BATCHES_MAX = 128;
 
 export class ShardLane implements BatchLane, RequestEncoder {
   readonly shard: ShardId;
@@ -62,9 +64,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   readonly #node: LaneDeps;
   readonly #session: SenderSession;
   #opening: PendingRequest | null = null;
-  /** Unanswered requests, oldest first. */
-  readonly #pending = new RequestList();
-  readonly #batches: LaneBatches;
+  readonly #pending = new BatchQueue();
+  readonly #batches: OpenBatches;
   #stalled = false;
   /** It stalled only because the link had no room: what was sent in this round is on its way. */
   #lacksRoom = false;
@@ -84,17 +85,15 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#search = new LeaderSearch(shard, node);
     this.#node = node;
     this.localReads = new LocalReads(node.shards);
-    this.replicaReads = new ReplicaReads(shard, node, this.#pending, (batch) =>
-      this.dispatchBatch(batch, false),
-    );
+    this.replicaReads = new ReplicaReads(shard, node, this.#pending, this);
     this.zoneReads = new ZoneReads(shard, node, {
       answered: (request, reply, index) => {
         this.localReads.floor.admits(index);
         this.#finish(request, reply, null);
       },
-      sendToLeader: (request) => this.#dispatch(request),
+      sendToLeader: (request) => this.#dispatch(batchOf(request)),
     });
-    this.#batches = new LaneBatches(this, this.#session, this.#pending, node.batching);
+    this.#batches = new OpenBatches(this, this.#session, node.batching);
   }
 
   /** Of this node in the shard; 0: none is open. */
@@ -103,7 +102,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   /** Where small requests are gathered; null while they have to be added singly. */
-  get openBatches(): LaneBatches | null {
+  get openBatches(): OpenBatches | null {
     const isUsual = !this.#stalled && this.#opening === null;
     return isUsual && this.#node.version.allows(SINCE.batchedRequests) ? this.#batches : null;
   }
@@ -112,15 +111,16 @@ export class ShardLane implements BatchLane, RequestEncoder {
     return this.#node.version.allows(SINCE.batchedRequests) ? this.#round : NO_ROUND;
   }
 
+  /** Queues `request` as a batch of its own, behind the open batches. */
   add(request: PendingRequest): void {
-    this.#batches.seal();
+    this.flush();
     if (request.kind === "read") this.replicaReads.forward();
     if (request.kind === "write" && this.#session.isFull && !request.isNumbered) {
       this.#node.counters.busy++;
       this.#node.finish(request, null, busyError(this.shard));
       return;
     }
-    this.#pending.append(request);
+    this.#pending.append(new RequestBatch(request));
     if (request.kind === "write" && !this.#session.isOpen) {
       this.#openSession();
       return;
@@ -131,7 +131,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.zoneReads.send(request, this.localReads.floor.index, this.routedBy)
     )
       return;
-    this.#dispatch(request);
+    this.#dispatch(batchOf(request));
   }
 
   /**
@@ -149,24 +149,19 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Whether a linearizable read should go to a replica in this zone. Only the leader can order it behind an unanswered write. */
   readsInZone(query: Query): boolean {
-    if (!this.zoneReads.takesLeased || !isKeyRead(query) || this.#pending.size > SEARCHED_REQUESTS_MAX)
+    if (!this.zoneReads.takesLeased || !isKeyRead(query) || this.#pending.size > SEARCHED_BATCHES_MAX)
       return false;
-    const isWrite = ({ kind }: ListedRequest): boolean => kind === "write";
-    return !this.#batches.unsealed.some(isWrite) && !this.#pending.some(isWrite);
+    const isWrite = ({ kind }: RequestBatch): boolean => kind === "write";
+    return !this.#batches.all.some(isWrite) && !this.#pending.some(isWrite);
   }
 
   /** Whether an unanswered write of this lane may change the reply that `cache` gives to `query`. */
   mayChange(query: Query, cache: CacheMachine): boolean {
-    const { unsealed } = this.#batches;
+    const unsealed = this.#batches.all;
     if (this.#pending.size === 0 && unsealed.length === 0) return false;
-    if (this.#pending.size > SEARCHED_REQUESTS_MAX) return true;
+    if (this.#pending.size > SEARCHED_BATCHES_MAX) return true;
     const keys = keysReadBy(query, cache);
-    const conflicts = (request: ListedRequest): boolean => {
-      if (request instanceof RequestBatch) return request.mayWrite(keys, cache.commands);
-      if (request.kind !== "write") return false;
-      const written = request.command === null ? null : keysWrittenBy(request.command, cache.commands);
-      return keys === null || written === null || written.some((key) => keys.includes(key));
-    };
+    const conflicts = (batch: RequestBatch): boolean => batch.mayWrite(keys, cache.commands);
     return unsealed.some(conflicts) || this.#pending.some(conflicts);
   }
 
@@ -181,56 +176,51 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#session.answered(session, sequence);
   }
 
-  /** Sends it where the others went. If somebody else leads by now, all go there, oldest first. */
-  #dispatch(request: PendingRequest): void {
-    if (this.#stalled || this.#opening !== null) return;
+  flush(): void {
+    if (this.#batches.all.length !== 0)
+      // Sending one batch may make the lane send or fail the later ones too.
+      for (const batch of this.#seal()) if (!batch.wasSent) this.#dispatch(batch, batch.kind === "read");
+    if (this.#hasUnsent) this.#sendUnsent();
+  }
+
+  sendToLeader(batch: RequestBatch): void {
+    if (!batch.wasSent) this.#dispatch(batch);
+  }
+
+  /** Moves the open batches to the queue, and returns them. */
+  #seal(): readonly RequestBatch[] {
+    const sealed = this.#batches.seal();
+    for (const batch of sealed) this.#pending.append(batch);
+    return sealed;
+  }
+
+  /** Sends a queued batch behind the earlier ones, or leaves it to {@link #resume}. If the leader has changed, all batches go there in order. */
+  #dispatch(batch: RequestBatch, triesReplica = false): void {
+    if (this.#stalled || this.#opening !== null || batch.unanswered === 0) return;
     this.#hasUnsent ||= this.#isSending;
     if (this.#hasUnsent) return;
     const target = this.#search.route();
     if (target === null || (this.#target !== null && target !== this.#target && this.#pending.size > 1)) {
       this.#resume();
-    } else if (!this.#send(request, target)) {
-      this.#stallForRoom();
+    } else if (triesReplica) {
+      this.#target = target;
+      if (this.replicaReads.take(batch, target)) return;
+      this.replicaReads.forward();
+      this.sendToLeader(batch);
+    } else {
+      // A request that was added singly is the youngest one, so nothing is left to be overtaken.
+      this.#isSending = batch.writer !== null;
+      this.#sendBatch(batch, target, NO_ROUND);
+      this.#isSending = false;
+      if (this.#hasUnsent) this.#sendUnsent();
     }
   }
 
-  /** As {@link #dispatch}, but unless the batch can follow the others at once, it is dissolved. */
-  dispatchBatch(batch: RequestBatch, triesReplica = batch.kind === "read"): void {
-    const isUsual = !this.#stalled && this.#opening === null && !this.#isSending && !this.#hasUnsent;
-    const target = isUsual ? this.#search.route() : null;
-    if (target === null || target !== (this.#target ?? target)) {
-      this.#batches.dissolve();
-      if (isUsual) this.#resume();
-      return;
-    }
-    this.#target = target;
-    if (triesReplica && this.replicaReads.take(batch, target)) return;
-    if (triesReplica) this.replicaReads.forward();
-    if (batch.isDissolved) return;
-    batch.round = this.#round;
-    this.#isSending = true;
-    const isSent = batch.send(this.#node, target);
-    this.#isSending = false;
-    if (isSent) return;
-    this.#batches.dissolve();
-    this.#stallForRoom();
-  }
-
-  noteUnsent(): void {
-    this.#hasUnsent = true;
-  }
-
-  sendUnsent(): void {
+  /** Sends the requests that were added while others were being sent. They continue the current round. */
+  #sendUnsent(): void {
     if (!this.#hasUnsent || this.#isSending || this.#stalled || this.#opening !== null) return;
     this.#lacksRoom = true;
     this.#resume();
-  }
-
-  onBatchedReply(kind: BatchKind, index: number): void {
-    this.#search.onReply();
-    if (kind === "write") this.localReads.floor.acknowledged(index);
-    this.replicaReads.noteReply(index);
-    this.#afterRemoval();
   }
 
   /**
@@ -247,8 +237,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Called every few milliseconds while requests are outstanding: those whose deadline has passed are given up. */
   sweep(nowMs: number): void {
-    if (this.#batches.isLate(nowMs)) this.#batches.dissolve();
-    for (const request of this.#pending.select(({ deadlineMs }) => deadlineMs <= nowMs)) {
+    for (const request of this.#pending.requests(nowMs)) {
       if (request.finished) continue;
       if (request.isPersistent && request.uncertain > 0) request.outliveDeadline();
       else this.#finish(request, null, this.#lateError(request));
@@ -256,11 +245,13 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#search.onSweep();
     this.replicaReads.sweep(nowMs);
     this.zoneReads.sweep(nowMs);
-    for (const request of this.localReads.takeLate()) this.#dispatch(request);
+    for (const request of this.localReads.takeLate()) this.#dispatch(batchOf(request));
     const leader = this.#target;
     if (this.#stalled) this.#tryAgain();
     else if (this.#pending.size > 0 && leader !== null && !this.replicaReads.holdsOldest)
-      this.#search.onSilence(leader, this.#pending.first?.command ?? null, () => this.#askBeside(leader));
+      this.#search.onSilence(leader, this.#pending.first?.oldest.command ?? null, () =>
+        this.#askBeside(leader),
+      );
   }
 
   /** One that was never sent because others filled the link has not missed a leader. */
@@ -297,7 +288,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       return;
     }
     request.confirmedFrom = this.localReads.floor.moment;
-    this.#dispatch(request);
+    this.#dispatch(batchOf(request));
   }
 
   onAttemptFailed(request: PendingRequest, failure: AttemptFailure, by = this.#node.self): void {
@@ -379,7 +370,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** Ends `request` with `error`, or else as if the shard had answered `reply`. */
   withdraw(request: PendingRequest, reply: Reply, error: CremaError | null = null): void {
-    if (!request.finished) this.#finish(request, reply, error);
+    this.#finish(request, reply, error);
   }
 
   #stall(): void {
@@ -397,7 +388,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
    * other who leads.
    */
   #resume(): void {
-    this.#batches.dissolve();
+    this.replicaReads.clear();
     this.#hasUnsent = false;
     const target = this.#search.route();
     if (target === null) {
@@ -416,14 +407,12 @@ export class ShardLane implements BatchLane, RequestEncoder {
     const round = this.#round;
     const wasSending = this.#isSending;
     this.#isSending = true;
-    for (const request of this.#pending.select(
-      ({ inFlight, round: sent }) => inFlight === 0 || sent !== round,
-    )) {
+    for (const batch of this.#pending.batches()) {
       if (this.#stalled) break;
-      if (!request.finished && !this.#send(request, target)) this.#stallForRoom();
+      this.#sendBatch(batch, target, round);
     }
     this.#isSending = wasSending;
-    this.sendUnsent();
+    this.#sendUnsent();
   }
 
   /**
@@ -432,7 +421,9 @@ export class ShardLane implements BatchLane, RequestEncoder {
    */
   #probe(): void {
     const isLost = this.#node.quorumLoss(this.shard) !== null;
-    const request = isLost ? LocalReads.oldestUnsent(this.#pending) : (this.#opening ?? this.#pending.first);
+    const request = isLost
+      ? LocalReads.oldestUnsent(this.#pending)
+      : (this.#opening ?? this.#pending.first?.oldest ?? null);
     if (request === null || request.inFlight > 0) return;
     // No majority can confirm anything: some replica may be new enough by itself.
     if (isLost) request.confirmedFrom = 0;
@@ -444,14 +435,45 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   /** The oldest request goes to another replica as well: it tells who leads, or does so itself. Where the others went stays what it is. */
   #askBeside(leader: NodeId): void {
-    this.#batches.dissolve();
-    const request = this.#opening ?? this.#pending.first;
+    const request = this.#opening ?? this.#pending.first?.oldest ?? null;
     const asked = this.#search.nextReplica(leader);
     // A request that the leader has refused is judged when its last attempt ends. On slow links further attempts would prevent that.
     if (request === null || asked === undefined || request.refusal !== null) return;
     // Outside the round, which the replica fences with its first refusal. The oldest request overtakes nothing.
     this.#send(request, asked, { encode: (each, to) => this.encode(each, to) });
     this.#target = leader;
+  }
+
+  /**
+   * Sends the unanswered requests of `batch`, except those that are in flight in `skippedRound`, and stalls if the link is full. The first
+   * attempt sends the buffer as it is. A retry sends each request in its own frame, which says whether that request may have been applied.
+   */
+  #sendBatch(batch: RequestBatch, target: NodeId, skippedRound: number): void {
+    if (batch.writer !== null && !batch.wasSent && batch.unanswered === batch.count) {
+      if (!this.#sendBuffer(batch, target)) this.#stallForRoom();
+      return;
+    }
+    for (const request of batch.requests) {
+      if (this.#stalled) return;
+      if (request.finished || (request.inFlight > 0 && request.round === skippedRound)) continue;
+      if (!this.#send(request, target)) this.#stallForRoom();
+    }
+  }
+
+  /** Makes one attempt for all requests of `batch`. Returns false, with no effect, if the link cannot take it now. */
+  #sendBuffer(batch: RequestBatch, target: NodeId): boolean {
+    const { self, shards, forwarding } = this.#node;
+    if (target !== self) {
+      const channel = this.#node.channel(target);
+      if (channel === null || !forwarding.sendBatch(channel, batch, this.#round)) return false;
+    }
+    this.#target = target;
+    batch.wasSent = true;
+    for (const request of batch.requests) request.beginAttempt(this.#round);
+    if (target !== self) return true;
+    if (batch.kind === "write") shards.proposeBatch(this.shard, batch, batch);
+    else shards.readBatch(this.shard, readQueries(new ByteReader(batch.bytes), batch.count), batch);
+    return true;
   }
 
   /** One attempt. False when the way is closed now. */
@@ -470,6 +492,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
 
   #begin(request: PendingRequest, target: NodeId): void {
     this.#target = target;
+    if (request.batch !== null) batchOf(request).wasSent = true;
     request.beginAttempt(this.#round);
     request.span?.sent(target, target !== this.#node.self);
   }
@@ -518,14 +541,19 @@ export class ShardLane implements BatchLane, RequestEncoder {
   }
 
   #finish(request: PendingRequest, reply: Reply, error: CremaError | null): void {
-    this.#pending.remove(request);
+    if (request.finished) return;
+    const batch = request.batch as RequestBatch;
+    const isLast = --batch.unanswered === 0;
+    if (request.inFlight > 0) batch.isBufferPinned = true;
     if (request.session !== 0) this.#session.answered(request.session, request.sequence);
-    this.#afterRemoval();
+    if (isLast) this.#remove(batch);
     this.#node.finish(request, reply, error);
+    if (isLast && batch.writer !== null && !batch.isBufferPinned) this.#batches.recycle(batch.writer);
   }
 
-  /** If nothing is unanswered any more, what comes next begins a new round. */
-  #afterRemoval(): void {
+  /** Removes a finished batch. If the lane is then empty, the next request begins a new round. */
+  #remove(batch: RequestBatch): void {
+    this.#pending.remove(batch);
     this.replicaReads.advance();
     if (this.#pending.size > 0) return;
     this.#round++;
@@ -536,9 +564,17 @@ export class ShardLane implements BatchLane, RequestEncoder {
     this.#opening = null;
   }
 
-  /** Everything unanswered, as single requests. */
+  /** Returns all unanswered requests in order. This seals the open batches, which still leave with the flush of this turn. */
   unanswered(): readonly PendingRequest[] {
-    this.#batches.dissolve();
-    return this.#pending.select(() => true);
+    if (this.#batches.all.length !== 0) {
+      this.#seal();
+      this.#hasUnsent = true;
+    }
+    return this.#pending.requests();
   }
+}
+
+/** Returns the batch of a queued request. `PendingRequest` declares only the buffer, which avoids an import cycle. */
+function batchOf(request: PendingRequest): RequestBatch {
+  return request.batch as RequestBatch;
 }

@@ -63,7 +63,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The reads of a turn are sent before its writes, and miss writes that their program made earlier.",
     edits: [
       {
-        file: "src/requests/routing/batches/lane-batches.ts",
+        file: "src/requests/routing/batches/open-batches.ts",
         find: '[...ofKind("write"), ...ofKind("read")]',
         replace: '[...ofKind("read"), ...ofKind("write")]',
       },
@@ -74,12 +74,13 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
   },
   {
     name: "dissolved-batch-takes-new-numbers",
-    what: "The writes of a batch lose their sequence numbers when it is dissolved, and are applied a second time.",
+    what: "The writes of a batch lose their sequence numbers when they are retried one by one, and are applied a second time.",
     edits: [
       {
-        file: "src/requests/routing/batches/request-batch.ts",
-        find: "      request.session = this.session;\n",
-        replace: "",
+        file: "src/requests/routing/shard-lane.ts",
+        find: "      if (!this.#send(request, target)) this.#stallForRoom();\n",
+        replace:
+          "      if (batch.writer !== null) request.session = 0;\n      if (!this.#send(request, target)) this.#stallForRoom();\n",
       },
     ],
     world: "partitions",

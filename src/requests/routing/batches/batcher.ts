@@ -1,6 +1,7 @@
 /** Decides which requests of a node join a batch, and seals the batches of all lanes once per turn. */
-import type { ArgumentBytes, ArgumentEncoder } from "../../../foundation/base/argument-bytes.ts";
+
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
 import { encodeQuery } from "../../../network/wire/query-codec.ts";
 import { isKeyRead } from "../../../storage/replica/batched-requests.ts";
 import { commandBytes, queryBytes } from "../../../storage/replica/request-limits.ts";
@@ -8,83 +9,58 @@ import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import type { BatchContext, LaneBatches } from "./lane-batches.ts";
-import type { BatchKind, RequestBatch } from "./request-batch.ts";
+import type { BatchContext, BatchLane, OpenBatches } from "./open-batches.ts";
 
 /** A request that carries more keys and values gains nothing from a batch. */
 const REQUEST_BYTES_MAX = 32 * 1024;
 
 export class Batcher implements BatchContext {
-  readonly spares: RequestBatch[] = [];
-  readonly onReplied: () => void;
+  readonly spareWriters: ByteWriter[] = [];
   readonly #clock: Clock;
   readonly #beforeSending: (work: () => void) => void;
-  #unsealed: LaneBatches[] = [];
+  #unflushed: BatchLane[] = [];
 
   /** `beforeSending` runs its argument once, at the end of this turn but before its messages leave. */
-  constructor(clock: Clock, beforeSending: (work: () => void) => void, onReplied: () => void) {
+  constructor(clock: Clock, beforeSending: (work: () => void) => void) {
     this.#clock = clock;
     this.#beforeSending = beforeSending;
-    this.onReplied = onReplied;
   }
 
   nowMs(): number {
     return this.#clock.nowMs();
   }
 
-  sealSoon(batches: LaneBatches): void {
-    if (this.#unsealed.push(batches) === 1) this.#beforeSending(this.#sealAll);
+  flushSoon(lane: BatchLane): void {
+    if (this.#unflushed.push(lane) === 1) this.#beforeSending(this.#flushAll);
   }
 
-  /** Each of these returns whether the request has joined a batch. Otherwise nothing has happened. */
-  write(batches: LaneBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
+  /** Adds `command` to an open batch. Returns false, with no effect, if it has to be added singly. */
+  write(batches: OpenBatches, command: LogOp, timeoutMs: number, sink: ReplySink): boolean {
     const isPlain = sink.overdue === undefined && sink.onAttempt === undefined;
-    const batch = isPlain && isSmall(command) ? batches.begin("write") : null;
-    if (batch === null) return false;
-    try {
-      logOpSpec(command).write(batch.writer, command);
-    } catch (error) {
-      batch.rollBack();
-      throw error;
-    }
-    batches.commit(batch, timeoutMs, sink);
-    return true;
+    return isPlain && isSmall(command) && batches.add(true, writeCommand, command, timeoutMs, sink);
   }
 
-  read(batches: LaneBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
-    const batch = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX ? batches.begin("read") : null;
-    if (batch === null) return false;
-    try {
-      encodeQuery(batch.writer, query);
-    } catch (error) {
-      batch.rollBack();
-      throw error;
-    }
-    batches.commit(batch, timeoutMs, sink, query);
-    return true;
+  /** As {@link write}, for a linearizable read. */
+  read(batches: OpenBatches, query: Query, timeoutMs: number, sink: ReplySink): boolean {
+    const isSmallRead = isKeyRead(query) && queryBytes(query) <= REQUEST_BYTES_MAX;
+    return isSmallRead && batches.add(false, writeQuery, query, timeoutMs, sink, query);
   }
 
-  encode(
-    batches: LaneBatches,
-    kind: BatchKind,
-    encode: ArgumentEncoder,
-    args: ArgumentBytes,
-    timeoutMs: number,
-    sink: ReplySink,
-  ): boolean {
-    const batch = batches.begin(kind);
-    if (batch === null) return false;
-    const isEncoded = encode(args, batch.writer);
-    if (isEncoded) batches.commit(batch, timeoutMs, sink);
-    else batch.rollBack();
-    return isEncoded;
-  }
-
-  readonly #sealAll = (): void => {
-    const unsealed = this.#unsealed;
-    this.#unsealed = [];
-    for (const batches of unsealed) batches.seal();
+  readonly #flushAll = (): void => {
+    const lanes = this.#unflushed;
+    this.#unflushed = [];
+    for (const lane of lanes) lane.flush();
   };
+}
+
+function writeCommand(command: LogOp, to: ByteWriter): true {
+  logOpSpec(command).write(to, command);
+  return true;
+}
+
+function writeQuery(query: Query, to: ByteWriter): true {
+  encodeQuery(to, query);
+  return true;
 }
 
 /** Whether `command` is one of the frequent operations, and short when it is encoded. */

@@ -18,9 +18,11 @@ import {
   UNCONFIRMED,
 } from "../../../storage/replica/confirmed-reads.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
+import type { Query } from "../../../storage/shard/query.ts";
+import type { BatchQueue } from "../batches/batch-queue.ts";
 import type { RequestBatch } from "../batches/request-batch.ts";
 import type { LaneDeps } from "../lane-deps.ts";
-import type { RequestList } from "../request-list.ts";
+import type { RequestOwner } from "../pending-request.ts";
 import { type ConfirmationResponse, requestConfirmation } from "./confirmation-frames.ts";
 
 /** Sweeps of the lane for which the oldest batch may wait in all, and for a replica that is behind. */
@@ -47,11 +49,16 @@ interface WaitingBatch {
   sweepsLeft: number;
 }
 
+export interface ReplicaReadOwner extends Pick<RequestOwner, "onReply"> {
+  /** Sends `batch` to the leader, unless the lane has already sent it. */
+  sendToLeader(batch: RequestBatch): void;
+}
+
 export class ReplicaReads implements ReadSink {
   readonly #shard: ShardId;
   readonly #node: LaneDeps;
-  readonly #pending: RequestList;
-  readonly #sendToLeader: (batch: RequestBatch) => void;
+  readonly #pending: BatchQueue;
+  readonly #lane: ReplicaReadOwner;
   /** Oldest first. */
   #waiting: WaitingBatch[] = [];
   #lastTicket = 0;
@@ -59,29 +66,26 @@ export class ReplicaReads implements ReadSink {
   #repliedIndex = 0;
   #pausedUntilMs = 0;
 
-  constructor(
-    shard: ShardId,
-    node: LaneDeps,
-    pending: RequestList,
-    sendToLeader: (batch: RequestBatch) => void,
-  ) {
+  constructor(shard: ShardId, node: LaneDeps, pending: BatchQueue, lane: ReplicaReadOwner) {
     this.#shard = shard;
     this.#node = node;
     this.#pending = pending;
-    this.#sendToLeader = sendToLeader;
+    this.#lane = lane;
   }
 
   /** Whether the oldest request of the lane waits here. The leader has not received it then, and its silence means nothing. */
   get holdsOldest(): boolean {
     const oldest = this.#waiting[0];
-    return oldest !== undefined && this.#pending.beginsWith(oldest.batch);
+    return oldest !== undefined && this.#pending.first === oldest.batch;
   }
 
   /** Takes a sealed batch of reads and requests its confirmation. Returns false, with no effect, if it has to be sent to `leader`. */
   take(batch: RequestBatch, leader: NodeId): boolean {
     const { self, shards, version } = this.#node;
     const raft = shards.group(this.#shard)?.raft;
-    if (raft?.leader !== leader || batch.sealedMs < this.#pausedUntilMs) return false;
+    if (raft?.leader !== leader) return false;
+    if (this.#pausedUntilMs !== 0 && this.#node.batching.nowMs() < this.#pausedUntilMs) return false;
+    this.#pausedUntilMs = 0;
     if (!version.allows(SINCE.replicaReads) || raft.isQuorumWith(self)) return false;
     if (shards.usesLeases && this.#takeLeased(batch)) return true;
     const ticket = this.#lastTicket + 1;
@@ -113,8 +117,8 @@ export class ReplicaReads implements ReadSink {
     const cache = replica?.open();
     if (replica === undefined || cache === undefined) return false;
     let index = 0;
-    for (let position = 0; position < batch.count; position++) {
-      const query = batch.keepQueryAt(position);
+    for (const request of batch.requests) {
+      const query = request.query as Query;
       if (replica.needsExactTime(query, cache)) return false;
       index = Math.max(index, replica.indexFor(query, cache));
     }
@@ -158,11 +162,12 @@ export class ReplicaReads implements ReadSink {
     if (index > this.#repliedIndex) this.#repliedIndex = index;
   }
 
-  /** To be called when a request has left the lane. Answers nothing before it returns. */
+  /** To be called when a batch has left the lane. Answers nothing before it returns. */
   advance(): void {
+    while (this.#waiting[0]?.batch.unanswered === 0) this.#waiting.shift();
     if (this.#waiting.length === 0) return;
     const oldest = this.#waiting[0] as WaitingBatch;
-    if (oldest.isDue || oldest.index === UNCONFIRMED || !this.#pending.beginsWith(oldest.batch)) return;
+    if (oldest.isDue || oldest.index === UNCONFIRMED || this.#pending.first !== oldest.batch) return;
     oldest.isDue = true;
     oldest.index = Math.max(oldest.index, this.#repliedIndex);
     oldest.sweepsLeft = SWEEPS_BEHIND_MAX;
@@ -189,17 +194,15 @@ export class ReplicaReads implements ReadSink {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const { batch } of waiting) {
-      if (batch.isDissolved) continue;
+      if (batch.wasSent || batch.unanswered === 0) continue;
       batch.removeAnswered();
-      this.#sendToLeader(batch);
+      this.#lane.sendToLeader(batch);
     }
   }
 
-  /** Forgets the waiting batches, which the lane is about to dissolve. Returns whether there were any. */
-  clear(): boolean {
-    if (this.#waiting.length === 0) return false;
+  /** Forgets the waiting batches, because the lane is about to send everything to the leader. */
+  clear(): void {
     this.#waiting = [];
-    return true;
   }
 
   sweep(nowMs: number): void {
@@ -215,14 +218,14 @@ export class ReplicaReads implements ReadSink {
     group?.readAfter(logIndex(index), this);
   }
 
-  /** A reply may make its caller add requests to the lane, and so forward or dissolve the batch. */
+  /** A reply may make its caller add requests to the lane, and so forward the batch. */
   #answer(oldest: WaitingBatch, cache: CacheMachine): void {
     const { shards, batching } = this.#node;
     const { batch, nowMs } = oldest;
     let sliceEndMs = 0;
     while (this.#waiting[0] === oldest) {
-      const position = batch.count - batch.unanswered;
-      const query = batch.queryAt(position);
+      const request = batch.oldest;
+      const query = request.query as Query;
       if (query.type === "call") {
         const clockMs = batching.nowMs();
         sliceEndMs ||= clockMs + SLICE_MS;
@@ -238,12 +241,11 @@ export class ReplicaReads implements ReadSink {
         this.forward();
         return;
       }
-      if (batch.unanswered === 1) this.#waiting.shift();
       if (oldest.ticket === LEASED) {
         this.#node.counters.leasedReads++;
         shards.onLocalRead?.(this.#shard, query);
       } else this.#node.counters.replicaReads++;
-      batch.answerAt(position, reply, cache.appliedIndex);
+      this.#lane.onReply(request, reply, cache.appliedIndex);
     }
   }
 }

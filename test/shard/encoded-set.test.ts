@@ -48,13 +48,22 @@ function restoredDigest(source) {
   return copy.cache.digest();
 }
 
-test.each([1, 2, 3, 4, 5, 6])("replies, state, history and snapshots are equal (seed %i)", (seed) => {
+test.each([1, 2, 3, 4, 5, 6])("replies, state, history, events and snapshots are equal (seed %i)", (seed) => {
   const random = new Random(0, seed);
   const lengths = seed % 2 === 0 ? LENGTHS : [60, 64, 70];
-  const [decoding, encoded] = [true, false].map((isWatched) => {
-    const heard = { count: 0 };
-    const host = { ...NO_HOST, isWatched: () => isWatched, onChange: () => heard.count++ };
+  const isWatched = seed > 2;
+  const [decoding, encoded] = [true, false].map((decodes) => {
+    const heard = { events: [], encodedSets: 0 };
+    const note = (...event) => heard.events.push(event);
+    const host = {
+      ...NO_HOST,
+      hasImmutableEntries: !decodes,
+      isWatched: () => isWatched,
+      onChange: note,
+      onNote: note,
+    };
     const machine = new ShardMachine({ host, commands: SHARD_COMMANDS });
+    machine.cache.observers.add({ appliedEncodedSet: () => heard.encodedSets++ });
     machine.apply(
       logIndex(1),
       entryOf(1, [
@@ -89,8 +98,10 @@ test.each([1, 2, 3, 4, 5, 6])("replies, state, history and snapshots are equal (
     if (index % 20 === 0) snapshot = { source: encoded.machine.beginSnapshot(), digest: ours.digest() };
     if (index % 20 === 3 && snapshot !== null) expect(restoredDigest(snapshot.source)).toBe(snapshot.digest);
   }
-  // Only a SET that was applied from its bytes is not reported.
-  expect(decoding.heard.count - encoded.heard.count).toBeGreaterThan(20);
+  expect(decoding.heard.encodedSets).toBe(0);
+  expect(encoded.heard.encodedSets).toBeGreaterThan(20);
+  if (isWatched) expect(encoded.heard.events).toEqual(decoding.heard.events);
+  else expect(encoded.heard.events.length).toBeLessThan(decoding.heard.events.length);
 });
 
 test("an entry that is much larger than its SETs is not kept alive by them", () => {

@@ -60,8 +60,10 @@ export interface EntryTap {
 
 /** What the machine of a replica asks of its node, and reports to it. */
 export interface ShardHost {
-  /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some, and the data of entries must never change. */
+  /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some. */
   isWatched(): boolean;
+  /** Whether the bytes of an entry never change after it was applied. SETs are then applied from those bytes, and the history refers to them. */
+  readonly hasImmutableEntries: boolean;
   /** @see CacheMachine.countsLoggedReads */
   countsLoggedReads(): boolean;
   /** The rules of the entries that this replica proposes as leader; null while the cluster version allows none. */
@@ -95,6 +97,7 @@ export interface ShardHost {
 /** For a machine outside a node, such as one that is being rebuilt. */
 export const NO_HOST: ShardHost = Object.freeze({
   isWatched: () => true,
+  hasImmutableEntries: false,
   countsLoggedReads: () => true,
   rulesOf: () => null,
   marksOf: () => null,
@@ -201,7 +204,7 @@ export class ShardMachine implements StateMachine<Reply> {
     this.#turns?.begins("apply", "");
     if (this.#next === null || this.#nextIndex !== index) {
       if (data.length > DECODED_BYTES_PER_MS) this.#turns?.progress(data.length / DECODED_BYTES_PER_MS);
-      this.#next = decodeBatch(data, !this.#host.isWatched());
+      this.#next = decodeBatch(data, this.#host.hasImmutableEntries);
       this.#nextIndex = index;
     }
     const { stampMs, commands } = this.#next;
@@ -212,12 +215,12 @@ export class ShardMachine implements StateMachine<Reply> {
 
   apply(index: LogIndex, data: Uint8Array): readonly (Reply | LateReply)[] {
     if (this.#next === null) this.#turns?.begins("apply", "");
-    this.#held.begin(data.length);
-    const isWatched = this.#host.isWatched();
-    this.cache.isWatched = isWatched;
+    this.#held.begin(data.length, this.#host.isWatched());
     this.cache.countsLoggedReads = this.#host.countsLoggedReads();
     const batch =
-      this.#next !== null && this.#nextIndex === index ? this.#next : decodeBatch(data, !isWatched);
+      this.#next !== null && this.#nextIndex === index
+        ? this.#next
+        : decodeBatch(data, this.#host.hasImmutableEntries);
     this.#next = null;
     this.commandsApplied += batch.commands.length;
     if (data.length > 0) this.limitScale = batch.rules.limitScale;

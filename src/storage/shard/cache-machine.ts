@@ -78,8 +78,6 @@ export class CacheMachine {
   readonly merger: ShardMerger;
   /** Which command of an entry is running, and which are skipped. */
   readonly steps = new EntrySteps();
-  /** Whether watchers need every change. Otherwise SETs may be applied from their bytes. */
-  isWatched = true;
   /** Whether reads in log entries (transactions, scripts) count as hits and misses here. All replicas run them, and only one should count. */
   countsLoggedReads = true;
   readonly #sessionCommands: SessionCommands;
@@ -156,7 +154,7 @@ export class CacheMachine {
     shard.beginEntry(rules);
     if (rules.version >= SINCE.scaledLimits) shard.history.scaleTo(rules.limitScale);
     const sessionCommands = this.#sessionCommands;
-    sessionCommands.begin(commands, this.isWatched);
+    sessionCommands.begin(commands);
     for (let at = 0; at < commands.length; at++) {
       const { revision } = shard;
       shard.entryMeter.beginCommand();

@@ -29,7 +29,7 @@ const SEEDS = amount(3, 60);
 const EPOCH_MS = 1_700_000_000_000;
 
 function recordedMachine(isWatched: boolean) {
-  const host = { ...NO_HOST, isWatched: () => isWatched };
+  const host = { ...NO_HOST, isWatched: () => isWatched, hasImmutableEntries: !isWatched };
   const machine = new ShardMachine({ host, scripts: createRunner(), commands: SHARD_COMMANDS });
   const tap = new ShardTap({
     shard: shardId(0),

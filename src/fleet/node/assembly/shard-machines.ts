@@ -62,6 +62,7 @@ function shardHost(node: HoldingNode, shard: ShardId, cache: () => CacheMachine)
   const { capacity, watches, shardClocks, version } = node;
   return {
     isWatched: () => watches.isListening,
+    hasImmutableEntries: true,
     countsLoggedReads: () => {
       const replica = node.shards.group(shard);
       return replica?.isLeader === true && !replica.isReplayingLeader;

@@ -1,7 +1,8 @@
 /** The changes of the entry that is being applied. Watchers get them only once the whole entry has succeeded. */
+import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import type { Change, KeyNote } from "../../shard/change.ts";
-import type { ShardObserver } from "../../shard/observers/shard-observer.ts";
+import type { SetSpans, ShardObserver } from "../../shard/observers/shard-observer.ts";
 import { HeldMessages } from "../held-messages.ts";
 
 /** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
@@ -28,8 +29,10 @@ export class HeldChanges implements ShardObserver {
    */
   #paged = new Map<string, readonly [at: number, change: Change]>();
   #pagedBytes = 0;
+  #isWatched = true;
 
-  begin(entryBytes: number): void {
+  begin(entryBytes: number, isWatched = true): void {
+    this.#isWatched = isWatched;
     this.#bytesLeft = HELD_BYTES_MAX + entryBytes;
     this.#pagedBytes = 0;
   }
@@ -53,8 +56,21 @@ export class HeldChanges implements ShardObserver {
     this.changed(blank);
   }
 
-  /** A SET is applied from its bytes only while the shard has no watchers. */
-  appliedEncodedSet(): void {}
+  /** Holds the events that the decoded SET would have reported. Its key and value become strings only if the node has watchers. */
+  appliedEncodedSet(
+    set: SetSpans,
+    _view: DataView,
+    revision: number,
+    expiresAtMs: number | null,
+    isNew: boolean,
+  ): void {
+    if (!this.#isWatched) return;
+    const key = readLatin1(set.data, set.keyStart, set.keyBytes);
+    const value = readLatin1(set.data, set.valueStart, set.valueBytes);
+    if (isNew) this.noted(key, "new");
+    this.changed({ revision, type: "put", key, value, event: undefined });
+    if (expiresAtMs !== null) this.noted(key, "expire");
+  }
 
   savepoint(): () => void {
     const [count, bytesLeft] = [this.#count, this.#bytesLeft];

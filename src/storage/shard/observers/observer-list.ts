@@ -64,8 +64,14 @@ export class ObserverList implements Required<ShardObserver> {
     for (const observer of this.#all) observer.changed?.(change);
   }
 
-  appliedEncodedSet(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void {
-    for (const observer of this.#all) observer.appliedEncodedSet?.(set, view, version, expiresAtMs);
+  appliedEncodedSet(
+    set: SetSpans,
+    view: DataView,
+    version: number,
+    expiresAtMs: number | null,
+    isNew: boolean,
+  ): void {
+    for (const observer of this.#all) observer.appliedEncodedSet?.(set, view, version, expiresAtMs, isNew);
   }
 
   expiryChanged(key: string): void {

@@ -14,6 +14,7 @@ import type { TransactionId } from "../transactions/transaction-id.ts";
 
 /** Where the key and the value of a SET lie in its log entry. */
 export interface SetSpans {
+  readonly data: Uint8Array;
   readonly keyStart: number;
   readonly keyBytes: number;
   readonly valueStart: number;
@@ -35,9 +36,15 @@ export interface ShardObserver {
   changed?(change: Change): void;
   /**
    * Replaces all other calls for a SET that was applied from its bytes. The shard takes that fast path only while every observer has this
-   * method. `view` is on the bytes of the entry, and `expiresAtMs` is machine time; null: never.
+   * method. `view` is on the bytes of the entry, and `expiresAtMs` is machine time; null: never. `isNew` says that the key was absent.
    */
-  appliedEncodedSet?(set: SetSpans, view: DataView, version: number, expiresAtMs: number | null): void;
+  appliedEncodedSet?(
+    set: SetSpans,
+    view: DataView,
+    version: number,
+    expiresAtMs: number | null,
+    isNew: boolean,
+  ): void;
   expiryChanged?(key: string): void;
   /** Follows the change by which a hash has lost some of its fields to expiry. */
   fieldsExpired?(key: string, fields: readonly string[]): void;

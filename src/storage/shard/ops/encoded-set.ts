@@ -101,7 +101,7 @@ const NO_COMMANDS: readonly SessionOp[] = [];
 /** Applies the encoded SETs of one log entry after the other. */
 export class EncodedSets {
   readonly #shard: ShardState;
-  /** Of the current entry; none if its SETs have to be decoded. */
+  /** The commands of the current entry. */
   #commands = NO_COMMANDS;
   /** Of the entry's bytes; null before its first SET. */
   #view: DataView | null = null;
@@ -112,20 +112,19 @@ export class EncodedSets {
     this.#shard = shard;
   }
 
-  begin(commands: readonly SessionOp[], isWatched: boolean): void {
-    this.#commands = isWatched ? NO_COMMANDS : commands;
+  begin(commands: readonly SessionOp[]): void {
+    this.#commands = commands;
     this.#view = null;
     this.#hashedTo = 0;
   }
 
   end(): void {
-    this.begin(NO_COMMANDS, false);
+    this.begin(NO_COMMANDS);
   }
 
   /** Whether {@link apply} may be tried for `sent`, the command at `position`. */
   takes(sent: SessionOp, position: number): sent is EncodedSet {
-    if (!(sent instanceof EncodedSet) || this.#commands === NO_COMMANDS || !this.#shard.allowsEncodedSets)
-      return false;
+    if (!(sent instanceof EncodedSet) || !this.#shard.allowsEncodedSets) return false;
     this.#view ??= new DataView(sent.data.buffer, sent.data.byteOffset, sent.data.length);
     if (position >= this.#hashedTo) this.#prefetch(position, this.#view);
     return true;
@@ -145,7 +144,7 @@ export class EncodedSets {
       shard.touch(record);
       record.setExpiry(expiresAtMs, shard.momentAt(expiresAtMs));
     } else if (!this.#store(set, exists, version, expiresAtMs)) return 0;
-    shard.observers.appliedEncodedSet(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs);
+    shard.observers.appliedEncodedSet(set, view, version, set.ttlMs === NO_TTL ? null : expiresAtMs, !exists);
     return version;
   }
 

@@ -30,9 +30,9 @@ export class SessionCommands {
     this.#sets = new EncodedSets(shard);
   }
 
-  /** An entry with `commands` begins. `isWatched`: a listener has to hear of every change. */
-  begin(commands: readonly SessionOp[], isWatched: boolean): void {
-    this.#sets.begin(commands, isWatched);
+  /** An entry with `commands` begins. */
+  begin(commands: readonly SessionOp[]): void {
+    this.#sets.begin(commands);
   }
 
   end(): void {

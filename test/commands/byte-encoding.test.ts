@@ -54,7 +54,18 @@ function sentByRun(spec, args: readonly string[], database: number) {
     args,
     spec,
     database,
-    shardApi: { wallMs: () => 1_800_000_000_000, allows: () => true, shardOf: () => 0 },
+    shardApi: {
+      wallMs: () => 1_800_000_000_000,
+      allows: () => true,
+      shardOf: () => 0,
+      read(_shard, query, _consistency, _timeoutMs, sink) {
+        encodeQuery(writer, query);
+        sink.reply([]);
+      },
+    },
+    answer(form) {
+      if (writer.length > 0) sent = { isWrite: false, form };
+    },
     arg: (index) => args[index],
     valueArg: (index) => args[index],
     valueFits: () => true,
@@ -87,7 +98,7 @@ const SPECS = COMMAND_SPECS.filter(({ bytes }) => bytes !== undefined);
 
 test("the most frequent commands are on the byte path", () => {
   const wanted =
-    "get set setex setnx del exists incr incrby decr expire hget hset hdel hincrby sadd sismember zadd zrange lpush lpop".split(
+    "get mget set setex setnx del exists incr incrby decr expire hget hset hdel hincrby sadd sismember zadd zrange lpush lpop".split(
       " ",
     );
   expect(SPECS.map(({ name }) => name)).toEqual(expect.arrayContaining(wanted));
@@ -111,8 +122,9 @@ test.each(SPECS.map((spec) => [spec.name, spec]))("%s encodes what it would send
     const sent = sentByRun(spec, argumentsIn(scanned.database, spec, args), scanned.database);
     expect([args, sent?.bytes]).toEqual([args, Buffer.from(writer.copy()).toString("latin1")]);
     expect(sent.isWrite).toBe(spec.flags.includes("write"));
-    // The path checks only the command and this access to the first key.
-    const mayUse = (key, access) => key === args[1] && (sent.isWrite || !access.includes("write"));
+    // The path checks only the command and this access to the keys that it knows.
+    const keys = args.slice(1, spec.bytes.hasOnlyKeys ? undefined : 2);
+    const mayUse = (key, access) => keys.includes(key) && (sent.isWrite || !access.includes("write"));
     expect(missingPermission({ mayRun: () => true, mayUse, mayReadAll: false }, spec, args)).toBeNull();
     // An unconditional SET always has a version, for which its two forms agree.
     if (sent.form !== (spec.bytes.formFor?.(args) ?? spec.bytes.form))

@@ -36,6 +36,10 @@ const USUAL = [
   "LPOP L 2",
   "ZINCRBY Z 1.5 V",
   "ZRANGE Z 0 3 WITHSCORES",
+  "MGET K K",
+  "MGET H",
+  "multi;INCR N;MGET N N;GET N;exec",
+  "MULTI;HSET H g V;HDEL H g;HGETALL H;EXEC",
 ];
 const UNUSUAL = [
   "INCR K",
@@ -52,6 +56,12 @@ const UNUSUAL = [
   "NOSUCH K",
   "MULTI;SET K V;GET K;EXEC",
   "MULTI;HSET H f V;EXPIRE H 1000;EXEC",
+  "MULTI;SET K V;HGET K f;GET K;EXEC",
+  "MULTI;SET K V;INCR N;EXEC",
+  "MULTI;SET K V;GET;EXEC",
+  "MULTI;SET K V;DISCARD",
+  "MULTI;EXEC",
+  "WATCH N;INCR N;MULTI;INCR N;EXEC",
   "SELECT 1;SET K V;GET K;SELECT 0",
   "CLIENT REPLY SKIP;SET K V",
   "READONLY",
@@ -157,6 +167,40 @@ test.each([0, 5])(
   },
 );
 
+test("MGET and transactions on one shard take the byte path, and are counted as on the general path", async () => {
+  const [node] = await loneNode();
+  const [client, observer] = [await connect(node.respPort), await connect(node.respPort)];
+  await client.ask("SET", "{t}a", "1");
+  const lines = ["MULTI", "SET {t}b 2", "MGET {t}a {t}b", "EXEC", "MGET {t}b {t}c"];
+  const run = async (order: string) => {
+    await client.ask("CLIENT", "ORDER", order);
+    await observer.ask("CONFIG", "RESETSTAT");
+    const before = await onBytePath(observer);
+    client.write(lines.map((line) => encodeRequest(...line.split(" "))).join(""));
+    const replies = [];
+    for (const _ of lines) replies.push(await client.rawReply());
+    const calls = String(await observer.ask("INFO", "commandstats")).match(/cmdstat_\w+:calls=\d+/g);
+    return { replies, calls, taken: (await onBytePath(observer)) - before };
+  };
+  expect(await run("SHARD")).toEqual({ ...(await run("STRICT")), taken: lines.length });
+});
+
+test("MGET and transactions return long strings", async () => {
+  const [node] = await loneNode();
+  const client = await connect(node.respPort);
+  const length = await client.ask("SETRANGE", "long", `${2 ** 24}`, "x");
+  for (const mode of ["READONLY", "READWRITE"]) {
+    await client.ask(mode);
+    expect((await client.ask("MGET", "long"))[0].length).toBe(length);
+  }
+  client.write(
+    [["MULTI"], ["GET", "long"], ["DEL", "long"], ["EXEC"]].map((args) => encodeRequest(...args)).join(""),
+  );
+  for (let queued = 0; queued < 3; queued++) await client.reply();
+  const [value, removed] = await client.reply();
+  expect([value.length, removed]).toEqual([length, 1]);
+});
+
 test("a restricted user takes the byte path for what its current rules allow", async () => {
   const [node] = await new TestCluster().start(1, { "slow-request": "0" });
   const [admin, user] = [await connect(node.respPort), await connect(node.respPort)];
@@ -175,11 +219,18 @@ test("a restricted user takes the byte path for what its current rules allow", a
   expect(await send(user, "SET write:1 v")).toBe("+OK\r\n");
 
   const denied =
-    "GET other;SET read:1 v;GET write:1;LPOP write:1;SET write:1 v GET;INCR app:2;DEL app:1 other;EXISTS app:1 other";
+    "GET other;SET read:1 v;GET write:1;LPOP write:1;SET write:1 v GET;INCR app:2;DEL app:1 other;EXISTS app:1 other;MGET app:{1} other{1};MGET other{1} app:{1}";
   for (const mode of ["READONLY", "READWRITE"]) {
     await user.ask(mode);
     for (const line of denied.split(";")) expect(await send(user, line), line).toMatch(/^-NOPERM/);
   }
+  const transact = (line) => play(user, "", [{ line: `MULTI;SET app:{1} v;${line};EXEC` }]);
+  for (const line of ["SET read:{1} v", "INCR app:{1}", "MGET app:{1} other{1}"])
+    expect((await transact(line))[3], line).toMatch(/^-EXECABORT/);
+  await setRules("app", "-exec");
+  expect((await transact("GET app:{1}"))[3]).toMatch(/^-EXECABORT.*NOPERM/);
+  await setRules("app", "+exec -multi");
+  expect((await transact("GET app:{1}"))[0]).toMatch(/^-NOPERM/);
   await setRules("app", "resetkeys");
   expect(await send(user, "GET app:1")).toMatch(/^-NOPERM/);
   await setRules("default", ">password");

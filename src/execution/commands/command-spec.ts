@@ -1,6 +1,7 @@
 /** A command as the server and scripts run it. `defineCommand` makes one from a declaration. */
 import type { ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
 import type { CommandContext } from "./command-context.ts";
 import type { CommandFacts, RequestHandling } from "./command-facts.ts";
 import type { ReplyForm } from "./replies/reply-forms.ts";
@@ -17,11 +18,15 @@ export interface NodeExecution<Context extends CommandContext> extends RequestHa
 
 /** The byte path of a command whose argument 1 is a valid key and whose arity has been checked. A differential test compares it with `run`. */
 export interface ByteCommand {
-  /** Encodes a log operation for a command with the flag `write`, and otherwise a query. It must decline further keys. */
+  /** Encodes a log operation for a command with the flag `write`, and otherwise a query. It must decline further keys, unless `hasOnlyKeys` is set. */
   readonly encode: ArgumentEncoder;
   readonly form: ReplyForm;
   /** Replaces `form` if that depends on the arguments. */
   readonly formFor?: (args: readonly string[]) => ReplyForm;
+  /** All arguments are keys. The command takes the byte path if they are on one shard. */
+  readonly hasOnlyKeys?: true;
+  /** Returns the error that `run` would give instead of the large `reply`, or null. */
+  readonly refusalOf?: (reply: Reply) => string | null;
   /** The command is GET, which a local replica can answer from its bytes. */
   readonly readsString?: true;
   /** The encoding does not apply while lists are compressed. */

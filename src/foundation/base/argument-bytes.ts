@@ -24,6 +24,8 @@ const TEXT_BYTES_MIN = 4 * 1024;
 export interface SpanWriter extends FieldWriter {
   /** As `latin1`, for `length` bytes at `start` of `view`. */
   span(view: DataView, start: number, length: number): void;
+  /** Appends fields that are already encoded. */
+  raw(bytes: Uint8Array): void;
 }
 
 /**
@@ -38,7 +40,7 @@ export class ArgumentBytes {
   /** Offsets of the first byte of the request, and behind its last. */
   offset = 0;
   end = 0;
-  /** The database of the key in argument 1. */
+  /** The database of the keys. */
   database = 0;
   /** A binary string that contains the request, and the offset of its first byte. Unlike the bytes it stays valid. Set by {@link readText}. */
   text = "";
@@ -62,7 +64,7 @@ export class ArgumentBytes {
 
   readText(): void {
     const { bytes, offset, end } = this;
-    if (end <= this.textStart + this.text.length) return;
+    if (offset >= this.textStart && end <= this.textStart + this.text.length) return;
     this.textStart = offset;
     this.text = readLatin1(
       bytes,
@@ -124,8 +126,8 @@ export class ArgumentBytes {
   }
 
   /** Writes the argument as a key or value field. */
-  write(index: number, to: SpanWriter): void {
-    if (index === 1 && this.database !== 0) to.latin1(nameIn(this.database, this.stringAt(1)));
+  write(index: number, to: SpanWriter, isKey = index === 1): void {
+    if (isKey && this.database !== 0) to.latin1(nameIn(this.database, this.stringAt(index)));
     else to.span(this.view, this.startOf(index), this.lengthOf(index));
   }
 }

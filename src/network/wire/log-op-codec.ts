@@ -8,6 +8,7 @@
  */
 
 import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
+import type { FieldWriter } from "../../foundation/base/field-codec.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { type EntryRules, UNVERSIONED_RULES } from "../../storage/shard/current-entry.ts";
 import { LIMIT_SCALE_MAX } from "../../storage/shard/limit-scale.ts";
@@ -15,6 +16,8 @@ import type { SessionOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec, logOpSpecOfTag } from "../../storage/shard/log-op-table.ts";
 import { hasEntryShare } from "../../storage/shard/metering/entry-share.ts";
 import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
+import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
+import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
 import type { ClockMarks } from "../../storage/store/clock-marks.ts";
 import { ByteReader } from "./byte-reader.ts";
 import type { ByteWriter } from "./byte-writer.ts";
@@ -138,6 +141,18 @@ export function encodeSessionHeader(
   writer.varint(session);
   writer.varint(sequence);
   writer.varint(lowWater);
+}
+
+/** Begins a transaction without conditions. Its steps follow. */
+export function encodeTransactionHeader(writer: FieldWriter, stepCount: number): void {
+  writer.u8(TRANSACTION);
+  writer.varint(0);
+  writer.varint(stepCount);
+}
+
+/** Begins a step of a transaction. Its operation or query follows. */
+export function encodeStepHeader(writer: FieldWriter, isCommand: boolean): void {
+  writer.u8(isCommand ? COMMAND : QUERY);
 }
 
 /** Whether the encoded session command may take long although it is short. Reads its first bytes only. */

@@ -1,4 +1,4 @@
-import type { ArgumentBytes, ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
+import type { ArgumentBytes, ArgumentEncoder, SpanWriter } from "../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import type { Query } from "../../storage/shard/query.ts";
@@ -50,21 +50,23 @@ export interface EmbeddedApi extends RequestApi {
   readHere(shard: ShardId, query: Query): Reply | undefined;
 }
 
-/** Requests on the key in argument 1, taken as the bytes that a client has sent. A method that returns false has had no effect. */
+/** Requests on one shard, taken as the bytes that a client has sent. A method that returns false has had no effect. */
 export interface ByteRequests {
   /** Whether the other members and {@link ShardApi.shardMap} may be used now. */
   readonly isReady: boolean;
-  /** As `write`, or a linearizable `read`, of what `encode` makes of `args`. The sink is never called before this returns. */
-  send(
+  /** As `write`, or a linearizable `read`, of what `encode` makes of `source`. The sink is never called before this returns. */
+  send<Source>(
     shard: ShardId,
     isWrite: boolean,
-    encode: ArgumentEncoder,
-    args: ArgumentBytes,
+    encode: (source: Source, to: SpanWriter) => boolean,
+    source: Source,
     timeoutMs: number,
     sink: ReplySink,
   ): boolean;
-  /** For a read whose `reply` is a reference to a long string: answers `sink` with that string, or calls `repeat` if it is gone. */
-  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void;
+  /** Answers `sink` with `reply` and the long strings that it refers to, or calls `repeat` if one is gone. `repeat` is null for a transaction. */
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void;
+  /** Keeps later local reads of `shard` from being older than the linearizable read that has just been answered. */
+  raiseReadFloor(shard: ShardId): void;
   /** A local GET, if the replica on this node can answer it at once. */
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean;
   /** Absent while read leases are off. */

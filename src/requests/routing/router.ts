@@ -4,7 +4,7 @@
  */
 
 import type { ShardMap } from "../../fleet/placement/shard-map.ts";
-import type { ArgumentBytes, ArgumentEncoder } from "../../foundation/base/argument-bytes.ts";
+import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import {
@@ -234,22 +234,27 @@ export class Router implements EmbeddedApi, ByteRequests {
     );
   }
 
-  send(
+  send<Source>(
     shard: ShardId,
     isWrite: boolean,
-    encode: ArgumentEncoder,
-    args: ArgumentBytes,
+    encode: (source: Source, to: SpanWriter) => boolean,
+    source: Source,
     timeoutMs: number,
     sink: ReplySink,
   ): boolean {
-    if (this.#batchesOf(shard)?.add(isWrite, encode, args, timeoutMs, sink) !== true) return false;
+    if (this.#batchesOf(shard)?.add(isWrite, encode, source, timeoutMs, sink) !== true) return false;
     if (!isWrite) this.counters.reads++;
     this.#lanes.countBatched();
     return true;
   }
 
-  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: () => void): void {
+  complete(reply: Reply, timeoutMs: number, sink: ReplySink, repeat: (() => void) | null): void {
     this.#downloads.complete(reply, timeoutMs, sink, repeat);
+  }
+
+  raiseReadFloor(shard: ShardId): void {
+    const lane = this.#lanes.find(shard);
+    lane?.localReads.floor.admits(lane.lastReadIndex);
   }
 
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {

@@ -60,6 +60,8 @@ export class ShardLane implements BatchLane, RequestEncoder {
   readonly zoneReads: ZoneReads;
   /** The layout version that the shard has confirmed to this lane; 0: that of the founding. @see splits/handover.ts */
   routedBy = 0;
+  /** The log index at which the latest linearizable read was answered. */
+  lastReadIndex = 0;
   readonly #search: LeaderSearch;
   readonly #node: LaneDeps;
   readonly #session: SenderSession;
@@ -275,6 +277,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
       this.#askLeader(request);
     } else {
       if (request.kind === "write") this.localReads.floor.acknowledged(index);
+      else if (request.kind === "read") this.lastReadIndex = index;
       this.#finish(request, reply, null);
     }
   }
@@ -294,7 +297,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
   onAttemptFailed(request: PendingRequest, failure: AttemptFailure, by = this.#node.self): void {
     if (request.finished) return;
     const why = failure === "not-leader" ? (request.refusal ?? failure) : failure;
-    if (why === "too-large") {
+    if (why === "too-large" && request !== this.#opening) {
       this.#finish(request, null, replySizeError(request.kind === "write"));
       return;
     }

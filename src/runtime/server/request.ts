@@ -68,6 +68,11 @@ export class Request extends CommandCall implements CommandContext {
   next: Request | null = null;
   /** Whether it is a read with a write of one of its keys queued behind it. null: the queue has not looked ahead. */
   precedesWrite: boolean | null = null;
+  /**
+   * Whether this read after READONLY runs as a linearizable one, because its key has an unanswered write. The lane orders it behind that
+   * write, whereas a local read would have to wait, and would stop the pipeline.
+   */
+  followsWrite = false;
   /** Of a script on the path `script`: the number of its predecessor, and once it is sent its own. */
   chainNumber: CommandNumber | null = null;
   /** CLIENT REPLY OFF or SKIP: the answer is not written. */
@@ -130,7 +135,7 @@ export class Request extends CommandCall implements CommandContext {
   }
 
   get consistency(): Consistency {
-    return this.client.consistency;
+    return this.followsWrite ? "linearizable" : this.client.consistency;
   }
 
   scanFilter(isFirstPage: boolean): ((key: string) => boolean) | null {
@@ -293,12 +298,20 @@ export class Request extends CommandCall implements CommandContext {
       return;
     }
     if (this.settled) return;
+    if (this.followsWrite) this.#raiseReadFloors();
     this.value = value;
     this.#settle();
   }
 
   fail(error: CremaError): void {
     if (this.settled) return;
+    if (this.followsWrite) {
+      // The client has asked only for a local read, which a replica may answer although the shard has no leader.
+      this.followsWrite = false;
+      this.owner.reroute?.(this, "unordered");
+      this.owner.resendInTurn?.(this, () => this.run());
+      return;
+    }
     this.errorText = failureText(error);
     this.outcome = "failed";
     this.client.services.requests.failed(error, this.startedMs, () => this.describe());
@@ -309,6 +322,13 @@ export class Request extends CommandCall implements CommandContext {
   describe(): string {
     const { id, connection } = this.client;
     return `${this.entry.spec.name} from client ${id} at ${connection.remoteAddress}`;
+  }
+
+  #raiseReadFloors(): void {
+    const { shardApi } = this.client.services;
+    const requests = shardApi.byBytes;
+    if (requests !== undefined)
+      for (const key of this.footprint.keys ?? []) requests.raiseReadFloor(shardApi.shardOf(key));
   }
 
   #settle(): void {

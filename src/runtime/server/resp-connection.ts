@@ -224,7 +224,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     });
   }
 
-  brokenBy({ entry }: ClientRequest, error: unknown): CremaError {
+  brokenBy({ entry }: Pick<ClientRequest, "entry">, error: unknown): CremaError {
     const command = entry.spec.name;
     this.#owner.logger.error({ client: this.client.id, command, error }, "command failed");
     return new CremaError("CREMA_INTERNAL", "internal error; see the node's log", { cause: error });

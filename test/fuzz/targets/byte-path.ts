@@ -21,6 +21,7 @@ const COMMANDS = [
   ..."INCR K,DECR K,INCRBY K N,DECRBY K N,MGET K K,HSET K V V,HGET K V,RPUSH K V,LPOP K,SET K,GET K V,SET K V EX V".split(
     ",",
   ),
+  ..."MGET K,mget K K K K K,MGET,READONLY,READWRITE,MULTI,EXEC,EXEC V,DISCARD,WATCH K".split(","),
 ];
 const NUMBERS = [
   "0",
@@ -94,15 +95,16 @@ function drawPipeline(dice: Dice): string {
     T: () => "555555555",
   };
   // An unusual command moves the running requests to the general path, and a write behind a read of its key is deferred.
-  const few = [dice.pick(COMMANDS), dice.pick(["SET K V", "GET K"])];
+  const few = [dice.pick(COMMANDS), dice.pick(["SET K V", "GET K", "MGET K K"])];
   const commands = dice.pick([COMMANDS, few, few.slice(0, 1), few.slice(1)]);
-  return dice
-    .list(60, () =>
-      dice
-        .pick(commands)
-        .split(" ")
-        .map((word) => draw[word]?.() ?? word),
-    )
+  const transactionOdds = dice.pick([1, 4, 1_000]);
+  const drawLines = () =>
+    dice.oneIn(transactionOdds)
+      ? ["MULTI", ...dice.list(4, () => dice.pick(commands)), "exec"]
+      : [dice.pick(commands)];
+  return [dice.oneIn(3) ? ["READONLY"] : [], ...dice.list(transactionOdds === 1 ? 20 : 60, drawLines)]
+    .flat()
+    .map((line) => line.split(" ").map((word) => draw[word]?.() ?? word))
     .map((args) => `*${args.length}\r\n${args.map((arg) => `$${arg.length}\r\n${arg}\r\n`).join("")}`)
     .join("");
 }

@@ -7,7 +7,7 @@ import { RunningFootprints } from "../../../src/runtime/server/pipeline/running-
 const TABLE = {
   none: "        - - - - - - - - !",
   log: "         - - - k - - k k !",
-  read: "        - k - - k k k k !",
+  read: "        - k - k k k k k !",
   "local-read": "- k - - k k k k !",
   "multi-step": "- k k k k k k k !",
   script: "      - k k k k - k k !",

@@ -61,13 +61,15 @@ test("CLIENT ORDER STRICT: each for the one before, save where one shard keeps t
   expect(await rounds(client, PIPELINE)).toHaveLength(1);
 });
 
-test("after READONLY, a read waits for earlier writes of its key", async () => {
+test("after READONLY, only a read behind a write of its key is linearizable, and none waits", async () => {
   const client = await use.connect();
   await client.ask("READONLY");
   expect(await rounds(client, ["SET a v", "GET e", "SET b v", "GET a", "GET c", "SET d v"])).toEqual([
-    ["set a", "get e", "set b"],
-    ["get a", "get c", "set d"],
+    ["set a", "get e", "set b", "get a", "get c", "set d"],
   ]);
+  expect(
+    use.door.asked.filter(({ what }) => what.type === "get").map(({ consistency }) => consistency),
+  ).toEqual(["local", "linearizable", "local"]);
   await client.ask("READWRITE");
   expect(await rounds(client, ["SET a v", "GET a"])).toHaveLength(1);
 });

@@ -70,7 +70,7 @@ test.each([0, 3])(
     const outside = (await send(...READS)).slice(1);
     const readsBefore = node.router.counters.reads;
     const logged = await send(
-      "MGET first",
+      "PTTL first",
       "DEL first",
       ...READS,
       ...[..."shgltx"].map((key) => `DEL ${key}`),

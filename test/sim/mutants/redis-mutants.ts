@@ -42,8 +42,18 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "redis",
     {
       file: "src/runtime/server/byte-path/byte-path.ts",
-      find: "keys: [keyHash] }",
+      find: "keys: keyHashes }",
       replace: "keys: [] }",
+    },
+  ),
+  mutant(
+    "byte-path-local-read-overtakes-write",
+    "On the byte path, the local replica answers a read although an earlier write of its key is unanswered.",
+    "redis",
+    {
+      file: "src/runtime/server/byte-path/byte-path.ts",
+      find: "ring.hasOrdered(keyHashes)",
+      replace: "ring.hasOrdered([])",
     },
   ),
   mutant(

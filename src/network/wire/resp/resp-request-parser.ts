@@ -149,6 +149,8 @@ export class RespRequestParser {
     if (result !== "complete") return result === "cut-off" ? INCOMPLETE : this.#arrayHeader(input, at);
     const { end } = scanned;
     const verdict = onBytes(scanned);
+    // The handler may have taken the following requests too, as it does with a whole transaction.
+    if (verdict === "taken") return scanned.end;
     if (verdict === "declined") this.#onRequest(scanned.strings());
     return verdict === "deferred" ? DEFERRED : end;
   }

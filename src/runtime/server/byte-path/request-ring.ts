@@ -1,6 +1,5 @@
 /**
- * The requests of one connection that were sent on the byte path and are not answered yet, in order. Its slots are reused, so a request
- * allocates nothing.
+ * The requests of one connection that were sent on the byte path and are not answered yet, in order. Its slots are reused.
  *
  * The ring handles only small replies that can be written at once. For anything else it hands all its requests over to the connection's
  * queue, which then knows them as running requests. So only one of the two holds requests at any time.
@@ -8,15 +7,15 @@
 
 import { plainForm, type ReplyForm } from "../../../execution/commands/replies/reply-forms.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
-import type { ByteRequests } from "../../../requests/contracts/request-api.ts";
-import { isReference } from "../../../storage/shard/long-strings/references.ts";
+import type { ShardId } from "../../../foundation/base/ids.ts";
 import { ErrorReply, type Reply, replyBytes, replyMemoryBytes } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import type { CommandEntry } from "../command-table.ts";
 import type { Footprint, KeySet } from "../pipeline/footprint.ts";
 import type { RequestQueue } from "../pipeline/request-queue.ts";
-import type { Request } from "../request.ts";
 import { UNKNOWN_COMMAND } from "../stand-in-commands.ts";
+import type { ByteTransaction } from "./byte-transaction.ts";
 
 const REPLY_BYTES_MAX = 32 * 1024;
 
@@ -24,41 +23,56 @@ export interface RingOwner {
   readonly queue: Pick<RequestQueue, "noteAnswerSize" | "turnTimeMs">;
   /** The oldest request has its reply. */
   onHeadSettled(): void;
-  /** Creates the request of `slot` and adds it to the queue as a running one. */
-  adopt(slot: RingSlot): Request;
+  /** @see ByteRequests.raiseReadFloor */
+  raiseReadFloor(shard: ShardId): void;
+  /** Creates the request of `slot` and adds it to the queue as a running one. Returns the sink for its outcome. */
+  adopt(slot: RingSlot): ReplySink;
 }
 
 export class RingSlot implements ReplySink {
   readonly #ring: RequestRing;
   entry: CommandEntry = UNKNOWN_COMMAND;
   form: ReplyForm = plainForm;
+  /** Set if the slot stands for all requests from MULTI to EXEC. Its entry is then that of EXEC. */
+  transaction: ByteTransaction | null = null;
+  /** Whether the request goes through the log. */
+  writes = false;
+  /** The shard of a local read that follows a write, and otherwise null. @see Request.followsWrite */
+  followsWriteOn: ShardId | null = null;
   /** The request as it was received lies at `offset` of `source`. */
   source = "";
   offset = 0;
   /** Monotonic time of arrival, and of the reply if it had to wait for earlier ones; else 0. */
   startedMs = 0;
   answeredMs = 0;
-  /** Equal for equal keys. */
-  keyHash = 0;
+  /** The hashes of its keys. A write may leave them out unless its connection reads locally. */
+  keyHashes: readonly number[] = [];
   isSettled = false;
   value: Reply = null;
   /** Set by a hand-over, after which the slot only passes its outcome on. */
-  request: Request | null = null;
+  successor: ReplySink | null = null;
 
   constructor(ring: RequestRing) {
     this.#ring = ring;
   }
 
   reply(value: Reply): void {
-    if (this.request === null && !isSmallValue(value)) this.#ring.handOver();
-    if (this.request === null) this.#ring.settle(this, value);
-    else if (isReference(value)) fetchLongString(this.request, value);
-    else this.request.reply(value);
+    if (this.successor === null) {
+      const mayBeLate = this.keyHashes.length > 1 && !this.writes && this.#ring.wasOvertaken(this);
+      if (mayBeLate || !isSmallValue(value)) this.#ring.handOver();
+    }
+    if (this.successor === null) this.#ring.settle(this, value);
+    else this.successor.reply(value);
   }
 
   fail(error: CremaError): void {
-    if (this.request === null) this.#ring.handOver();
-    this.request?.fail(error);
+    if (this.successor === null) this.#ring.handOver();
+    this.successor?.fail(error);
+  }
+
+  onLateRead(): void {
+    if (this.successor === null) this.#ring.handOver();
+    this.successor?.onLateRead?.();
   }
 }
 
@@ -92,13 +106,13 @@ export class RequestRing {
 
   push(): void {
     this.unsettled++;
-    if (!this.#at(this.size++).entry.writes) this.reads++;
+    if (!this.#at(this.size++).writes) this.reads++;
   }
 
   /** Removes the oldest request, whose reply has been written. */
   shift(): void {
     const slot = this.#at(0);
-    if (!slot.entry.writes) this.reads--;
+    if (!slot.writes) this.reads--;
     slot.isSettled = false;
     slot.value = null;
     slot.source = "";
@@ -110,7 +124,32 @@ export class RequestRing {
   includes(keyHash: number): boolean {
     for (let position = 0; position < this.size; position++) {
       const slot = this.#at(position);
-      if (slot.keyHash === keyHash && !slot.entry.writes && !slot.isSettled) return true;
+      if (!slot.writes && !slot.isSettled && slot.keyHashes.includes(keyHash)) return true;
+    }
+    return false;
+  }
+
+  /** Whether one of these keys may have an unanswered write, or an unanswered read that follows a write. A local read would overtake it. */
+  hasOrdered(keyHashes: readonly number[]): boolean {
+    const slots = this.#slots;
+    for (let position = 0; position < this.size; position++) {
+      const slot = slots[(this.#head + position) & (slots.length - 1)] as RingSlot;
+      if ((slot.writes || slot.followsWriteOn !== null) && !slot.isSettled && sharesKey(slot, keyHashes))
+        return true;
+    }
+    return false;
+  }
+
+  /**
+   * Whether a later read of one of the keys of `read` already has its reply. A lock on another key may have delayed `read`, which could then
+   * show the newer value. The queue repeats the later read in that case.
+   */
+  wasOvertaken(read: RingSlot): boolean {
+    const slots = this.#slots;
+    for (let position = this.size - 1; position >= 0; position--) {
+      const slot = slots[(this.#head + position) & (slots.length - 1)] as RingSlot;
+      if (slot === read) break;
+      if (slot.isSettled && !slot.writes && sharesKey(slot, read.keyHashes)) return true;
     }
     return false;
   }
@@ -119,6 +158,7 @@ export class RequestRing {
     slot.value = value;
     slot.isSettled = true;
     this.unsettled--;
+    if (slot.followsWriteOn !== null) this.#owner.raiseReadFloor(slot.followsWriteOn);
     this.#owner.queue.noteAnswerSize(typeof value === "number" ? 0 : replyBytes(value));
     const isHead = slot === this.#at(0);
     slot.answeredMs = isHead ? 0 : this.#owner.queue.turnTimeMs();
@@ -134,12 +174,8 @@ export class RequestRing {
     this.size = 0;
     this.unsettled = 0;
     this.reads = 0;
-    for (const slot of slots) slot.request = this.#owner.adopt(slot);
-    for (const { request, isSettled, value, answeredMs } of slots) {
-      if (!isSettled || request === null) continue;
-      request.answeredMs = answeredMs;
-      request.reply(value);
-    }
+    for (const slot of slots) slot.successor = this.#owner.adopt(slot);
+    for (const { successor, isSettled, value } of slots) if (isSettled) successor?.reply(value);
   }
 
   #at(position: number): RingSlot {
@@ -155,12 +191,20 @@ export class RequestRing {
   }
 }
 
-function fetchLongString(request: Request, reference: Reply): void {
-  const requests = request.client.services.shardApi.byBytes as ByteRequests;
-  requests.complete(reference, request.timeoutMs, request, () => request.repeat());
+function sharesKey(slot: RingSlot, keyHashes: readonly number[]): boolean {
+  for (const hash of keyHashes) if (slot.keyHashes.includes(hash)) return true;
+  return false;
 }
 
 function isSmallValue(value: Reply): boolean {
   if (typeof value === "number") return true;
-  return !(value instanceof ErrorReply) && replyMemoryBytes(value) <= REPLY_BYTES_MAX;
+  return replyMemoryBytes(value) <= REPLY_BYTES_MAX && (typeof value !== "object" || isPlainValue(value));
+}
+
+/** Whether `value` contains neither an error nor a long string. A reference to a long string is an `ErrorReply`. */
+function isPlainValue(value: Reply): boolean {
+  if (!Array.isArray(value)) return !(value instanceof ErrorReply || value instanceof PagedString);
+  for (const each of value)
+    if (typeof each === "object" && each !== null && !isPlainValue(each)) return false;
+  return true;
 }

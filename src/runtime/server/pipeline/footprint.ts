@@ -59,6 +59,8 @@ function keepsOrder(earlier: Path, later: Path): boolean {
     case "log":
       return later === "log" || later === "read" || later === "multi-step" || later === "script";
     case "read":
+      // A local read could return an older value than the read before it.
+      return later === "read";
     case "local-read":
       return later === "read" || later === "local-read";
     case "script":

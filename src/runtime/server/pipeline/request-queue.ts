@@ -8,7 +8,7 @@ import { requestSteps, TurnAllowance } from "../turn-allowance.ts";
 import { CopyWindow } from "./copy-window.ts";
 import type { Footprint, Path } from "./footprint.ts";
 import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts";
-import { commandFootprint, footprintOf } from "./request-footprint.ts";
+import { footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
 
 /** What the connection does for its queue. */
@@ -117,9 +117,8 @@ export class RequestQueue implements RequestOwner {
     this.advance();
   }
 
-  /** Takes a request on one key that the byte path has started. The queue holds no request that has not started. */
+  /** Takes a request that the byte path has started, with its footprint. The queue holds no request that has not started. */
   adopt(request: Request): void {
-    request.footprint = commandFootprint(request.client, request.entry, request.sent, request.writes);
     this.#append(request);
     this.#running++;
     this.#footprints.add(request.footprint);
@@ -293,9 +292,19 @@ export class RequestQueue implements RequestOwner {
     if (hasWaited && this.#isBlocked(request.footprint)) return true;
     // After a wait it is computed again, because the shards may have changed.
     request.footprint = footprintOf(request);
-    this.#hasWaited = this.#isBlocked(request.footprint);
+    this.#hasWaited = this.#isBlocked(request.footprint) && !this.#followWrite(request);
     if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);
     return this.#hasWaited;
+  }
+
+  /** Makes a blocked local read linearizable if it can then start at once, and returns whether it did. */
+  #followWrite(request: Request): boolean {
+    if (request.footprint.path !== "local-read") return false;
+    const footprint: Footprint = { ...request.footprint, path: "read" };
+    if (this.#isBlocked(footprint)) return false;
+    request.footprint = footprint;
+    request.followsWrite = true;
+    return true;
   }
 
   #isBlocked(footprint: Footprint): boolean {

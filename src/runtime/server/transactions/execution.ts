@@ -78,6 +78,14 @@ export class Execution implements RequestOwner, ReplySink {
     else client.shardApi.transact(steps, conditions, timeoutMs + extraTimeMs(steps.length, bytes), this);
   }
 
+  /** Takes the place of {@link begin} if the byte path has already sent one step for each command. `forms` write their replies. */
+  awaitSent(forms: readonly ReplyForm[]): void {
+    for (const [at, request] of this.#requests.entries()) {
+      request.form = forms[at] as ReplyForm;
+      this.#steps.expect(request);
+    }
+  }
+
   reply(value: Reply): void {
     if (value === null) {
       this.#exec.answer(changedForm, null);

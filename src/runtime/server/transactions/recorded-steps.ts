@@ -55,6 +55,11 @@ export class RecordedSteps implements ShardApi {
     this.#note({ shard, command: null, query }, sink);
   }
 
+  /** Adds the sink of a step that has already been sent. */
+  expect(sink: ReplySink): void {
+    this.#sinks.push(sink);
+  }
+
   /** Gives each step its own of `replies`. */
   answer(replies: readonly Reply[]): void {
     this.#isAnswered = true;

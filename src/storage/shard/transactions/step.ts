@@ -36,8 +36,8 @@ export interface Step {
 }
 
 /** The first byte of an encoded step. */
-const QUERY = 0;
-const COMMAND = 1;
+export const QUERY = 0;
+export const COMMAND = 1;
 const REPLAYED_COMMAND = 2;
 
 /** The work of a short command, which is not charged. */

@@ -48,7 +48,7 @@ export interface TransactionOp extends Part {
   readonly type: "transaction";
 }
 
-const TRANSACTION = 32;
+export const TRANSACTION = 32;
 
 export const transactionOp: LogOpSpec<TransactionOp> = {
   type: "transaction",

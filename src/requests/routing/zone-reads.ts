@@ -13,12 +13,12 @@ import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "./pending-request.ts";
 
-/** Sweeps of the lane without any response from the replica, until its reads go to the leader. */
+/** Reads go to the leader when the replica has not responded for this many sweeps of the lane. */
 const SILENT_SWEEPS_MAX = 8;
-/** After that, the replica is not asked for this long. */
+/** A replica that has not responded gets no reads for this long. */
 const PAUSE_MS = 2_000;
 
-/** The lane's side. */
+/** The callbacks by which the lane learns the outcome of a read in its zone. */
 export interface ZoneReadOwner {
   answered(request: PendingRequest, reply: Reply, index: number): void;
   sendToLeader(request: PendingRequest): void;
@@ -28,7 +28,7 @@ export class ZoneReads implements RequestOwner {
   readonly #shard: ShardId;
   readonly #node: LaneDeps;
   readonly #owner: ZoneReadOwner;
-  /** From each attempt in flight to the lane's request, oldest first. */
+  /** Maps each attempt in flight to the lane's request, oldest first. */
   readonly #attempts = new Map<PendingRequest, PendingRequest>();
   #asked: NodeId | null = null;
   #silent: { readonly replica: NodeId | null; readonly untilMs: number } | null = null;

@@ -24,13 +24,13 @@ import type { Consistency, ReplySink, ShardApi } from "../../../storage/shard/sh
 import { PagedString } from "../../../storage/store/collections/paged-string.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 
-/** The most that one process fetches for reads at a time. */
+/** The maximum number of bytes that one process downloads for reads at the same time. */
 const FETCHED_BYTES_MAX = 2 * STRING_BYTES_MAX;
 
 export interface DownloadDeps {
   readonly router: Pick<ShardApi, "allows" | "read" | "shardOf">;
   readonly clock: Pick<Clock, "defer" | "nowMs">;
-  /** Those of the replica in this process, if there is one. */
+  /** Returns the pinned strings of the replica in this process, if there is one. */
   pinsOf(shard: ShardId): PinnedStrings | undefined;
 }
 
@@ -121,7 +121,7 @@ export class Downloads {
     }
   }
 
-  /** Any replica with the version will do. The reference came from the nearest one or from the leader, so these two are asked. */
+  /** Downloads a string from the nearest replica or from the leader. One of these two has created the reference, and pinned that version. */
   async #fetch(range: StringRange, timeoutMs: number): Promise<PagedString | null> {
     const { router, clock } = this.#deps;
     const fetched = new PagedString();

@@ -21,13 +21,13 @@ import { CurrentRequestApi } from "../current-request-api.ts";
 import { overloadError } from "../pending-request.ts";
 import type { Router } from "../router.ts";
 
-/** Each new call is compared with all of these. */
-const LINE_MAX = 1_000;
+/** The queue is limited, because each new call is compared with every call in it. */
+const QUEUED_CALLS_MAX = 1_000;
 
 interface Call {
-  /** null: any key. */
+  /** The keys of the call, or null if it may use any key. */
   readonly keys: ReadonlySet<string> | null;
-  /** null once it has started. */
+  /** Starts the call. It is null once the call has started. */
   start: (() => void) | null;
 }
 
@@ -35,7 +35,7 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
   readonly #router: Router;
   readonly #clock: Clock;
   /** Running uploads and waiting calls, in order of arrival. */
-  readonly #line = new Set<Call>();
+  readonly #queue = new Set<Call>();
 
   constructor(router: Router, clock: Clock) {
     super(router);
@@ -53,12 +53,12 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
 
   /** During an upload, the caller falls back to {@link read}, which waits if the upload concerns its keys. */
   override readLeased(shard: ShardId, query: Query, followsWrites: boolean): Reply | undefined {
-    return this.#line.size === 0 ? this.#router.readLeased(shard, query, followsWrites) : undefined;
+    return this.#queue.size === 0 ? this.#router.readLeased(shard, query, followsWrites) : undefined;
   }
 
   override write(shard: ShardId, command: LogOp, timeoutMs: number, sink: ReplySink): void {
     const isUpload = hasLongValue(command);
-    if (!isUpload && this.#line.size === 0) this.#router.write(shard, command, timeoutMs, sink);
+    if (!isUpload && this.#queue.size === 0) this.#router.write(shard, command, timeoutMs, sink);
     else
       this.#inTurn(command, isUpload, timeoutMs, sink, (...rest) =>
         this.#router.write(shard, command, ...rest),
@@ -72,7 +72,7 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     timeoutMs: number,
     sink: ReplySink,
   ): void {
-    if (this.#line.size === 0 || consistency === "local")
+    if (this.#queue.size === 0 || consistency === "local")
       this.#router.read(shard, query, consistency, timeoutMs, sink);
     else
       this.#inTurn({ type: "ask", query }, false, timeoutMs, sink, (...rest) =>
@@ -87,7 +87,7 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     sink: ReplySink,
   ): void {
     const isUpload = steps.some(({ command }) => hasLongValue(command));
-    if (!isUpload && this.#line.size === 0) this.#router.transact(steps, conditions, timeoutMs, sink);
+    if (!isUpload && this.#queue.size === 0) this.#router.transact(steps, conditions, timeoutMs, sink);
     else
       this.#inTurn({ type: "transaction", steps, conditions }, isUpload, timeoutMs, sink, (...rest) =>
         this.#router.transact(steps, conditions, ...rest),
@@ -105,21 +105,21 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     const keys = keysOf(op, this.#router.commands) ?? (op.type === "ask" ? [] : null);
     const call: Call = { keys: keys && new Set(keys), start: null };
     const start = (leftMs: number): void => {
-      if (!isUpload) this.#line.delete(call);
-      send(leftMs, isUpload ? this.#leaving(call, sink) : sink);
+      if (!isUpload) this.#queue.delete(call);
+      send(leftMs, isUpload ? this.#dequeuingSink(call, sink) : sink);
     };
     const waits = this.#isBlocked(call);
-    if (waits && this.#line.size >= LINE_MAX) {
-      sink.fail(overloadError(LINE_MAX));
+    if (waits && this.#queue.size >= QUEUED_CALLS_MAX) {
+      sink.fail(overloadError(QUEUED_CALLS_MAX));
       return;
     }
-    this.#line.add(call);
+    this.#queue.add(call);
     if (!waits) {
       start(timeoutMs);
       return;
     }
     const deadlineMs = this.#clock.nowMs() + timeoutMs;
-    const timer = this.#clock.setTimer(timeoutMs, () => this.#leaving(call, sink).fail(timedOut()));
+    const timer = this.#clock.setTimer(timeoutMs, () => this.#dequeuingSink(call, sink).fail(timedOut()));
     call.start = () => {
       call.start = null;
       timer.cancel();
@@ -127,11 +127,11 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
     };
   }
 
-  /** A sink that removes `call` from the line, and starts the calls that have waited for it. */
-  #leaving(call: Call, sink: ReplySink): ReplySink {
+  /** Returns a sink that removes `call` from the queue, and starts the calls that have waited for it. */
+  #dequeuingSink(call: Call, sink: ReplySink): ReplySink {
     const leave = (): void => {
-      this.#line.delete(call);
-      for (const next of this.#line) if (!this.#isBlocked(next)) next.start?.();
+      this.#queue.delete(call);
+      for (const next of this.#queue) if (!this.#isBlocked(next)) next.start?.();
     };
     return {
       reply(value) {
@@ -146,7 +146,7 @@ export class UploadOrder extends CurrentRequestApi implements EmbeddedApi {
   }
 
   #isBlocked(call: Call): boolean {
-    for (const earlier of this.#line) {
+    for (const earlier of this.#queue) {
       if (earlier === call) break;
       if (call.keys === null) return true;
       for (const key of call.keys) if (earlier.keys?.has(key) !== false) return true;

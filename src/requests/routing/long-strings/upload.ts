@@ -24,7 +24,7 @@ export interface Upload extends Job {
   readonly options: Partial<PartOptions>;
   /** The timeout applies to each piece, and to the commit. */
   readonly timeoutMs: number;
-  /** For all pieces together. */
+  /** The deadline for staging all pieces. */
   readonly deadlineMs: number;
 }
 

@@ -78,7 +78,7 @@ export class LeasedReads implements LeasedByteReads {
     return this.#lanes.handover.admits(this.#lanes.of(shard)) ? replica.open() : undefined;
   }
 
-  /** The count is reset only once it is halfway, so that most turns need no callback. */
+  /** Counts a read, and returns whether this turn has had too many. The reset is scheduled at half the limit, so most turns need no callback. */
   #mustYield(): boolean {
     if (++this.#recentReads === READS_PER_TURN_MAX / 2)
       this.#clock.defer(() => {

@@ -7,7 +7,7 @@ import { clientLines, unblockClient } from "../commands/client.ts";
 import { killMatching } from "../commands/client-kill.ts";
 import { tell } from "../tracking/invalidation.ts";
 
-/** Of the lines for one `CLIENT LIST`. */
+/** The maximum size of the lines that this process returns for one `CLIENT LIST`. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
 export function servedClients(services: ClientServices): ServedClientsApi {
@@ -53,7 +53,8 @@ export function servedClients(services: ClientServices): ServedClientsApi {
       if (keys === null || keys.length > 0) tell(target, true, keys);
       return true;
     },
-    // One server would lose both connections, and programs rely on that to empty their caches and to begin tracking again.
+    // A single Redis server that fails closes both the tracking connection and its redirect target. Programs rely on that to empty
+    // their caches and to begin tracking again.
     linkLost(from) {
       for (const client of clients.values())
         if (sources.get(client)?.has(from) === true) client.connection.destroy();

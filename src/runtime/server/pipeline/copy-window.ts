@@ -6,7 +6,7 @@
 import type { Request } from "../request.ts";
 
 const INITIAL_SIZE = 2;
-/** A slower reply halves the window. */
+/** A reply that takes longer than this halves the window. */
 const LATENCY_MS_MAX = 100;
 
 export class CopyWindow {

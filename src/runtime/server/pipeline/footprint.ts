@@ -31,7 +31,7 @@ export interface Footprint<Keys = readonly string[]> {
   readonly path: Path;
   /** The shard or key family within which `path` keeps the order. null: requests with a common key are always within the same one. */
   readonly sequence: ShardId | string | null;
-  /** null: unknown, so any key. */
+  /** The keys of the request. null means that they are unknown, so the request may use any key. */
   readonly keys: Keys | null;
 }
 

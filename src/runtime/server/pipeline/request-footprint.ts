@@ -14,7 +14,7 @@ import { EXCLUSIVE, type Footprint, NO_FOOTPRINT } from "./footprint.ts";
 /** A larger transaction may be staged in pieces, which its shard does not keep in order with other requests. */
 const TRANSACTION_BYTES_MAX = 64 * 1024;
 
-/** Valid only when all earlier requests of the connection have started, and no exclusive one is running. */
+/** Returns the footprint of a request. All earlier requests of the connection must have started, and no exclusive one may be running. */
 export function footprintOf({
   client,
   entry,

@@ -11,7 +11,7 @@ import { markReadsBeforeWrites, outdatedBy, wasOvertaken } from "./read-order.ts
 import { footprintOf } from "./request-footprint.ts";
 import { RunningFootprints } from "./running-footprints.ts";
 
-/** What the connection does for its queue. */
+/** The callbacks by which the queue starts requests and writes replies on its connection. */
 export interface RequestHandler {
   /** Begins `request`; it may settle before this returns. Never throws. */
   start(request: Request): void;
@@ -25,7 +25,7 @@ export interface RequestHandler {
   readonly writesInPart: boolean;
   /** Calls {@link RequestQueue.beginTurn} in the next turn of the event loop: this one has done its share. */
   advanceLater(): void;
-  /** The answers that wait are more than the connection may hold. Closes it. */
+  /** Closes the connection, because its unwritten replies exceed the output limit. */
   overflow(): void;
 }
 
@@ -38,7 +38,7 @@ export interface RequestQueueLimits {
   readonly outputBytesMax: number;
 }
 
-/** What a new connection is taken to ask for, until it has asked for something. */
+/** The reply size that is assumed for a new connection, until real replies correct the estimate. */
 const ANSWER_BYTES_PRESUMED = 1024 * 1024;
 /** Every replica computes and stores the reply to a read in the log. After a larger reply, writes wait for reads instead. */
 export const LOGGED_REPLY_BYTES_MAX = 4 * 1024;
@@ -59,9 +59,9 @@ export class RequestQueue implements RequestOwner {
   /** The oldest request that has not started. */
   #cursor: Request | null = null;
   #size = 0;
-  /** Started and not yet written. */
+  /** The number of requests that have started and whose replies are not written yet. */
   #running = 0;
-  /** The reads among them that have their reply. */
+  /** The number of running reads that already have their reply. */
   #settledReads = 0;
   readonly #footprints = new RunningFootprints(() => this.#started().map(({ footprint }) => footprint));
   readonly #copies = new CopyWindow(() => this.turnTimeMs());
@@ -71,19 +71,19 @@ export class RequestQueue implements RequestOwner {
   /** The youngest script on the path `script`; null: there is none. */
   #chainEnd: Request | null = null;
   readonly #resends = new Map<Request, () => void>();
-  /** Of the latest reply to a read. */
+  /** The size of the latest reply to a read. */
   #readBytes = 0;
   #advancing = false;
-  /** What this connection has taken of the allowance in this turn. */
+  /** The steps of this turn's allowance that the connection has used. */
   #steps = 0;
-  /** Bytes of answers that are there and not written. */
+  /** The size of the replies that have arrived and are not written yet. */
   #answerBytes = 0;
   /** The largest recent answer; every smaller one lowers it by 1/128. */
   #answerBytesPeak = VALUE_BYTES_MAX;
-  /** The same, but every smaller answer lowers it by 1/4. */
+  /** A faster estimate of the reply size: every smaller reply lowers it by 1/4. */
   #answerBytesLately = ANSWER_BYTES_PRESUMED;
 
-  /** `allowance`: that of all connections. */
+  /** `allowance` is shared by all connections of the server. */
   constructor(handler: RequestHandler, limits: RequestQueueLimits, allowance = new TurnAllowance()) {
     this.#handler = handler;
     this.#limits = limits;
@@ -170,7 +170,7 @@ export class RequestQueue implements RequestOwner {
     this.advance();
   }
 
-  /** A new turn of the event loop has time for as much again, if its allowance was renewed. */
+  /** Resets this connection's use of the allowance for a new turn of the event loop, and continues with its requests. */
   beginTurn(): void {
     this.#steps = 0;
     this.advance();
@@ -249,7 +249,7 @@ export class RequestQueue implements RequestOwner {
     }
   }
 
-  /** Each runs again when it is the oldest request, and until then nothing else may start on its keys. */
+  /** Marks the reads that `late` has outdated. Each runs again when it is the oldest request, and until then nothing else may start on its keys. */
   #repeatReadsBehind(late: Request): void {
     for (const read of outdatedBy(late, this.#started(late.next))) {
       read.isOutdated = true;
@@ -290,7 +290,7 @@ export class RequestQueue implements RequestOwner {
   #mustWait(request: Request): boolean {
     const hasWaited = this.#hasWaited;
     if (hasWaited && this.#isBlocked(request.footprint)) return true;
-    // After a wait it is computed again, because the shards may have changed.
+    // The footprint is computed again after a wait, because the shards may have changed.
     request.footprint = footprintOf(request);
     this.#hasWaited = this.#isBlocked(request.footprint) && !this.#followWrite(request);
     if (hasWaited && this.#readBytes <= LOGGED_REPLY_BYTES_MAX) markReadsBeforeWrites(request.next);

@@ -1,7 +1,7 @@
 /** The footprints of a connection's running requests, merged so that the cost of a conflict check does not grow with their number. */
 import { conflicts, type Footprint, type KeySet } from "./footprint.ts";
 
-/** An index costs as much as several searches. */
+/** A union builds an index of its keys only after this many linear searches, which together cost about as much. */
 const SEARCHES_MAX = 8;
 
 /** The union of the running footprints with one path and sequence. */
@@ -11,7 +11,7 @@ class Union implements Footprint<KeySet<string>>, KeySet<string> {
   size = 0;
   #unknown = 0;
   #searches = 0;
-  /** By key, how many footprints have it. Most pipelines never need it. */
+  /** The number of footprints that contain each key. Most pipelines never need this index. */
   #counts: Map<string, number> | null = null;
   readonly #running: () => readonly Footprint[];
 

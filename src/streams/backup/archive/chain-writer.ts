@@ -7,7 +7,7 @@ import { isNewer } from "../../../keyspaces/crdt/lww-map.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
 import { encodeLargeBatch, isLargeBatch } from "../../changes/stream/batch-codec.ts";
 import type { ChangeStream } from "../../changes/stream/change-stream.ts";
-import { LARGE_ENTRY_KEEP_MS } from "../../changes/stream/large-entry.ts";
+import { LARGE_ENTRY_KEEP_MS, PART_BYTES } from "../../changes/stream/large-entry.ts";
 import type { Position } from "../../changes/stream/position.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { type BackupNode, HEARTBEAT_MS, nextBatch, readUntilConsistent, settingsOf } from "../cut.ts";
@@ -43,8 +43,6 @@ const IDLE_MS = 60_000;
 const BATCH_DELAY_MS = 100;
 /** The times of older segments are forgotten. */
 const TIMED_SEGMENTS_MAX = 4_096;
-/** Only a segment with a large value exceeds this. */
-const JOINED_PER_TURN_BYTES = 16 * 1024 * 1024;
 
 /** Times are on the monotonic clock. */
 export class ChainWriter {
@@ -321,7 +319,7 @@ export class ChainWriter {
     for (const piece of pieces) {
       joined.set(piece, copied);
       copied += piece.length;
-      if (copied - pausedAt < JOINED_PER_TURN_BYTES) continue;
+      if (copied - pausedAt < PART_BYTES) continue;
       pausedAt = copied;
       await this.#pause();
     }
@@ -350,9 +348,10 @@ export class ChainWriter {
     this.#bytes = 0;
     this.#framesCostMs = 0;
     if (this.#spooled === null) return this.#put(frames, draft);
-    this.#spooled.drafts.push(draft);
-    const bytes = Buffer.concat(frames);
-    await this.#spooled.spool.add(bytes).catch((error: unknown) => {
+    const { spool, drafts } = this.#spooled;
+    drafts.push(draft);
+    const bytes = await this.#join(frames);
+    await spool.add(bytes).catch((error: unknown) => {
       this.#uploads.hasSpoolFailed = true;
       throw error;
     });

@@ -21,6 +21,7 @@ import {
 } from "../../../storage/shard/changes/record-codec.ts";
 import { readShard } from "../../../storage/shard/transactions/transaction-id.ts";
 import { plainBytesOf } from "../../../storage/store/value-table.ts";
+import { PART_BYTES } from "./large-entry.ts";
 import { formatPosition, parsePosition } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";
 
@@ -28,7 +29,6 @@ const EVENT_TYPES = ["commit", "snapshot-begin", "snapshot", "snapshot-end", "ga
 const GAP_REASONS = ["start", "compacted", "forked"] as const;
 /** The compressor works in one turn, and never frees the WebAssembly memory that its largest input needed. */
 const COMPRESSED_BYTES_MAX = 40 * 1024 * 1024;
-const PIECE_BYTES = 1024 * 1024;
 
 export function encodeBatch(batch: StreamBatch, compresses = false): Uint8Array {
   const writer = new ByteWriter();
@@ -66,9 +66,9 @@ function* piecesOf(batch: StreamBatch): Generator<Uint8Array, void> {
     for (const record of event.records) {
       writer.varint(record.shard);
       writer.varint(record.sequence);
-      for (const part of recordParts(record, PIECE_BYTES)) {
+      for (const part of recordParts(record, PART_BYTES)) {
         writeRecord(writer, part);
-        if (writer.length < PIECE_BYTES) continue;
+        if (writer.length < PART_BYTES) continue;
         yield writer.copy();
         writer.reset();
       }

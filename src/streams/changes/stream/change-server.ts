@@ -17,6 +17,7 @@ import type { ShardMachine } from "../../../storage/replica/shard-machine.ts";
 import type { ShardService } from "../../../storage/replica/shard-service.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import { BacklogMemory, type ChangeLog } from "./change-log.ts";
+import { PART_BYTES } from "./large-entry.ts";
 import {
   type ChangeRequest,
   HOLD_ALL,
@@ -263,7 +264,7 @@ export class ChangeServer {
     if (status === "ahead" || sequence === log.head.sequence) return this.#elsewhere(shard);
     const large = log.largeAfter(sequence);
     if (large !== undefined) {
-      const bytes = large.read(skipBytes, room);
+      const bytes = large.read(skipBytes, Math.min(room, PART_BYTES));
       // A redirection makes the consumer begin the entry again.
       return bytes === null ? this.#elsewhere(shard) : { shard, status: "frames", bytes };
     }

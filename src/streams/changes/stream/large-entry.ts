@@ -21,7 +21,11 @@ import { collectionKindOf, type StoredValue } from "../../../storage/store/value
 
 /** The time that a backup has to read a large entry. */
 export const LARGE_ENTRY_KEEP_MS = 120_000;
-const PART_BYTES = 1024 * 1024;
+/**
+ * The amount of a large entry that is encoded, sent or copied in one turn. Longer turns would make the writer of the backup count as a
+ * slow member. It would lose its leadership, and its successor would begin the entry again.
+ */
+export const PART_BYTES = 256 * 1024;
 /**
  * The number of read positions that are remembered. Two backup chains read at once during a full backup, and an interrupted
  * reader leaves its position behind.

@@ -102,7 +102,9 @@ export class ShardReaders {
     const byNode = new Map<NodeId, Cursor[]>();
     for (const cursor of this.#cursors.values()) {
       if (cursor.isResting || !merger.wants(cursor.shard, queueBytesMax)) continue;
-      const node = cursor.fallbacks?.[0] ?? session.routes.nodeOf(cursor.shard);
+      // A large entry is read to its end from one node, even if that node loses its leadership.
+      const source = cursor.entries.bytes > 0 ? cursor.node : cursor.fallbacks?.[0];
+      const node = source ?? session.routes.nodeOf(cursor.shard);
       if (node === null || (cursor.request !== null && cursor.node === node)) continue;
       // The response of a former leader is no longer awaited.
       cursor.request = null;

@@ -211,7 +211,7 @@ export class ClusterView {
       ...(quarantined.has(shardId(shard)) ? { quarantined: quarantined.get(shardId(shard)) ?? [] } : {}),
     }));
     const system = groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead);
-    const discarded = discardReports(map?.shared, clock.wallMs());
+    const discarded = discardReports(map?.shared, clock.wallMs(), map?.shardCount);
     const state = { nodeId, members, system, shards, shardCount: map?.shardCount ?? 0 };
     const listed = listProblems({ ...state, survey, backup, exports, discarded });
     this.#problems = listed.problemList;

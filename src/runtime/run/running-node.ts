@@ -246,9 +246,9 @@ export class RunningNode {
   acknowledgeDiscarded(by = BY_PROGRAM): Promise<readonly DiscardedWrites[]> {
     const { clock, control, options } = this.node;
     return this.#orders.follow(by, ORDERS.acknowledge(), async () => {
-      let reports = discardReports(control.map?.shared, clock.wallMs());
+      let reports = discardReports(control.map?.shared, clock.wallMs(), control.map?.shardCount);
       const acknowledge = (settings: SharedSettings): readonly SettingChange[] => {
-        reports = discardReports(settings, clock.wallMs());
+        reports = discardReports(settings, clock.wallMs(), control.map?.shardCount);
         return [ACKNOWLEDGE_DISCARDS];
       };
       if (reports.length > 0) await control.settings.change(acknowledge, options.requestTimeoutMs);

@@ -11,10 +11,13 @@ import { descendsFrom, isLater, isSuperseded, timelineOf } from "../../fleet/clu
 import {
   type DiscardedWrites,
   discardReports,
+  renumbered,
   shardsIn,
 } from "../../fleet/cluster/settings/discard-reports.ts";
+import { holdersOf } from "../../fleet/placement/shard-tree.ts";
 import { formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Timeline } from "../../network/wire/handshake-codec.ts";
@@ -48,7 +51,7 @@ export class OneHistory {
   readonly #random: Random;
   readonly #ledger: Write[] = [];
   #writes = 0;
-  readonly #recovered: { readonly shard: number; readonly atMs: number; readonly map: ClusterMap }[] = [];
+  readonly #recovered: { readonly shard: ShardId; readonly atMs: number; readonly map: ClusterMap }[] = [];
   readonly #discards: { readonly report: DiscardedWrites; readonly atMs: number }[] = [];
   /** The nodes that have restarted from their disks, each with the recovered members that it has been able to reach ever since. */
   readonly #returned = new Map<FleetLife, readonly FleetLife[]>();
@@ -159,7 +162,9 @@ export class OneHistory {
     this.demand(await this.#fleet.settle(reads, READS_LIMIT_MS), "the ledger can be read");
     const values = await reads;
     const lost = ledger.find(
-      (write, at) => values[at] === null && !this.#isReported(write, reader.node.router.shardOf(write.key)),
+      (write, at) =>
+        values[at] === null &&
+        !this.#isReported(write, reader.node.router.shardOf(write.key), reader.node.router.shardMap.count),
     );
     this.demand(lost === undefined, `every write that was lost in ${after} was reported`, () =>
       JSON.stringify(lost),
@@ -172,9 +177,12 @@ export class OneHistory {
    */
   async #auditStatus({ node }: FleetLife): Promise<void> {
     const sinceMs = this.#recovered.at(-1)?.atMs ?? 0;
-    const due = this.#discards.filter(({ atMs }) => atMs > sinceMs).flatMap(({ report }) => shardsIn(report));
+    const shardCount = node.control.map?.shardCount;
+    const due = this.#discards
+      .filter(({ atMs }) => atMs > sinceMs)
+      .flatMap(({ report }) => shardsIn(renumbered(report, shardCount)));
     const shown = (): readonly number[] =>
-      discardReports(node.control.map?.shared, node.clock.wallMs()).flatMap(shardsIn);
+      discardReports(node.control.map?.shared, node.clock.wallMs(), shardCount).flatMap(shardsIn);
     const isShown = await this.until(() => due.every((shard) => shown().includes(shard)), REPORT_LIMIT_MS);
     this.demand(
       isShown,
@@ -183,11 +191,17 @@ export class OneHistory {
     );
   }
 
-  #isReported({ sentAtMs, timeline }: Write, shard: number): boolean {
+  #isReported({ sentAtMs, timeline }: Write, shard: ShardId, shardCount: number): boolean {
     return (
       this.#recovered.some(
-        (each) => each.shard === shard && each.atMs >= sentAtMs && descendsFrom(each.map, timeline),
-      ) || this.#discards.some(({ report, atMs }) => atMs >= sentAtMs && shardsIn(report).includes(shard))
+        (each) =>
+          holdersOf(each.shard, each.map.shardCount, shardCount).includes(shard) &&
+          each.atMs >= sentAtMs &&
+          descendsFrom(each.map, timeline),
+      ) ||
+      this.#discards.some(
+        ({ report, atMs }) => atMs >= sentAtMs && shardsIn(renumbered(report, shardCount)).includes(shard),
+      )
     );
   }
 

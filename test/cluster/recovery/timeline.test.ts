@@ -138,3 +138,15 @@ test("reports of discarded writes are bounded without losing a shard, and expire
   expect(discardReports(settings, 0).flatMap(shardsIn)).toEqual([...Array(40).keys()]);
   expect(discardReports(settings, 86_400_000)).toEqual([]);
 });
+
+test("a report of discarded writes follows later splits and merges", () => {
+  const settings = { restore: new Map() };
+  const { name, value } = addDiscardReport(
+    settings,
+    { discardedAtMs: 0, shards: [[3, 3]], shardCount: 4 },
+    0,
+  );
+  settings.restore.set(name, value);
+  expect(discardReports(settings, 0, 16).flatMap(shardsIn)).toEqual([3, 7, 11, 15]);
+  expect(discardReports(settings, 0, 2).flatMap(shardsIn)).toEqual([1]);
+});

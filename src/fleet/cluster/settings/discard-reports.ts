@@ -3,6 +3,8 @@
  * All reports are stored in one shared setting, so the status of any member shows them until an operator acknowledges them or
  * they expire.
  */
+import { shardId } from "../../../foundation/base/ids.ts";
+import { holdersOf } from "../../placement/shard-tree.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange, SharedSettings } from "./shared-settings.ts";
 
@@ -22,17 +24,30 @@ export interface DiscardedWrites {
   readonly discardedAtMs: number;
   /** The shards whose logs reached further on that node, as inclusive ranges. */
   readonly shards: readonly (readonly [first: number, last: number])[];
+  /** The number of shards that `shards` refers to. Reports of release 0.5.0 lack it. */
+  readonly shardCount?: number;
   /** Whether the node has kept its data in `archive/`. A node in memory mode cannot. */
   readonly archived: boolean;
 }
 
-/** The reports that are neither acknowledged nor expired at the time `wallMs`. */
+/** The reports that are neither acknowledged nor expired at the time `wallMs`, for a cluster of `shardCount` shards. */
 export function discardReports(
   settings: SharedSettings | undefined,
   wallMs: number,
+  shardCount?: number,
 ): readonly DiscardedWrites[] {
   const all: readonly DiscardedWrites[] = JSON.parse(settings?.restore.get(NAME) ?? "[]");
-  return all.filter(({ discardedAtMs }) => wallMs - discardedAtMs < EXPIRES_AFTER_MS);
+  return all
+    .filter(({ discardedAtMs }) => wallMs - discardedAtMs < EXPIRES_AFTER_MS)
+    .map((report) => renumbered(report, shardCount));
+}
+
+/** Returns `report` with the shards that hold its keys after a split or merge to `shardCount`. */
+export function renumbered(report: DiscardedWrites, shardCount: number | undefined): DiscardedWrites {
+  const formerCount = report.shardCount;
+  if (formerCount === undefined || shardCount === undefined || formerCount === shardCount) return report;
+  const shards = shardsIn(report).flatMap((shard) => holdersOf(shardId(shard), formerCount, shardCount));
+  return { ...report, shards: rangesOf(shards), shardCount };
 }
 
 /**
@@ -48,7 +63,7 @@ export function addDiscardReport(
   const [oldest, next, ...rest] = all;
   if (all.length <= REPORTS_MAX || oldest === undefined || next === undefined)
     return restoreSetting(NAME, JSON.stringify(all));
-  const shards = rangesOf([...shardsIn(oldest), ...shardsIn(next)]);
+  const shards = rangesOf([...shardsIn(renumbered(oldest, next.shardCount)), ...shardsIn(next)]);
   return restoreSetting(NAME, JSON.stringify([{ ...next, shards }, ...rest]));
 }
 

@@ -28,6 +28,7 @@ import {
   addDiscardReport,
   type DiscardedWrites,
   rangesOf,
+  renumbered,
   shardsIn,
 } from "../../cluster/settings/discard-reports.ts";
 import type { SharedSettings } from "../../cluster/settings/shared-settings.ts";
@@ -223,7 +224,11 @@ export class Timelines {
       address: formatAddress(node.ownAddress.value),
       recoveryId: fork.id,
       discardedAtMs: Math.floor(node.clock.wallMs()),
-      shards: rangesOf([...shards, ...(earlier === undefined ? [] : shardsIn(earlier))]),
+      shards: rangesOf([
+        ...shards,
+        ...(earlier === undefined ? [] : shardsIn(renumbered(earlier, successor.shardCount))),
+      ]),
+      shardCount: successor.shardCount,
       archived: node.durable,
     };
   }

@@ -110,6 +110,7 @@ export class Host {
   readonly readsLost: number[] = [];
   /** Confirm writes as soon as they are asked for. */
   persistsAtOnce = true;
+  offersCommits = false;
   /** Stream snapshots as soon as they are wanted. */
   snapshotsAtOnce = true;
   readonly snapshotsWanted: NodeId[] = [];
@@ -148,6 +149,7 @@ export class Host {
       hardState,
       entries: [...entries],
       tombstone: this.tombstone,
+      offersCommits: () => this.offersCommits,
     };
     return new Raft(start);
   }
@@ -226,6 +228,7 @@ export class Host {
 
 export interface ClusterOptions {
   readonly seed?: number;
+  readonly offersCommits?: boolean;
   readonly raft?: Partial<RaftOptions>;
 }
 
@@ -236,11 +239,13 @@ export class Cluster {
   network: Envelope[] = [];
   readonly options: RaftOptions;
   readonly #seed: number;
+  readonly #offersCommits: boolean;
   readonly #cut = new Set<string>();
 
   constructor(options: ClusterOptions = {}) {
     this.options = resolveRaftOptions({ quiesceAfterHeartbeats: 0, ...options.raft });
     this.#seed = options.seed ?? 1;
+    this.#offersCommits = options.offersCommits ?? false;
   }
 
   /** A cluster of voters 1 .. `count`. */
@@ -259,6 +264,7 @@ export class Cluster {
     options: RaftOptions = this.options,
   ): Host {
     const host = new Host(number, options, new Disk(configuration), this.#seed, tombstone);
+    host.offersCommits = this.#offersCommits;
     this.hosts.set(number, host);
     return host;
   }

@@ -92,7 +92,11 @@ export class Schedule {
       this.#weightSum += scaled;
     }
     const voters = this.#random.nextBetween(2, 5);
-    this.#cluster = Cluster.of(voters, { seed, raft: resolveRaftOptions(options) });
+    this.#cluster = Cluster.of(voters, {
+      seed,
+      offersCommits: seed % 3 !== 0,
+      raft: resolveRaftOptions(options),
+    });
     for (let number = voters + 1; number <= NODES; number++) this.#cluster.add(number);
     for (const host of this.#cluster.hosts.values()) {
       host.persistsAtOnce = false;

@@ -127,6 +127,7 @@ export const messages: fc.Arbitrary<RaftMessage> = fc.oneof(
       snapshot: { index: end.lastIndex, term: end.lastTerm, configuration },
     }),
   ),
+  fc.record({ type: fc.constant("commit-offer" as const), ...envelope, term: terms, index: indexes }),
   fc.record({ type: fc.constant("timeout-now" as const), ...envelope, term: terms }),
   fc.record({
     type: fc.constant("lease-request" as const),

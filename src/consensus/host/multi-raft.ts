@@ -284,6 +284,7 @@ export class MultiRaft {
       hardState,
       entries,
       tombstone: this.#tombstones.get(id) ?? null,
+      offersCommits: () => machine.allowsFollowerCommit === true,
       leaseHost: {
         clock: this.leases.clock,
         isEnabled: () => this.leases.isEnabled && machine.allowsLeases === true,

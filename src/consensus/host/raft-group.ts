@@ -501,6 +501,7 @@ export class RaftGroup<Result> {
     if (seen.kind === "data" && seen.data.length > 0) this.machineClock.applied(this.machine.timeMs);
     this.#observer.probe?.applied(this, seen);
     this.#waiters.applied(entry, results);
+    if (results !== null) this.machine.onApplied?.(entry.term);
   }
 
   #advanceTo(index: LogIndex): void {

@@ -42,6 +42,8 @@ export interface StateMachine<Result> {
   trailer?(pendingBytes: number): Uint8Array | null;
   /** Called once per term in which this replica leads, before it stamps an entry. It may advance or hold the group's `MachineClock`. */
   onLeading?(): void;
+  /** Called after an entry of `term` has been applied without a failure. Unlike `apply`, it may respond to callers. */
+  onApplied?(term: number): void;
   /** Stamp of the newest batch applied, in milliseconds of machine time. @see machine-clock.ts */
   readonly timeMs: number;
   /** Bytes of a snapshot of it, roughly; 0 where that is always little. */
@@ -54,6 +56,8 @@ export interface StateMachine<Result> {
   readonly limitScale?: number;
   /** Whether the leader may grant read leases now. Default false. */
   readonly allowsLeases?: boolean;
+  /** Whether followers may apply an entry before the leader knows that it is committed. Default false. */
+  readonly allowsFollowerCommit?: boolean;
   beginSnapshot(): SnapshotSource;
   beginRestore(): SnapshotSink;
   /** Left out: an entry that fails stops the group on this node. */

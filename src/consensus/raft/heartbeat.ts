@@ -3,7 +3,9 @@
  * not answered for an election timeout steps down by itself (CheckQuorum), so that nobody goes on trusting it.
  * @see Raft §5.2, Raft dissertation §6.2
  */
+
 import { logIndex } from "../../foundation/base/ids.ts";
+import { visibleIndex } from "./follower-commit.ts";
 import type { Leading } from "./leading.ts";
 import type { HeartbeatResponse } from "./messages.ts";
 import { quiesceIfIdle } from "./quiescence.ts";
@@ -33,7 +35,7 @@ export function tickLeader(state: RaftState, leading: Leading): void {
 export function sendHeartbeats(state: RaftState, leading: Leading, quiesce: boolean): void {
   const { reads } = leading;
   leading.heartbeatDue = false;
-  const readRound = reads.startDue ? reads.start(state.commit) : reads.underWayRound;
+  const readRound = reads.startDue ? reads.start(visibleIndex(state, leading)) : reads.underWayRound;
   for (const peer of leading.peers) {
     state.send({
       type: "heartbeat",

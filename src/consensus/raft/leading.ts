@@ -30,6 +30,8 @@ export class Leading {
   readonly peers: Progress[] = [];
   /** Up to where this leader's own log is durable, which is what it may count for itself. */
   selfMatch: LogIndex;
+  /** Followers may commit the entries up to here before this leader does. @see follower-commit.ts */
+  offeredIndex = 0;
   transfer: Transfer | null = null;
   heartbeatElapsedTicks = 0;
   /** Heartbeats since something last happened. */

@@ -127,6 +127,13 @@ export interface LeaseGrant extends Envelope {
   readonly commit: LogIndex;
 }
 
+/** Lets a follower commit what it has stored of the entries up to `index`. Needs `SINCE.followerCommit`. @see follower-commit.ts */
+export interface CommitOffer extends Envelope {
+  readonly type: "commit-offer";
+  /** The leader has stored its log up to this entry, which has the leader's term. */
+  readonly index: LogIndex;
+}
+
 export type RaftMessage =
   | PreVoteRequest
   | PreVoteResponse
@@ -138,5 +145,6 @@ export type RaftMessage =
   | HeartbeatResponse
   | InstallSnapshot
   | TimeoutNow
+  | CommitOffer
   | LeaseRequest
   | LeaseGrant;

@@ -33,7 +33,7 @@ export class Progress {
   contactTick: number;
   /** The latest read round the member has answered. */
   readRound = 0;
-  /** The commit index of the last append request: whether an empty one would tell anything new. */
+  /** The highest commit index that was announced or offered. An empty append request is needed only for a higher one. */
   sentCommit: LogIndex = NONE;
   /** In state `probe`: the one request is out. */
   probeSent = false;

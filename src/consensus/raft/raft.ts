@@ -5,6 +5,7 @@
  * are in the files beside it.
  * @see Raft: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version)
  */
+
 import { assert, unreachable } from "../../foundation/base/assert.ts";
 import type { LogIndex, NodeId, Term } from "../../foundation/base/ids.ts";
 import type { Configuration } from "./configuration.ts";
@@ -21,6 +22,7 @@ import {
   tickElection,
 } from "./election.ts";
 import type { Entry } from "./entry.ts";
+import { commitOffered, onCommitOffer, visibleIndex } from "./follower-commit.ts";
 import { onAppendRequest, onHeartbeat, onInstallSnapshot } from "./following.ts";
 import { type ForceResult, forceAlone } from "./forced.ts";
 import { onHeartbeatResponse, tickLeader } from "./heartbeat.ts";
@@ -74,6 +76,15 @@ export class Raft {
 
   get commit(): LogIndex {
     return this.#state.commit;
+  }
+
+  /**
+   * The highest index in this log whose entry may be visible on some replica. A follower must assume its last index, because only the
+   * leader knows which entries are uncommitted.
+   */
+  get visibleIndex(): LogIndex {
+    const state = this.#state;
+    return state.leading === null ? state.log.lastIndex : visibleIndex(state, state.leading);
   }
 
   get applied(): LogIndex {
@@ -188,7 +199,7 @@ export class Raft {
     wake(this.#state);
     const result = askForRead(this.#state, leading, context);
     if (!leading.reads.empty && useLease(this.#state))
-      leading.reads.grantAll(this.commit, this.#state.readsGranted);
+      leading.reads.grantAll(this.visibleIndex, this.#state.readsGranted);
     return result;
   }
 
@@ -307,6 +318,7 @@ export class Raft {
     state.outbox.release(receipt);
     countOwnVote(state, receipt);
     if (state.leading !== null) onOwnLogDurable(state, state.leading);
+    else commitOffered(state);
     serveLeases(state);
   }
 
@@ -442,6 +454,9 @@ export class Raft {
         return;
       case "timeout-now":
         onTimeoutNow(state, message);
+        return;
+      case "commit-offer":
+        onCommitOffer(state, message);
         return;
       case "lease-request":
         if (state.leading !== null) onLeaseRequest(state, state.leading, message);

@@ -1,5 +1,7 @@
 /** Linearizable reads at the leader. @see Raft §8, Raft dissertation §6.4 */
+
 import type { LogIndex, NodeId } from "../../foundation/base/ids.ts";
+import { visibleIndex } from "./follower-commit.ts";
 import type { Leading } from "./leading.ts";
 import type { ReadResult } from "./outcomes.ts";
 import type { RaftState } from "./state.ts";
@@ -28,7 +30,7 @@ export function askForRead(state: RaftState, leading: Leading, context: number):
 export function readIndexWith(state: RaftState, voter: NodeId, term: number): LogIndex | null {
   const { leading } = state;
   if (leading === null || term !== state.term || state.commit < leading.termStart) return null;
-  return isQuorumWith(state, voter) ? state.commit : null;
+  return isQuorumWith(state, voter) ? visibleIndex(state, leading) : null;
 }
 
 /** Whether this replica and `other` together are a majority of the voters, and of the outgoing voters if there are any. */

@@ -3,11 +3,13 @@
  * here while messages are being stepped in; members are only marked, and `flush` writes one batch per member when
  * the host asks. So whatever happened in one turn travels together. @see Raft §5.3, §5.4
  */
+
 import { assert, unreachable } from "../../foundation/base/assert.ts";
 import { logIndex } from "../../foundation/base/ids.ts";
 import { isJoint } from "./configuration.ts";
 import { changeConfiguration } from "./configuration-change.ts";
 import type { Entry, MembershipEntry } from "./entry.ts";
+import { offerCommit } from "./follower-commit.ts";
 import { sendHeartbeats } from "./heartbeat.ts";
 import type { Leading } from "./leading.ts";
 import type { AppendResponse } from "./messages.ts";
@@ -81,6 +83,7 @@ function configurationMayBeCommitted(state: RaftState, leading: Leading): void {
 export function onOwnLogDurable(state: RaftState, leading: Leading): void {
   leading.selfMatch = state.persistence.stableIndex;
   advanceCommit(state, leading);
+  if (state.leading === leading) offerCommit(state, leading);
 }
 
 /** Writes what is due into the outbox. */
@@ -153,7 +156,7 @@ function sendAppend(state: RaftState, peer: Progress): void {
     peer.inflights.add(last, log.bytesBetween(previousIndex, last));
     peer.next = logIndex(last + 1);
   }
-  peer.sentCommit = state.commit;
+  if (peer.sentCommit < state.commit) peer.sentCommit = state.commit;
   state.send({
     type: "append-request",
     from: state.self,

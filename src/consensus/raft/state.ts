@@ -22,7 +22,7 @@ import { GrantedLeases } from "./leases/granted-leases.ts";
 import { HeldLease } from "./leases/held-lease.ts";
 import type { LeaseHost } from "./leases/lease-host.ts";
 import { isAtLeast, RaftLog } from "./log.ts";
-import type { RaftMessage, SnapshotMetadata } from "./messages.ts";
+import type { CommitOffer, RaftMessage, SnapshotMetadata } from "./messages.ts";
 import type { RaftOptions } from "./options.ts";
 import { Outbox } from "./outbox.ts";
 import { Persistence } from "./persistence.ts";
@@ -52,6 +52,8 @@ export interface RaftStart {
   readonly tombstone?: Tombstone | null;
   /** Required on every replica of a group in which any replica may grant read leases. */
   readonly leaseHost?: LeaseHost;
+  /** Whether this replica may send commit offers while it leads. By default it never does. */
+  readonly offersCommits?: () => boolean;
 }
 
 /** One replica. */
@@ -64,6 +66,7 @@ export class RaftState {
   readonly persistence: Persistence;
   /** null in a group without read leases. */
   readonly lease: HeldLease | null;
+  readonly offersCommits: () => boolean;
 
   readonly #random: Random;
   #term: Term;
@@ -94,6 +97,8 @@ export class RaftState {
   ownVoteReceipt = 0;
   /** The leader asked for this candidacy, so voters that still hear it may vote, too. */
   handedOver = false;
+  /** The latest offer of a leader. @see follower-commit.ts */
+  commitOffer: CommitOffer | null = null;
 
   readsGranted: ReadGrant[] = [];
   readsLost: number[] = [];
@@ -113,6 +118,7 @@ export class RaftState {
     }
     this.persistence = new Persistence(this.log);
     this.lease = start.leaseHost === undefined ? null : new HeldLease(start.leaseHost, this);
+    this.offersCommits = start.offersCommits ?? (() => false);
     this.tombstone = start.tombstone ?? null;
     const { term, vote } = startingVote(start.hardState, this.tombstone);
     this.settleTombstone();

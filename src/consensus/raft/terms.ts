@@ -31,6 +31,7 @@ export function meetHigherTerm(state: RaftState, message: RaftMessage): boolean 
     case "append-response":
     case "heartbeat-response":
     case "vote-response":
+    case "commit-offer":
     case "lease-request":
     case "lease-grant":
     case "timeout-now":
@@ -71,6 +72,7 @@ export function answerLowerTerm(state: RaftState, message: RaftMessage): void {
     case "vote-response":
     case "append-response":
     case "heartbeat-response":
+    case "commit-offer":
     case "lease-request":
     case "lease-grant":
     case "timeout-now":

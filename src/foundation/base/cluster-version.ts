@@ -193,6 +193,8 @@ export const SINCE = Object.freeze({
   shardLimits: 6,
   /** Read leases: their Raft messages, their mark in a configuration, the leased reads of clients, and the setting `read-leases`. */
   readLeases: 6,
+  /** The Raft message with which a leader lets a follower commit by itself. */
+  followerCommit: 6,
   /** Watches that share a subscription through a set of prefixes. Per connection: progress notifications, and the reason of a refusal. */
   sharedWatches: 6,
   /** The excess in log entries, and the reserve of scripts on a full shard; a renewed expiry is no growth; deleting a tag mark counts as an invalidation. */

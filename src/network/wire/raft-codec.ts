@@ -42,6 +42,7 @@ const CODE = {
   "timeout-now": 10,
   "lease-request": 11,
   "lease-grant": 12,
+  "commit-offer": 13,
 } as const satisfies Record<RaftMessage["type"], number>;
 
 /** Appends `message`, without `from` and `to`. */
@@ -94,6 +95,9 @@ export function encodeRaftMessage(writer: ByteWriter, message: RaftMessage): voi
       writer.f64(message.receivedMs);
       writer.f64(message.machineMs);
       writer.varint(message.commit);
+      return;
+    case "commit-offer":
+      writer.varint(message.index);
       return;
     case "timeout-now":
       return;
@@ -176,6 +180,8 @@ export function readRaftMessage(reader: ByteReader, from: NodeId, to: NodeId, ke
         machineMs: readTime(reader),
         commit: readIndex(reader),
       };
+    case CODE["commit-offer"]:
+      return { type: "commit-offer", from, to, term, index: readIndex(reader) };
     case CODE["timeout-now"]:
       return { type: "timeout-now", from, to, term };
     default:

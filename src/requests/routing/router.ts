@@ -18,6 +18,7 @@ import {
 import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import { limitError, queryLimitError } from "../../storage/replica/request-limits.ts";
+import type { AppliedEntry } from "../../storage/replica/shard-machine.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -433,6 +434,11 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   onReadConfirmation(from: NodeId, response: ConfirmationResponse): void {
     this.#lanes.find(response.shard)?.replicaReads.onResponse(from, response);
+  }
+
+  /** The replica of `shard` on this node has applied `entry`, which has `term`. */
+  onApplied(shard: ShardId, entry: AppliedEntry, term: number): void {
+    this.#lanes.find(shard)?.onApplied(entry, term);
   }
 
   /** Something changed that may let requests to `group` go on. */

@@ -19,11 +19,13 @@ import { readQueries } from "../../network/wire/query-codec.ts";
 import { isKeyRead } from "../../storage/replica/batched-requests.ts";
 import { keysReadBy } from "../../storage/replica/leases/written-keys.ts";
 import { replySizeError } from "../../storage/replica/request-limits.ts";
+import type { AppliedEntry } from "../../storage/replica/shard-machine.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
 import type { AttemptFailure } from "../contracts/attempt.ts";
 import { quarantinedError } from "../contracts/quarantine.ts";
+import { takeAppliedReplies } from "./applied-replies.ts";
 import { BatchQueue } from "./batches/batch-queue.ts";
 import { type BatchLane, OpenBatches } from "./batches/open-batches.ts";
 import { RequestBatch } from "./batches/request-batch.ts";
@@ -259,6 +261,17 @@ export class ShardLane implements BatchLane, RequestEncoder {
   /** One that was never sent because others filled the link has not missed a leader. */
   #lateError(request: PendingRequest): CremaError {
     return this.#lacksRoom && request.uncertain === 0 ? busyError(this.shard) : deadlineError(request);
+  }
+
+  /**
+   * Answers writes from an entry that the local follower has applied. The entry must come from the leader to which the writes were sent,
+   * because an older entry could belong to a history in which this session id meant another sender.
+   */
+  onApplied(entry: AppliedEntry, term: number): void {
+    if (this.#target === null || this.#target === this.#node.self || !this.#session.isOpen) return;
+    const raft = this.#node.shards.group(this.shard)?.raft;
+    if (raft?.term === term && raft.leader === this.#target)
+      takeAppliedReplies(this.#pending, this.#session.id, entry);
   }
 
   onReply(request: PendingRequest, reply: Reply, index: number): void {

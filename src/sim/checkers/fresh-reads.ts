@@ -2,7 +2,7 @@
  * A linearizable read misses nothing that was committed when it was asked, at whichever replica that was known, in the
  * leader's own past or on the other side of a partition. Told by the index at which the core grants it. Replica reads leave no
  * trace in the core, so for them every deposed leader is asked what it would confirm once its successor has committed more.
- * Likewise, every holder of a valid read lease must have what any leader commits.
+ * Likewise, every holder of a valid read lease must have what any replica commits.
  * @see Raft §8, Raft dissertation §6.4
  */
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
@@ -54,7 +54,8 @@ export class FreshReads implements Checker {
 
   ready(life: Life, group: RaftGroup<unknown>, ready: Ready): void {
     if (group.raft.role === "leader") this.#checkDeposedLeaders(life, group);
-    if (group.raft.role === "leader") this.#checkHolders(life, group);
+    if (group.raft.role === "leader" || ready.committed.length > 0) this.#checkHolders(life, group);
+    if (group.raft.role === "follower" && ready.committed.length > 0) this.#checkOwnLeader(life, group);
     if (ready.reads.length === 0 && ready.readsLost.length === 0) return;
     const asked = this.#reads.get(life, group.id)?.asked;
     if (asked === undefined) return;
@@ -102,11 +103,21 @@ export class FreshReads implements Checker {
     }
   }
 
-  #checkHolders(life: Life, { id, raft: leader }: RaftGroup<unknown>): void {
-    const { commit } = leader;
+  /** A follower may commit before its leader does, so the leader's read index must cover that. */
+  #checkOwnLeader(life: Life, { id, raft: follower }: RaftGroup<unknown>): void {
+    for (const replica of this.#reads.get(life, id)?.knowledge.replicas ?? []) {
+      const index = replica.readIndexWith(follower.self, follower.term);
+      if (index === null || index >= follower.commit) continue;
+      const found = { group: id, confirmedAt: index, committed: follower.commit };
+      this.#context.report("a replica read sees what a follower has committed", found, [life]);
+    }
+  }
+
+  #checkHolders(life: Life, { id, raft }: RaftGroup<unknown>): void {
+    const { commit } = raft;
     for (const holder of this.#reads.get(life, id)?.knowledge.replicas ?? []) {
       if (holder.commit >= commit || !holder.hasLease) continue;
-      if (holder.role !== "leader" && holder.termAt(commit) === leader.termAt(commit)) continue;
+      if (holder.visibleIndex >= commit && holder.termAt(commit) === raft.termAt(commit)) continue;
       const found = { group: id, holder: holder.self, lastIndex: holder.lastIndex, committed: commit };
       this.#context.report("the holder of a read lease has every committed entry", found, [life]);
     }

@@ -58,6 +58,13 @@ export interface EntryTap {
   stop(): void;
 }
 
+/** The commands of a log entry, and their replies in the same order. */
+export interface AppliedEntry {
+  readonly index: LogIndex;
+  readonly commands: readonly SessionOp[];
+  readonly replies: readonly (Reply | LateReply)[];
+}
+
 /** What the machine of a replica asks of its node, and reports to it. */
 export interface ShardHost {
   /** Whether {@link onChange} has a use for changes now. Otherwise it may miss some. */
@@ -72,8 +79,12 @@ export interface ShardHost {
   marksOf(): ClockMarks | null;
   /** Whether the cluster version allows key blocks in snapshots. */
   allowsKeyBlocks(): boolean;
+  /** @see StateMachine.allowsFollowerCommit */
+  allowsFollowerCommit(): boolean;
   /** An entry with `commands` is about to be applied. */
   onCommands(commands: readonly SessionOp[]): void;
+  /** @see StateMachine.onApplied */
+  onApplied(entry: AppliedEntry, term: number): void;
   /** Called for every change in order of revision, when its entry has been applied. */
   onChange(change: Change): void;
   /** As {@link onChange}, for an event of a key that does not change it. */
@@ -102,7 +113,9 @@ export const NO_HOST: ShardHost = Object.freeze({
   rulesOf: () => null,
   marksOf: () => null,
   allowsKeyBlocks: () => false,
+  allowsFollowerCommit: () => false,
   onCommands() {},
+  onApplied() {},
   onChange() {},
   onNote() {},
   onMessages() {},
@@ -154,6 +167,8 @@ export class ShardMachine implements StateMachine<Reply> {
   /** What the entry at an index holds, which was looked at before it is applied. */
   #next: Batch | null = null;
   #nextIndex = 0;
+  /** The entry between `apply` and `onApplied`. */
+  #applied: AppliedEntry | null = null;
   #appliedAfter: number | null = null;
   readonly #trailer = new ByteWriter(TRAILER_BYTES_MAX);
 
@@ -180,6 +195,10 @@ export class ShardMachine implements StateMachine<Reply> {
 
   get allowsLeases(): boolean {
     return this.repair === null;
+  }
+
+  get allowsFollowerCommit(): boolean {
+    return this.#host.allowsFollowerCommit();
   }
 
   get splitCount(): number {
@@ -245,7 +264,14 @@ export class ShardMachine implements StateMachine<Reply> {
     if (this.questions.size !== 0) this.questions.look(this.cache);
     if (this.lockQuestions.size !== 0) this.lockQuestions.look(this.cache);
     if (this.#turns?.isNotable === true) this.#turns.rename(namesOf(batch.commands));
+    this.#applied = { index, commands: batch.commands, replies };
     return replies;
+  }
+
+  onApplied(term: number): void {
+    const entry = this.#applied;
+    this.#applied = null;
+    if (entry !== null) this.#host.onApplied(entry, term);
   }
 
   onLeading(): void {

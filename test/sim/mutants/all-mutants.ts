@@ -14,6 +14,7 @@ import { DISCOVERY_MUTANTS } from "./discovery-mutants.ts";
 import { DRAIN_MUTANTS } from "./drain-mutants.ts";
 import { EVENTUAL_MUTANTS } from "./eventual-mutants.ts";
 import { EXPIRY_MUTANTS } from "./expiry-mutants.ts";
+import { FOLLOWER_COMMIT_MUTANTS } from "./follower-commit-mutants.ts";
 import { FOUND_BUGS } from "./found-bugs.ts";
 import { GUARANTEE_MUTANTS } from "./guarantee-mutants.ts";
 import { HISTORY_MUTANTS } from "./history-mutants.ts";
@@ -62,6 +63,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REPLICA_MUTANTS,
   ...REPLICA_READ_MUTANTS,
   ...READ_LEASE_MUTANTS,
+  ...FOLLOWER_COMMIT_MUTANTS,
   ...PLACEMENT_MUTANTS,
   ...RESHARD_MUTANTS,
   ...SPLIT_MUTANTS,

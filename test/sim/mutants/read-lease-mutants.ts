@@ -154,9 +154,9 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder answers although it has stored a write of the key, which may be committed.",
     edits: [
       {
-        file: "src/storage/replica/leases/leased-replica.ts",
-        find: "isLeader ? raft.commit : raft.lastIndex",
-        replace: "isLeader ? raft.commit : raft.applied",
+        file: "src/consensus/raft/raft.ts",
+        find: "null ? state.log.lastIndex :",
+        replace: "null ? state.applied :",
       },
     ],
     ...STALE_READ,

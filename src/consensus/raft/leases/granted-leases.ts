@@ -60,6 +60,11 @@ export class GrantedLeases {
     return held;
   }
 
+  /** Whether `node` holds a lease, and no other follower does. */
+  isSoleHolder(node: NodeId): boolean {
+    return this.#granted.length > 0 && this.#granted.every((request) => request.node === node);
+  }
+
   add(request: ReceivedRequest): void {
     this.#granted.push(request);
   }

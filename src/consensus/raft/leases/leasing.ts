@@ -6,8 +6,10 @@
  * after a restart. Any following configuration entry ends the leases, so a transfer or a change of voters need not wait for them to expire.
  * @see docs/decisions/0076-read-leases.md
  */
-import { logIndex } from "../../../foundation/base/ids.ts";
+
+import { type LogIndex, logIndex } from "../../../foundation/base/ids.ts";
 import { type Configuration, isJoint, withoutLeases } from "../configuration.ts";
+import { visibleIndex } from "../follower-commit.ts";
 import { sendHeartbeats } from "../heartbeat.ts";
 import type { Leading } from "../leading.ts";
 import type { LeaseGrant, LeaseRequest } from "../messages.ts";
@@ -140,13 +142,14 @@ function grantWaiting(state: RaftState, leading: Leading, leases: GrantedLeases)
   for (const request of leases.waiting.splice(0)) {
     if (nowMs - request.receivedMs > WAIT_MS_MAX) continue;
     const hasLog = request.node === state.self || leading.matches.of(request.node) >= request.lastIndex;
-    if (hasLog && request.round <= confirmedRound) grant(state, leases, request);
+    if (hasLog && request.round <= confirmedRound)
+      grant(state, leases, request, visibleIndex(state, leading));
     else leases.waiting.push(request);
   }
 }
 
-function grant(state: RaftState, leases: GrantedLeases, request: ReceivedRequest): void {
-  const { self, term, commit } = state;
+function grant(state: RaftState, leases: GrantedLeases, request: ReceivedRequest, commit: LogIndex): void {
+  const { self, term } = state;
   const { node, askedMs, receivedMs, machineMs } = request;
   const message: LeaseGrant = {
     type: "lease-grant",

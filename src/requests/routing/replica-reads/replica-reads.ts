@@ -39,6 +39,8 @@ const LEASED = 0;
 interface WaitingBatch {
   readonly batch: RequestBatch;
   readonly ticket: number;
+  /** The end of the local log when the reads arrived. On a leader, no later entry can have been visible to them. */
+  readonly lastIndex: number;
   /** The replica must have applied this entry. */
   index: number;
   /** The leader's term and machine time. */
@@ -103,6 +105,7 @@ export class ReplicaReads implements ReadSink {
     this.#waiting.push({
       batch,
       ticket,
+      lastIndex: raft.lastIndex,
       index: UNCONFIRMED,
       term: 0,
       nowMs: 0,
@@ -127,6 +130,7 @@ export class ReplicaReads implements ReadSink {
     this.#waiting.push({
       batch,
       ticket: LEASED,
+      lastIndex: group.raft.lastIndex,
       index,
       term: group.raft.term,
       nowMs,
@@ -151,6 +155,8 @@ export class ReplicaReads implements ReadSink {
     for (const each of this.#waiting) {
       if (each.ticket > ticket || each.index !== UNCONFIRMED) continue;
       each.index = index;
+      if (group?.isLeader === true && index > each.lastIndex)
+        each.index = Math.max(group.raft.commit, each.lastIndex);
       each.term = term;
       each.nowMs = nowMs;
     }

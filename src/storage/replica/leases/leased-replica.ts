@@ -66,7 +66,8 @@ export class LeasedReplica {
 
   /** Whether every entry that may be visible anywhere is applied here. */
   get isCurrent(): boolean {
-    return this.group.raft.applied >= this.#visibleIndex;
+    const { raft } = this.group;
+    return raft.applied >= raft.visibleIndex;
   }
 
   /** Whether the reply to `query` may contain a remaining time, which {@link nowMs} would shorten. */
@@ -80,9 +81,14 @@ export class LeasedReplica {
   indexFor(query: Query, cache: CacheMachine): number {
     const { raft } = this.group;
     if (this.isCurrent) return raft.applied;
-    if (this.group.isLeader || raft.unappliedBytes > SEARCHED_BYTES_MAX) return this.#visibleIndex;
+    const { visibleIndex } = raft;
+    const isAppliedSoon = this.group.isLeader && visibleIndex === raft.commit;
+    if (isAppliedSoon || raft.unappliedBytes > SEARCHED_BYTES_MAX) return visibleIndex;
     this.#search(cache);
-    return Math.max(raft.applied, this.#written.lastWriteOf(keysReadBy(query, cache)));
+    return Math.max(
+      raft.applied,
+      Math.min(visibleIndex, this.#written.lastWriteOf(keysReadBy(query, cache))),
+    );
   }
 
   /** Returns the reply to `query`, or undefined if the read has to wait or needs the leader. */
@@ -114,15 +120,6 @@ export class LeasedReplica {
       cache.nextExpiryMs() === null ? 0 : this.nowMs,
       to,
     );
-  }
-
-  /**
-   * The highest index whose entry may be visible on some replica. A follower must assume its last index, because only the leader
-   * knows which entries are uncommitted.
-   */
-  get #visibleIndex(): number {
-    const { raft, isLeader } = this.group;
-    return isLeader ? raft.commit : raft.lastIndex;
   }
 
   #search(cache: CacheMachine): void {

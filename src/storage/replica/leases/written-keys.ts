@@ -12,7 +12,7 @@ import type { Query } from "../../shard/query.ts";
 import { keysOf } from "../../shard/transactions/keys-of.ts";
 
 /** The operations that change only the keys which they name, and the load guards of those keys. */
-const KEYED_OPS: ReadonlySet<LogOp["type"]> = new Set([
+export const KEYED_OPS: ReadonlySet<LogOp["type"]> = new Set([
   "append",
   "call",
   "delete",

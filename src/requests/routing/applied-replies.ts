@@ -1,0 +1,47 @@
+/**
+ * Takes the replies to a lane's writes from the follower on this node. Every replica computes the same replies, and a follower can commit
+ * one round trip before the leader's response arrives. That response is then ignored.
+ * @see src/consensus/raft/follower-commit.ts
+ */
+import { LateResult } from "../../foundation/base/late-result.ts";
+import { KEYED_OPS } from "../../storage/replica/leases/written-keys.ts";
+import type { AppliedEntry } from "../../storage/replica/shard-machine.ts";
+import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
+import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
+import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
+import type { BatchQueue } from "./batches/batch-queue.ts";
+
+/**
+ * The operations that end with their reply. Others, such as waiting for a key or a lock, are followed by requests that expect the leader
+ * to have applied them.
+ */
+const SELF_CONTAINED: ReadonlySet<LogOp["type"]> = new Set([
+  ...KEYED_OPS,
+  "call-function",
+  "end-waits",
+  "run-script",
+  "transaction",
+]);
+
+/**
+ * Answers the oldest writes in `pending` that `entry` contains. It stops at the first write that was retried, has failed or needs the
+ * leader's response, so that writes are still answered in order.
+ */
+export function takeAppliedReplies(pending: BatchQueue, session: number, entry: AppliedEntry): void {
+  const { commands, replies, index } = entry;
+  let batch = pending.first;
+  for (let at = 0; at < commands.length; at++) {
+    const sent = commands[at] as SessionOp;
+    if (sent.session !== session) continue;
+    if (batch?.unanswered === 0) batch = pending.first;
+    while (batch !== null && batch.kind !== "write") batch = batch.next;
+    if (batch === null) return;
+    const request = batch.oldest;
+    const reply = replies[at];
+    if (request.session !== session || request.sequence !== sent.sequence) return;
+    if (request.inFlight !== 1 || request.uncertain !== 1) return;
+    if (reply instanceof LateResult || reply instanceof ErrorReply) return;
+    if (!(sent instanceof EncodedSet || SELF_CONTAINED.has(sent.command.type))) return;
+    request.answered(reply as Reply, index);
+  }
+}

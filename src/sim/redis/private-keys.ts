@@ -82,7 +82,10 @@ export class PrivateKeys {
   drawOpening(): Operation[] {
     const random = this.#random;
     if (random.nextBelow(8) === 0) return this.drawBurst();
-    return Array.from({ length: random.nextBelow(8) }, () => alone(this.#drawCommand("single")));
+    const draw = (): Step => this.#drawCommand("single");
+    return Array.from({ length: random.nextBelow(8) }, () =>
+      random.nextBelow(4) === 0 ? multi(this.#several(draw)) : alone(draw()),
+    );
   }
 
   /** Sets new keys and deletes them in pairs, so that transactions are in flight behind single writes. */

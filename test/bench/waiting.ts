@@ -15,7 +15,8 @@ import { shardsOf } from "./command-line.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 
 const RATIO_MAX = 5;
-const WARM_UP_MS = 4_000;
+/** The first round of a case lets V8 compile its code. Later rounds only wait until the new clients poll steadily. */
+const WARM_UP_MS = Object.freeze({ first: 20_000, later: 3_000 });
 const IDLE_MS = 5_000;
 const JOBS = 200;
 
@@ -61,7 +62,11 @@ function processorMs({ pids }: Cluster): number {
 }
 
 /** Returns the elapsed and the processor milliseconds of one round. */
-async function measure(cluster: Cluster, { clients, command, hasJobs }: Case): Promise<[number, number]> {
+async function measure(
+  cluster: Cluster,
+  { clients, command, hasJobs }: Case,
+  warmUpMs: number,
+): Promise<[number, number]> {
   const sockets: Socket[] = [];
   const errors: string[] = [];
   let onJob = (): void => {};
@@ -87,14 +92,16 @@ async function measure(cluster: Cluster, { clients, command, hasJobs }: Case): P
       socket.write(request);
     }
     const producer = (await open()).resume();
-    await sleep(WARM_UP_MS);
-    const [startedMs, usedMs] = [performance.now(), processorMs(cluster)];
-    if (hasJobs === undefined) await sleep(IDLE_MS);
-    for (let job = 0; hasJobs === true && job < JOBS; job++)
-      await new Promise<void>((resolve) => {
+    const runJob = (): Promise<void> =>
+      new Promise((resolve) => {
         onJob = resolve;
         producer.write(encode("LPUSH jobs job"));
       });
+    if (hasJobs === undefined) await sleep(warmUpMs);
+    else for (const untilMs = performance.now() + warmUpMs; performance.now() < untilMs; ) await runJob();
+    const [startedMs, usedMs] = [performance.now(), processorMs(cluster)];
+    if (hasJobs === undefined) await sleep(IDLE_MS);
+    else for (let job = 0; job < JOBS; job++) await runJob();
     if (errors.length > 0) throw new Error(`${command} failed: ${errors[0]}`);
     return [performance.now() - startedMs, processorMs(cluster) - usedMs];
   } finally {
@@ -114,14 +121,15 @@ try {
     await startCrema({ nodes: 3, shards: shardsOf(values.shards), dataDirectory: null, profileDirectory }),
   );
   clusters.push(await startRedis("redis-server", directory.path, { durable: false, replicas: 0 }));
-  // The first seconds of a cluster are busier.
-  await sleep(3 * IDLE_MS);
-  const [, restingMs] = await measure(clusters[0], { clients: 0, command: "PING" });
+  const [, restingMs] = await measure(clusters[0], { clients: 0, command: "PING" }, WARM_UP_MS.first);
   console.log(`no clients, processor time: ${restingMs.toFixed(0)} ms`);
   for (const each of CASES.filter(({ command }) => command.includes(values.only))) {
     const results: [number, number][][] = [[], []];
     for (let round = 0; round < rounds; round++)
-      for (const [at, cluster] of clusters.entries()) results[at].push(await measure(cluster, each));
+      for (const [at, cluster] of clusters.entries())
+        results[at].push(
+          await measure(cluster, each, round === 0 && at === 0 ? WARM_UP_MS.first : WARM_UP_MS.later),
+        );
     const report = (figure: string, column: number): number => {
       const [crema, redis] = results.map((all) => median(all.map((result) => result[column])));
       const ratio = crema / redis;

@@ -439,6 +439,7 @@ export class Router implements EmbeddedApi, ByteRequests {
   /** The replica of `shard` on this node has applied `entry`, which has `term`. */
   onApplied(shard: ShardId, entry: AppliedEntry, term: number): void {
     this.#lanes.find(shard)?.onApplied(entry, term);
+    this.#waits.onApplied(shard);
   }
 
   /** Something changed that may let requests to `group` go on. */

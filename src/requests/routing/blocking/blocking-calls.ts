@@ -40,6 +40,11 @@ export class BlockingCalls implements WaitingLines {
     return line;
   }
 
+  /** @see ShardWaits.onApplied */
+  onApplied(shard: ShardId): void {
+    this.#lines.get(shard)?.onApplied();
+  }
+
   nextTicket(): number {
     return ++this.#lastTicket;
   }

@@ -304,6 +304,15 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#ask();
   }
 
+  /** Fetches the answers that the follower on this node has applied. The leader would report them one round trip later. */
+  onApplied(): void {
+    if (this.#waiting.size === 0) return;
+    const { shards, boot: owner } = this.#node;
+    const news = shards.machine(this.#shard)?.cache.waits.news({ owner, oldest: 0, ending: [] }) ?? [];
+    const awaited = news.filter((ticket) => this.#waiting.get(ticket)?.waits && !this.#ending.has(ticket));
+    if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
+  }
+
   onAttemptFailed(request: PendingRequest): void {
     if (request === this.#question) this.#askAgain(RETRY_MS);
   }

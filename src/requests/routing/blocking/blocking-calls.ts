@@ -65,6 +65,10 @@ export class BlockingCalls implements WaitingLines {
     return true;
   }
 
+  isMovingTo(shard: ShardId, ticket: number): boolean {
+    return [...this.#lines.values()].some((line) => line.mayPassTo(shard, ticket));
+  }
+
   /** Must be called before the router changes its layout. */
   flush(): void {
     for (const line of this.#lines.values()) line.flush();

@@ -31,6 +31,8 @@ import { UndoQueue } from "./undo-queue.ts";
 
 /** After a question that nobody took. */
 const RETRY_MS = 50;
+/** The leader reports a call at once until it is fetched, so questions pause while such a call moves between lines. */
+const MOVING_MS = 10;
 /** A leader answers within a second. */
 const SILENCE_MS = 3_000;
 /** For fetching an answer that the shard has announced. */
@@ -49,6 +51,8 @@ export interface WaitingLines {
    * shards now stays if the shard `mayStillWait` for it.
    */
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean;
+  /** Whether another line still has `ticket`, although a split or a merge may have moved its call to `shard`. */
+  isMovingTo(shard: ShardId, ticket: number): boolean;
   /** Begins a call again whose keys a split has separated. */
   continueAcross(client: BlockedClient): void;
 }
@@ -214,6 +218,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     });
   }
 
+  /** Whether this line has `ticket`, and a split or a merge can move its call to `shard`. A child has a higher number than its parent. */
+  mayPassTo(shard: ShardId, ticket: number): boolean {
+    return this.#waiting.has(ticket) && (this.#shard < shard || this.#isMerged);
+  }
+
   get #isMerged(): boolean {
     const { count, layout } = this.#writes.shardMap;
     return layout.halvings !== undefined && this.#shard >= count;
@@ -297,11 +306,13 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.#heardMs = Math.max(this.#heardMs, this.#askedMs);
     const news = (reply as readonly number[]).filter((ticket) => !this.#ending.has(ticket));
     const awaited = news.filter((ticket) => this.#waiting.has(ticket));
+    const unknown = news.filter((ticket) => !this.#waiting.has(ticket));
     // Their clients were told that nobody knows what became of their calls.
-    const strange = news.filter((ticket) => !this.#waiting.has(ticket));
+    const strange = unknown.filter((ticket) => !this.#lines.isMovingTo(this.#shard, ticket));
     if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
     if (strange.length > 0) this.#giveBack(strange);
-    this.#ask();
+    if (strange.length < unknown.length) this.#askAgain(MOVING_MS);
+    else this.#ask();
   }
 
   /** Fetches the answers that the follower on this node has applied. The leader would report them one round trip later. */

@@ -344,7 +344,8 @@ export class LevelLogStore implements LogStore {
       const [oldest, ...newer] = await this.#checkpointsOf(group);
       if (oldest === undefined || oldest.base === null) return [];
       const { base, machine } = oldest;
-      const entries = await this.#entriesOf(group);
+      // A busy group has entries in most records, and reading them all would map the whole log into memory for nothing.
+      const entries = await this.#entriesOf(group, () => before !== this.#newestOf(group));
       changes.push({ type: "group", group, base, machine, entries, hardState: indexed.hardState });
       for (const each of newer)
         if (each.base !== null)
@@ -366,13 +367,16 @@ export class LevelLogStore implements LogStore {
     return found;
   }
 
-  async #entriesOf(group: GroupId): Promise<readonly Entry[]> {
+  /** Reads the entries of `group`. The result is incomplete if `isOutdated` has returned true. */
+  async #entriesOf(group: GroupId, isOutdated = (): boolean => false): Promise<readonly Entry[]> {
     const entries: Entry[] = [];
-    for (const { at, first, last } of this.#index.groups.get(group)?.segments ?? [])
+    for (const { at, first, last } of this.#index.groups.get(group)?.segments ?? []) {
+      if (isOutdated()) break;
       for (const change of await this.#read(at, group))
         if (change.type === "group")
           for (const entry of change.entries)
             if (entry.index >= first && entry.index <= last) entries.push(entry);
+    }
     return entries;
   }
 

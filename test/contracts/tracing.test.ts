@@ -45,8 +45,11 @@ test("a forwarded write is one trace on both nodes", async () => {
   const stops = caches.map((cache) => traceCalls(cache, { tracerProvider }));
   // The first one may open a session.
   await cluster.settle((caches[0] as SharedCache).put(key, "1"));
+  // The leader's span ends after the caller's, because the follower commits first.
+  await cluster.run(50);
   exporter.reset();
   await cluster.settle((caches[0] as SharedCache).put(key, "2"));
+  await cluster.run(50);
   const [asked, served] = [named("crema set"), named("crema serve write")];
   expect(exporter.getFinishedSpans()).toHaveLength(2);
   expect(asked).toMatchObject({

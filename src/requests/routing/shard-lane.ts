@@ -269,6 +269,7 @@ export class ShardLane implements BatchLane, RequestEncoder {
    */
   onApplied(entry: AppliedEntry, term: number): void {
     if (this.#target === null || this.#target === this.#node.self || !this.#session.isOpen) return;
+    if (!this.#node.version.allows(SINCE.followerCommit)) return;
     const raft = this.#node.shards.group(this.shard)?.raft;
     if (raft?.term === term && raft.leader === this.#target)
       takeAppliedReplies(this.#pending, this.#session.id, entry);

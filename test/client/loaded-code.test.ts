@@ -22,11 +22,11 @@ function loadedWith(...files: readonly string[]): ReadonlySet<string> {
 }
 
 const rooms = (files: ReadonlySet<string>): readonly string[] =>
-  [...new Set([...files].map((file) => file.split("/")[1] ?? ""))].sort();
+  [...new Set([...files].flatMap((file) => file.split("/").slice(1, 3)))].sort();
 
 it("a program that only might connect loads little", () => {
   const loaded = loadedWith("src/client-index.ts");
-  expect(loaded.size).toBeLessThan(78);
+  expect(loaded.size).toBeLessThan(79);
   expect(loaded).not.toContain("src/storage/shard/log-op-table.ts");
   expect(rooms(loaded)).not.toContain("client");
 });

@@ -1,4 +1,4 @@
-/** Settings, pauses, selectors and activity reports beside a real node of 0.5.0. What that node would not obey is refused. */
+/** Settings, pauses, read leases, selectors and activity reports beside a real node of 0.5.0. What that node would not obey is refused. */
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
 import { TestCluster } from "../integration/harness.ts";
@@ -14,9 +14,19 @@ async function connect(port: number) {
 it("a new member promises only what the old one keeps", async (context) => {
   const founder = new TestCluster().launch({ shards: "1" }, [], [], oldRelease(context, "0.5.0"));
   const { cluster: seed } = await founder.untilReady();
-  const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, seeds: [seed] });
+  const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, seeds: [seed], readLeases: true });
   onTestFinished(() => node.terminate());
   const [old, own] = await Promise.all([founder.respPort, node.respAddress.port].map(connect));
+
+  await old("SET warm up");
+  await expect.poll(() => node.peek("warm"), { timeout: 30_000 }).toBe("up");
+  for (let count = 1; count <= 50; count++) {
+    await old("INCR fresh");
+    expect(await own("GET fresh")).toBe(`${count}`);
+  }
+  const metrics = await fetch(`http://127.0.0.1:${node.httpAddress.port}/metrics`);
+  expect(await metrics.text()).toMatch(/^crema_leased_reads_total\S* 0$/m);
+  await expect(node.config.set({ "read-leases": "yes" })).rejects.toThrow("cluster version 6");
 
   await own("CONFIG SET maxmemory-policy volatile-ttl cluster-enabled no");
   expect(await old("CONFIG GET maxmemory-policy")).toContain("volatile-ttl");

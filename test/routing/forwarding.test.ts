@@ -156,3 +156,24 @@ test("a node that has refused a write does not let the rest of its round overtak
   expect(outcomes).toEqual(["not-leader", "out-of-order", "ok", "ok"]);
   expect(applied).toEqual([1, 2]);
 });
+
+test("a leader applies a commit that it knows of before it answers a forwarded local read", () => {
+  const channel = new KeepingChannel();
+  const raft = { applied: 7, commit: 8 };
+  const [readAt, deferred] = [[], []];
+  const shards = {
+    group: () => ({ isLeader: true, isDirty: true, raft }),
+    answerHere: () => readAt.push(raft.applied),
+  };
+  const forwarding = new Forwarding(shards, new LeaderTable(() => {}), {
+    defer: (work) => deferred.push(work),
+  });
+  const query = { type: "get", key: "k" };
+  const request = new PendingRequest({}, "local-read", shardId(3), null, query, 0, {});
+  forwarding.send(channel, request, { encode: (_request, to) => encodeQuery(to, query) });
+  forwarding.onRequestFrame(channel, channel.frames[0]);
+  raft.applied = 8;
+  for (const work of deferred.splice(0)) work();
+  forwarding.onRequestFrame(channel, channel.frames[0]);
+  expect(readAt).toEqual([8, 8]);
+});

@@ -84,7 +84,7 @@ export type RequestTarget = Pick<Replicas, "answerHere" | "propose" | "proposeBa
 export class Forwarding {
   readonly #shards: Replicas;
   readonly #leaders: LeaderTable;
-  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #clock: Pick<Clock, "nowMs" | "defer">;
   readonly #outstanding = new Map<Channel, OutstandingRequests>();
   /** Of links that could not take all answers at once. */
   readonly #lines = new Map<Channel, ResponseQueue>();
@@ -95,7 +95,7 @@ export class Forwarding {
   /** A responder has shards with the layout `version`. Called before its reply is delivered. */
   onLayout: (version: number) => void = () => {};
 
-  constructor(shards: Replicas, leaders: LeaderTable, clock: Pick<Clock, "nowMs">) {
+  constructor(shards: Replicas, leaders: LeaderTable, clock: Pick<Clock, "nowMs" | "defer">) {
     this.#shards = shards;
     this.#leaders = leaders;
     this.#clock = clock;
@@ -208,13 +208,24 @@ export class Forwarding {
       answer.isDivisible = query.type === "call";
       answer.acceptsFollower = kind === "leased-read";
       if (kind === "read" || answer.acceptsFollower) target.read(shard, query, answer);
-      else if (needs === null) target.answerHere(shard, query, 0, answer);
+      else if (needs === null) this.#afterCommitted(shard, () => target.answerHere(shard, query, 0, answer));
       else
         admitZoneRead(this.#shards, needs, answer, () =>
           target.answerHere(shard, query, needs.floor, answer),
         );
     }
     this.counters.served++;
+  }
+
+  /**
+   * Runs a local read after this turn's Raft work if the leader has just learned of a commit. A follower may already have acknowledged
+   * that write, and its client can get a read to the leader before the turn has ended.
+   */
+  #afterCommitted(shard: ShardId, read: () => void): void {
+    const group = this.#shards.group(shard);
+    if (group?.isDirty === true && group.isLeader && group.raft.applied < group.raft.commit)
+      this.#clock.defer(read);
+    else read();
   }
 
   onResponseFrame(channel: Channel, body: Uint8Array): void {

@@ -5,8 +5,9 @@ import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 test.each([
   ["split", 0, 1, { count: 2, layout: {} }],
+  ["pending split", 1, 0, { count: 2, layout: {} }],
   ["merge", 1, 0, { count: 1, layout: { halvings: 1 } }],
-])("a call that a %s has moved is not given back when its new shard reports it first", (_, from, to, map) => {
+])("during a %s, a call is not given back when a shard reports it to another line", (_, from, to, map) => {
   const sent = [];
   const questions = new Map();
   const shards = {

@@ -65,8 +65,8 @@ export class BlockingCalls implements WaitingLines {
     return true;
   }
 
-  isMovingTo(shard: ShardId, ticket: number): boolean {
-    return [...this.#lines.values()].some((line) => line.mayPassTo(shard, ticket));
+  has(ticket: number): boolean {
+    return [...this.#lines.values()].some((line) => line.has(ticket));
   }
 
   /** Must be called before the router changes its layout. */

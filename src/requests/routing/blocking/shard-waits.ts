@@ -31,8 +31,8 @@ import { UndoQueue } from "./undo-queue.ts";
 
 /** After a question that nobody took. */
 const RETRY_MS = 50;
-/** The leader reports a call at once until it is fetched, so questions pause while such a call moves between lines. */
-const MOVING_MS = 10;
+/** Tickets begin at 1, so ending this one has no effect. An empty list would end all calls of this process. */
+const UNUSED_TICKET = 0;
 /** A leader answers within a second. */
 const SILENCE_MS = 3_000;
 /** For fetching an answer that the shard has announced. */
@@ -51,8 +51,8 @@ export interface WaitingLines {
    * shards now stays if the shard `mayStillWait` for it.
    */
   relocate(shard: ShardId, client: BlockedClient, mayStillWait: boolean): boolean;
-  /** Whether another line still has `ticket`, although a split or a merge may have moved its call to `shard`. */
-  isMovingTo(shard: ShardId, ticket: number): boolean;
+  /** Whether any line has a call with `ticket`. */
+  has(ticket: number): boolean;
   /** Begins a call again whose keys a split has separated. */
   continueAcross(client: BlockedClient): void;
 }
@@ -71,6 +71,11 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   readonly #waiting = new Map<number, BlockedClient>();
   /** Tickets whose end is on its way. */
   readonly #ending = new Set<number>();
+  /**
+   * Tickets that this shard has reported while another line had them. Around a split or a merge, a call and its ticket move at different
+   * moments. Giving such a ticket back could discard the call's answer, so questions leave it out until that line is done with it.
+   */
+  readonly #foreign = new Set<number>();
   /** For each command in flight that may bring elements: its calls. */
   readonly #unanswered = new Set<readonly BlockedClient[]>();
   readonly #lines: WaitingLines;
@@ -194,6 +199,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     client.waits = true;
     if (this.#waiting.size === 0) this.#heardMs = this.clock.nowMs();
     this.#waiting.set(client.ticket, client);
+    // The open question leaves this ticket out, so it is replaced.
+    if (this.#foreign.delete(client.ticket)) this.#question = null;
     if (client.isOver) this.abandon(client);
     else if (!client.isAwaited) this.fetch(client);
     this.#ask();
@@ -211,16 +218,18 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     if (!this.#isMerged || this.#awaitsMerge || movable().length === 0) return;
     this.#awaitsMerge = true;
     // The router holds this until the parent has absorbed the child.
-    this.#putBacks.send({ type: "end-waits", owner: this.#node.boot, tickets: [], givesBack: true }, () => {
-      this.#awaitsMerge = false;
-      for (const client of movable()) this.#handOver(client);
-      this.#ask();
-    });
+    this.#putBacks.send(
+      { type: "end-waits", owner: this.#node.boot, tickets: [UNUSED_TICKET], givesBack: true },
+      () => {
+        this.#awaitsMerge = false;
+        for (const client of movable()) this.#handOver(client);
+        this.#ask();
+      },
+    );
   }
 
-  /** Whether this line has `ticket`, and a split or a merge can move its call to `shard`. A child has a higher number than its parent. */
-  mayPassTo(shard: ShardId, ticket: number): boolean {
-    return this.#waiting.has(ticket) && (this.#shard < shard || this.#isMerged);
+  has(ticket: number): boolean {
+    return this.#waiting.has(ticket);
   }
 
   get #isMerged(): boolean {
@@ -307,12 +316,12 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     const news = (reply as readonly number[]).filter((ticket) => !this.#ending.has(ticket));
     const awaited = news.filter((ticket) => this.#waiting.has(ticket));
     const unknown = news.filter((ticket) => !this.#waiting.has(ticket));
+    for (const ticket of unknown) if (this.#lines.has(ticket)) this.#foreign.add(ticket);
     // Their clients were told that nobody knows what became of their calls.
-    const strange = unknown.filter((ticket) => !this.#lines.isMovingTo(this.#shard, ticket));
+    const strange = unknown.filter((ticket) => !this.#foreign.has(ticket));
     if (awaited.length > 0) this.#fetch(awaited, PATIENCE_MS);
     if (strange.length > 0) this.#giveBack(strange);
-    if (strange.length < unknown.length) this.#askAgain(MOVING_MS);
-    else this.#ask();
+    this.#ask();
   }
 
   /** Fetches the answers that the follower on this node has applied. The leader would report them one round trip later. */
@@ -367,6 +376,8 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
   /** `reply`: as `end-waits` tells it. `client` may have given up since the fetch was sent: it then puts the answer back. */
   #fetched(ticket: number, client: BlockedClient | undefined, reply: Reply): void {
     this.#ending.delete(ticket);
+    // During a split, the fetch can overtake the call itself, which may still take something. Its reply causes another fetch.
+    if (reply === UNKNOWN_TICKET && client?.waits === false && !client.isOver) return;
     this.#waiting.delete(ticket);
     if (client === undefined) return;
     const [answer = null, resolved] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
@@ -404,11 +415,12 @@ export class ShardWaits implements WaitingLine, RequestOwner, RequestEncoder {
     this.followMerge();
     if (this.#question !== null || this.#isMerged) return;
     const { boot: owner, self, shards, forwarding } = this.#node;
+    for (const ticket of this.#foreign) if (!this.#lines.has(ticket)) this.#foreign.delete(ticket);
     const query = {
       type: "wait-news",
       owner,
       oldest: this.#oldestTicket(),
-      ending: [...this.#ending],
+      ending: [...this.#ending, ...this.#foreign],
     } as const;
     const request = new PendingRequest(
       this,

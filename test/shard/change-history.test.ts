@@ -36,6 +36,25 @@ describe("change history", () => {
     expect(history.since(4)).toEqual([{ revision: 5, type: "clear", key: "", value: null }]);
   });
 
+  it("returns large values byte for byte with their events, among other changes and after older ones are dropped", () => {
+    const history = new ChangeHistory(100, 200_000, 0);
+    const changes = [];
+    for (let round = 0; round < 6; round++)
+      for (const length of [3, 4_096, 16_383, null, 16_384, 50_001]) {
+        const value =
+          length && Buffer.from(Array.from({ length }, (_, at) => (at + round) % 251)).toString("latin1");
+        const [type, key, event] = [
+          length ? "put" : "delete",
+          `\xff${length}`,
+          round % 2 ? "append" : undefined,
+        ];
+        const revision = history.record(type, key, value, event);
+        changes.push({ revision, type, key, value, event });
+        expect(history.since(Math.max(0, revision - 8))).toEqual(changes.slice(-8));
+      }
+    expect(history.since(0)).toBe("compacted");
+  });
+
   it("begins anew at the revision of a restored snapshot", () => {
     const shard = new ShardDriver();
     for (let change = 1; change <= 5; change++) shard.set("key", String(change));

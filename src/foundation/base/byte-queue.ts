@@ -7,6 +7,7 @@
  */
 import { copyBytes } from "./argument-bytes.ts";
 import { assert } from "./assert.ts";
+import { writeLatin1 } from "./latin1.ts";
 
 export const CHUNK_BYTES = 16 * 1024;
 /** The pool of spare chunks is large enough to hold everything that one compaction of the longest log releases. */
@@ -39,19 +40,36 @@ export class ByteQueue {
 
   /** Appends a copy of `length` bytes at offset `at` of `source`. */
   push(source: DataView, at: number, length: number): void {
-    const chunks = this.#chunks;
     for (let done = 0; done < length; ) {
-      if (this.#freeBytes === 0) {
-        chunks.push(spareChunks.pop() ?? new DataView(new ArrayBuffer(CHUNK_BYTES)));
-        this.#freeBytes = CHUNK_BYTES;
-      }
+      const last = this.#chunkWithRoom();
       const bytes = Math.min(length - done, this.#freeBytes);
-      const last = chunks[chunks.length - 1] as DataView;
       copyBytes(source, at + done, last, CHUNK_BYTES - this.#freeBytes, bytes);
       this.#freeBytes -= bytes;
       done += bytes;
     }
     this.#end += length;
+  }
+
+  /** Appends a string of which each character is one byte. */
+  pushLatin1(text: string): void {
+    for (let done = 0; done < text.length; ) {
+      const last = new Uint8Array(this.#chunkWithRoom().buffer);
+      const part = text.slice(done, done + this.#freeBytes);
+      writeLatin1(last, CHUNK_BYTES - this.#freeBytes, part);
+      this.#freeBytes -= part.length;
+      done += part.length;
+    }
+    this.#end += text.length;
+  }
+
+  /** Returns the last chunk, after adding one if it is full. */
+  #chunkWithRoom(): DataView {
+    const chunks = this.#chunks;
+    if (this.#freeBytes === 0) {
+      chunks.push(spareChunks.pop() ?? new DataView(new ArrayBuffer(CHUNK_BYTES)));
+      this.#freeBytes = CHUNK_BYTES;
+    }
+    return chunks[chunks.length - 1] as DataView;
   }
 
   /** Returns a copy of `length` bytes at `position`, which belongs to the caller. */

@@ -20,6 +20,11 @@ const SIZE = 4;
 /** The bytes that the change has in the queue. They begin with its key and end with its value, and those two fields hold lengths. */
 const QUEUED = 5;
 const FIELDS = 6;
+/**
+ * The size from which a string is copied into the queue. Retained strings reach V8's old generation, which grows to four times its
+ * live size before it is collected.
+ */
+const QUEUED_BYTES_MIN = 4 * 1024;
 
 export class ChangeHistory {
   #capacity: number;
@@ -67,7 +72,12 @@ export class ChangeHistory {
 
   /** Records the next change and answers its revision. A change larger than the byte limit forgets everything. */
   record(type: Change["type"], key: string, value: StringValue | null, event?: string): number {
-    return this.#add(type, key, value, event, key.length + (value === null ? 0 : value.length), 0);
+    const size = key.length + (value === null ? 0 : value.length);
+    if (type !== "put" || typeof value !== "string" || size < QUEUED_BYTES_MIN || size > this.#bytesMax)
+      return this.#add(type, key, value, event, size, 0);
+    this.#queue.pushLatin1(key);
+    this.#queue.pushLatin1(value);
+    return this.#add(type, key.length, value.length, event, size, size);
   }
 
   /** Records a `put` whose key is followed by its value in `entry`. Both are copied, so that the history does not retain the entry. */
@@ -153,7 +163,7 @@ export class ChangeHistory {
         type: "put",
         key: readLatin1(bytes, 0, keyBytes),
         value: readLatin1(bytes, bytes.length - valueBytes, valueBytes),
-        event: undefined,
+        event: ring[at + EVENT] as string | undefined,
       };
     }
     return {

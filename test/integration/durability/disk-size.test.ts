@@ -46,8 +46,7 @@ it.each([1, 16])(
     expect(peak(samples, "diskBytes")).toBeGreaterThan(dataBytes);
     expect(peak(samples, "diskBytes")).toBeLessThan(allowed.diskBytes);
     expect(peak(samples, "residentBytes")).toBeGreaterThan(dataBytes);
-    // The manual adds `--max-memory` once more for a node with a data directory whose keys are often overwritten.
-    expect(peak(samples, "residentBytes")).toBeLessThan(allowed.residentBytes + dataBytes);
+    expect(peak(samples, "residentBytes")).toBeLessThan(allowed.residentBytes);
   },
   120_000,
 );

@@ -106,15 +106,13 @@ export class LoadGuard {
   /** Lets others load. What cannot be removed now expires. Idempotent. */
   async release(): Promise<void> {
     this.#timer?.cancel();
-    const removals = this.#held
-      .splice(0)
-      .map((held) =>
-        this.#requests.write(held, {
-          type: "delete-if-version",
-          key: held.key,
-          expectedVersion: held.version,
-        }),
-      );
+    const removals = this.#held.splice(0).map((held) =>
+      this.#requests.write(held, {
+        type: "delete-if-version",
+        key: held.key,
+        expectedVersion: held.version,
+      }),
+    );
     await Promise.all(removals.map((removal) => removal.catch(ignoreOutage)));
   }
 

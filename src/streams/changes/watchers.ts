@@ -56,7 +56,7 @@ export class Watchers {
   open = 0;
   readonly #pace: WatchPace;
   readonly #groups = new Set<FeedGroup>();
-  /** For each prefix, the feed that a new watch without `from` may share. */
+  /** The feeds that a new watch without `from` may share, by prefix. */
   readonly #joinable = new Map<string, readonly [WatchFeed, FeedGroup]>();
   #shared: FeedGroup | null = null;
   /** The provider is null between two instances of the node. */

@@ -123,3 +123,30 @@ test("ACL DRYRUN names a channel as a channel", async () => {
     "User app has no permissions to access the 'news' channel",
   );
 });
+
+test("a prepared check decides as the full one, for every command of scripts", () => {
+  const texts = [
+    "~app:*\n\n\n[]",
+    "%R~app:*\n\n\n[]",
+    "%W~app:*\nhset\n\n[]",
+    '~*\nget set hget\n\n["get|app:a"]',
+    `~app:*\nget\n\n[]\n${JSON.stringify(["%R~other\n\n\n[]"])}`,
+  ];
+  const tails = [[], ["app:a"], ["other"], ["app:a", "other"], ["app:a", "1", "GET"], ["app:a", "GET", "*"]];
+  const specs = scriptCommandNames().flatMap((name) => scriptCommand(name)?.spec ?? []);
+  for (const rights of texts.map((text) => new ScriptRights(text)))
+    for (const spec of specs)
+      for (const args of tails.map((tail) => [spec.name, ...tail]))
+        expect(rights.checkOf(spec)(args), `${rights.text}: ${args}`).toEqual(
+          missingPermission(rights, spec, args),
+        );
+});
+
+test("scripts of alternating users each run with their own rights", async () => {
+  const client = await connectWith(["~app:*", "+@all"], CLUSTER_VERSION_MAX);
+  const request = ["EVAL", "return redis.call('hlen', 'not-of-app')", "0"];
+  for (let round = 0; round < 3; round++) {
+    expect(await fixture.ask(...request)).toBe(0);
+    expect(passes(await client.ask(...request))).toBe(false);
+  }
+});

@@ -160,7 +160,7 @@ function forward(context: CommandContext, spec: ShardCommand): void {
 }
 
 /** `atMs` is the time of a timed command, and null for others. */
-export function callOp(args: readonly string[], atMs: number | null): CallOp {
+function callOp(args: readonly string[], atMs: number | null): CallOp {
   return atMs === null ? { type: "call", args } : { type: "call", args, atMs };
 }
 

@@ -5,7 +5,7 @@
  */
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import type { WithSelectors } from "../../foundation/base/selectors.ts";
-import { type CommandFacts, forEachKey, keyAccessOf } from "./command-facts.ts";
+import { type CommandFacts, forEachKey, hasOneKey, keyAccessOf } from "./command-facts.ts";
 
 /** The rules of a user, or the copy of them that travels with a script. Names are binary strings. */
 export interface Permissions extends WithSelectors<Permissions> {
@@ -44,6 +44,25 @@ export function missingPermission(
     if (reach(other) > reach(missing)) missing = other;
   }
   return missing;
+}
+
+/** {@link missingPermission} for one command and one set of rules. */
+export type PermissionCheck = (args: readonly string[]) => MissingPermission | null;
+
+/**
+ * Prepares the check of `spec` for repeated use with rules that never change. For a command with one key, the permission for the command
+ * and the access that the key needs are decided here, so that a call only matches its key. Refusals always come from the full check.
+ */
+export function preparePermissionCheck(permissions: Permissions, spec: CheckedCommand): PermissionCheck {
+  const full: PermissionCheck = (args) => missingPermission(permissions, spec, args);
+  const dependsOnlyOnKey =
+    spec.firstKey === 1 &&
+    hasOneKey(spec) &&
+    typeof spec.keyFlags === "string" &&
+    (spec.channels ?? spec.findPatterns ?? spec.subcommands) === undefined;
+  if (!dependsOnlyOnKey || !permissions.mayRun(spec.name)) return full;
+  const access = keyAccessOf(spec, [], 0);
+  return (args) => (permissions.mayUse(args[1] ?? "", access) ? null : full(args));
 }
 
 function missingInRules(

@@ -17,6 +17,7 @@ import { ErrorReply, NEEDS_OTHER_SHARDS, type Reply, refusal } from "../../stora
 import type { Library, ScriptOrder, ScriptRunner } from "../../storage/shard/scripts/script-runner.ts";
 import { hasOpenJournal, UndoJournal } from "../../storage/shard/scripts/undo-journal.ts";
 import type { ShardState } from "../../storage/shard/shard-state.ts";
+import { detached } from "../../storage/store/flat-string.ts";
 import { LuaEngine, type RunLimits, type Script } from "../lua/engine.ts";
 import { ResumableEngine } from "../lua/resumable-engine.ts";
 import { LimitError } from "../lua/runtime/lua-error.ts";
@@ -37,6 +38,8 @@ import { headerOf, readHeader, type ScriptHeader } from "./shebang.ts";
 const CHUNK = "user_script";
 /** Compiled scripts that are kept. Others are compiled again, which changes nothing but the time it takes. */
 const COMPILED_MAX = 500;
+/** The parsed rights of this many users are kept, because scripts of different users alternate in a log. */
+const RIGHTS_MAX = 32;
 
 const RESULT_TOO_LARGE = `ERR the result of the script is too large: it may have ${COMMAND_BYTES_MAX} bytes`;
 const SHORT_OF_MEMORY = refusal(
@@ -75,6 +78,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
   readonly #sizes = new ScriptSizes();
   #run: ScriptRun | null = null;
   #rights = new ScriptRights("");
+  readonly #knownRights = new CompiledCache<ScriptRights>(RIGHTS_MAX);
   readonly #counts = new CallCounts();
   readonly #onProgress: () => void;
 
@@ -194,7 +198,7 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       isReadOnly: order.isReadOnly || header.isReadOnly || order.onCopy !== undefined,
       mayGrow: !isShort || header.whenShortOfMemory === "runs",
     };
-    if (this.#rights.text !== order.rights) this.#rights = new ScriptRights(order.rights);
+    if (this.#rights.text !== order.rights) this.#rights = this.#parseRights(order.rights);
     const tools = this.#readyTools();
     tools.libraries.useVersion(shard.entry.allows(SINCE.scriptInspection));
     const shardApi = new ScriptShardApi(shard, order, index, this.#shardMaps, tools.engine.interpreter);
@@ -249,6 +253,14 @@ export class LuaScripts implements ScriptRunner<ShardState> {
       }
     };
     return { name, limits: { steps: scriptSteps, bytes: SCRIPT_MEMORY_BYTES_MAX, isMetered }, finish };
+  }
+
+  #parseRights(text: string): ScriptRights {
+    const known = this.#knownRights.get(text);
+    if (known !== undefined) return known;
+    const rights = new ScriptRights(detached(text));
+    this.#knownRights.add(rights.text, rights, text, 0);
+    return rights;
   }
 
   #readyTools(): Tools {

@@ -9,7 +9,12 @@
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import { ChannelRules } from "../access/channel-rules.ts";
 import { KeyRules } from "../access/key-rules.ts";
-import type { Permissions } from "../commands/permission-check.ts";
+import {
+  type CheckedCommand,
+  type PermissionCheck,
+  type Permissions,
+  preparePermissionCheck,
+} from "../commands/permission-check.ts";
 
 /** In front of the rights of a caller whose scripts may use DEBUG. */
 const DEBUGGING = "debug\n";
@@ -25,6 +30,7 @@ export class ScriptRights implements Permissions {
   readonly #exceptions: ReadonlySet<string>;
   readonly #keys = new KeyRules();
   readonly #channels = new ChannelRules();
+  readonly #checks = new Map<CheckedCommand, PermissionCheck>();
 
   /** `text`: of {@link describeRights}; empty: everything is allowed. */
   constructor(text: string) {
@@ -41,6 +47,16 @@ export class ScriptRights implements Permissions {
     if (this.mayAll || channels === "&*") this.#channels.allowAll();
     else for (const rule of channels.split(" ")) if (rule !== "") this.#channels.add(rule);
     this.mayReadAll = exceptions === undefined || this.#keys.allowsReadingAll;
+  }
+
+  /** Returns the access check for `spec`. It is prepared at the first call, and serves all scripts that run with these rights. */
+  checkOf(spec: CheckedCommand): PermissionCheck {
+    let check = this.#checks.get(spec);
+    if (check === undefined) {
+      check = preparePermissionCheck(this, spec);
+      this.#checks.set(spec, check);
+    }
+    return check;
   }
 
   mayRun(command: string, firstArgument?: string): boolean {

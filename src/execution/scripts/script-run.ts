@@ -11,14 +11,15 @@ import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../../storage/shard/metering/prices.ts";
+import type { CallOp } from "../../storage/shard/ops/call.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { ScriptOrder } from "../../storage/shard/scripts/script-runner.ts";
 import { detached } from "../../storage/store/flat-string.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
 import { argumentsIn, refusalOfKey } from "../commands/database-arguments.ts";
-import { callOp, replyFormOf } from "../commands/forwarding.ts";
-import { type CheckedCommand, missingPermission } from "../commands/permission-check.ts";
+import { replyFormOf } from "../commands/forwarding.ts";
+import type { CheckedCommand } from "../commands/permission-check.ts";
 import {
   channelTooLong,
   NOT_AN_INTEGER,
@@ -208,7 +209,10 @@ export class ScriptRun {
     interpreter: Interpreter,
   ): Begun {
     const api = this.#shardApi;
-    const op = callOp(args, direct.isTimed === true ? Math.floor(api.wallMs()) : null);
+    const op: CallOp =
+      direct.isTimed === true
+        ? { type: "call", args, resolved: direct, atMs: Math.floor(api.wallMs()) }
+        : { type: "call", args, resolved: direct };
     const reply = writes ? api.apply(op) : api.answer(op);
     if (reply instanceof ErrorReply) {
       const failed = new ScriptCall(spec, args, api, this.#database);
@@ -426,7 +430,7 @@ export class ScriptRun {
 
   #denialOf(spec: CheckedCommand, args: readonly string[]): string | null {
     if (this.#rights.mayAll) return null;
-    const missing = missingPermission(this.#rights, spec, args);
+    const missing = this.#rights.checkOf(spec)(args);
     return missing === null ? null : DENIED[missing.reason];
   }
 }

@@ -22,6 +22,8 @@ import { rewrittenBytes } from "../string-values.ts";
  */
 export interface CallOp extends CommandInvocation {
   readonly type: "call";
+  /** The command that `args` name, if the caller has looked it up and checked its arity. Scripts set it, and it is never encoded. */
+  readonly resolved?: ShardCommand;
 }
 
 export const CALL = 30;
@@ -77,7 +79,7 @@ export const callOp: LogOpSpec<CallOp> = {
   /** Each member that it names means to write the texts around it anew. A long call has much more, and so an entry of its own. */
   rewrites(shard, call) {
     const { args } = call;
-    const spec = shard.commands.find(args[0] ?? "");
+    const spec = call.resolved ?? shard.commands.find(args[0] ?? "");
     const made = spec?.makes === undefined ? undefined : madeBy(shard, args);
     if (made !== undefined) return made.isEdit ? rewrittenBytes(shard, made.key, made.bytes) : made.bytes;
     const bytes = isOrdered(spec) ? REORDERED_BYTES : REWRITTEN_BYTES;
@@ -89,7 +91,7 @@ export const callOp: LogOpSpec<CallOp> = {
     return spec?.replicates(args, reply, after, spec) ?? null;
   },
   apply(shard, op) {
-    const spec = checkedCommand(shard.commands, op.args);
+    const spec = op.resolved ?? checkedCommand(shard.commands, op.args);
     return spec instanceof ErrorReply ? spec : runCall(shard, spec, op, true);
   },
 };

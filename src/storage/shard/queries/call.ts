@@ -2,6 +2,7 @@ import { carryInvocation, readCall, writeArguments } from "../execution/command-
 import { keyPositions } from "../execution/command-metadata.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";
+import type { ShardCommand } from "../execution/shard-command.ts";
 import type { CommandInvocation } from "../execution/shard-context.ts";
 import { ExpiredFirst } from "../expired-first.ts";
 import { lookUpMany } from "../key-lookup.ts";
@@ -15,6 +16,8 @@ import { dueFirst } from "./key-listing.ts";
  */
 export interface CallQuery extends CommandInvocation {
   readonly type: "call";
+  /** @see CallOp.resolved */
+  readonly resolved?: ShardCommand;
 }
 
 export const callQuery: QuerySpec<CallQuery> = {
@@ -26,7 +29,7 @@ export const callQuery: QuerySpec<CallQuery> = {
   carry: ({ args }, payload, commands) => carryInvocation(args, payload, commands),
   answer({ shard }, query, nowMs) {
     const { args } = query;
-    const spec = checkedCommand(shard.commands, args);
+    const spec = query.resolved ?? checkedCommand(shard.commands, args);
     if (spec instanceof ErrorReply) return spec;
     if (!spec.flags.includes("readonly"))
       return refusal(`ERR '${spec.name}' changes data and cannot be asked`);

@@ -1,4 +1,4 @@
-/** What a node does for whoever speaks to it over its links: other members, clients, and programs that call its services. */
+/** The services that a node offers on its cluster port: to other members, to clients, and to programs that make service calls. */
 
 import { serveKeyspaces } from "../../keyspaces/eventual-api/keyspace-calls.ts";
 import type { EventualSource } from "../../keyspaces/eventual-api/local-keyspaces.ts";

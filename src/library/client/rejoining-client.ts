@@ -58,7 +58,7 @@ export class RejoiningClient {
     get: (_target, method) => this.#keyspaceCall(method as keyof KeyspaceApi),
   });
   #current: ClusterClient;
-  /** What was last reported. */
+  /** The connection state that was last reported. */
   #state: "connecting" | "connected" | CremaErrorCode = "connecting";
   #forgetSignal = (): void => {};
   #isClosed = false;

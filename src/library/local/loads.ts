@@ -194,7 +194,7 @@ export class Loads {
 
 interface Loaded {
   readonly value: Uint8Array | null;
-  /** What the loader chose. */
+  /** The TTL that the loader chose, if any. */
   readonly ttlMs: number | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** What two nodes say to each other about a watched shard: the bodies of WATCH frames. Each begins with its operation and the watcher's number. */
+/** The bodies of WATCH frames, which two nodes exchange about a watched shard. Each begins with its operation and the watcher's number. */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ByteReader } from "../../network/wire/byte-reader.ts";
 import type { ByteWriter } from "../../network/wire/byte-writer.ts";
@@ -97,7 +97,7 @@ export function readSourceState(reader: ByteReader): SourceState {
   };
 }
 
-/** Only extended at the end, because a position is an encoding. */
+/** New types must be added at the end, because a type is encoded as its position in this list. */
 const CHANGE_TYPES = ["put", "delete", "expire", "evict", "clear", "update"] as const;
 
 export function writeChange(writer: ByteWriter, change: Change): void {

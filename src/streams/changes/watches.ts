@@ -125,7 +125,7 @@ export class Watches implements FlowProvider {
   readonly #remote = new Map<Channel, Map<number, Follower>>();
   /** Questions how far sources have come. */
   readonly #positions = new SourcePositions();
-  /** By shard: the last revision that this node's replica has told its topics, whatever its key. */
+  /** The last revision of each shard that this node's replica has passed to its topics, for any key. */
   readonly #toldRevisions: number[] = [];
   #nextId = 1;
   #retryTimer: Timer | null = null;
@@ -146,7 +146,7 @@ export class Watches implements FlowProvider {
     });
   }
 
-  /** Ends every watch with `reason`, and tells the same to whoever begins one; null: serves again. */
+  /** Ends every watch with `reason`, and refuses new watches with it. Passing null accepts watches again. */
   bar(reason: string | CremaError | null): void {
     this.#barred = reason;
     if (reason !== null) this.#failAll(barredError(reason, null));

@@ -29,13 +29,13 @@ const BLOCKED: readonly string[] = ["CREMA_SECRET_MISMATCH", "CREMA_PROTOCOL", "
 export interface NamedNode {
   readonly address: Address;
   readonly nodeId: NodeId;
-  /** null: it is waiting for one. */
+  /** The id of the node's cluster, or null while the node waits to join one. */
   readonly clusterId: ClusterId | null;
   /** Whether an invitation makes it give up its cluster. null: it does not know yet whether that is empty. */
   readonly followsInvitation: boolean | null;
   /** Why it cannot admit a member now; else null. */
   readonly obstacle: string | null;
-  /** Its release cannot be asked these things. */
+  /** Whether the node runs an older release, which cannot answer this request. */
   readonly isOlder: boolean;
   /** false: it waits for a cluster, and its release tries only its own seeds. */
   readonly isInvitable: boolean;
@@ -104,7 +104,7 @@ export class Invitations {
       : "it is not a member yet";
   }
 
-  /** What runs at `address`. */
+  /** Asks the node at `address` to describe itself and its cluster. */
   ask(address: Address): Promise<NamedNode | SilentAddress> {
     return this.#ask(address, false);
   }

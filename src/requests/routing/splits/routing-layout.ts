@@ -12,7 +12,7 @@ import { notReady } from "../pending-request.ts";
 
 /** The fields of the cluster map that routing needs. */
 export interface KnownLayout extends MapLayout {
-  /** Of the cluster map. */
+  /** The version of the cluster map. */
   readonly version?: number;
 }
 

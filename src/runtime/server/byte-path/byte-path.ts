@@ -61,7 +61,7 @@ export class BytePath implements RingOwner {
   readonly #owner: BytePathOwner;
   readonly #ring = new RequestRing(this);
   readonly #localReplies: LocalReplies;
-  /** Of the bytes that are being parsed. */
+  /** The arrival time of the bytes that are being parsed. */
   #arrivedMs = 0;
   #writerBytesMax = 0;
   /** Conflicts that have deferred these bytes, and the requests that have started since the last one. */
@@ -87,7 +87,7 @@ export class BytePath implements RingOwner {
     this.#writerBytesMax = this.#owner.writerBytesMax;
   }
 
-  /** They have been parsed. */
+  /** Passes on and counts the replies that were written while the received bytes were parsed. */
   endInput(): void {
     if (this.#uncounted === 0) return;
     this.#localReplies.flush();

@@ -12,7 +12,7 @@ const DOLLAR = 36;
 const ZERO = 48;
 const CRLF = 0x0d0a;
 
-/** One for all connections: it is empty whenever control returns to the event loop. */
+/** All connections share this buffer, which is empty whenever control returns to the event loop. */
 const gathered = Buffer.allocUnsafeSlow(CAPACITY_BYTES);
 const view = new DataView(gathered.buffer, gathered.byteOffset, CAPACITY_BYTES);
 

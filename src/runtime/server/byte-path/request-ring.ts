@@ -82,10 +82,10 @@ export class RequestRing {
   unsettled = 0;
   /** How many of its requests are reads. */
   reads = 0;
-  /** Of all its reads, with hashes for keys. */
+  /** The footprint of all reads in the ring, with hashes in place of keys. */
   readonly readFootprint: Footprint<KeySet<number>> = { path: "read", sequence: null, keys: this };
   readonly #owner: RingOwner;
-  /** Its length is 0 or a power of two. */
+  /** The number of slots is 0 or a power of two. */
   #slots: RingSlot[] = [];
   #head = 0;
 

@@ -19,7 +19,7 @@ export interface ArchivedState {
   readonly point: RestorePoint;
   /** The cluster whose history is the latest in the location. */
   readonly owner: string;
-  /** Of the location before the state was read. @see markOf */
+  /** The mark that the location had before the state was read. @see markOf */
   readonly mark: string;
   /** The settings that make a cluster that has restored this state the successor of `owner`. */
   readonly succession: readonly SettingChange[];
@@ -71,7 +71,7 @@ class Search {
   readonly #generation: number;
   readonly #pause: () => Promise<void>;
   readonly #recordOf: (chain: Chain) => Promise<ChainRecord>;
-  /** Of the chosen generation. */
+  /** The heads of the chosen generation. */
   readonly #heads: LocationView["heads"];
   /** Latest first. These are usually incomplete, but their head may also have been lost. */
   readonly #unannounced: readonly Chain[];

@@ -71,7 +71,8 @@ it("values set through the Redis door out of one large chunk pin nothing of it",
 });
 
 it("a restarted node does not keep the log that it has replayed", async () => {
-  const options = { port: 0, shards: 1, dataDir: await testFolder(), drainTimeoutMs: 0 };
+  // One of 16 shards keeps 4 MiB of changes for watchers. A sole shard would keep 64 MiB, which is more than this log.
+  const options = { port: 0, shards: 16, dataDir: await testFolder(), drainTimeoutMs: 0 };
   const logBytes = 48 * 1024 * 1024;
   const first = await CremaNode.open({ ...options, checkpointLogBytes: 4 * logBytes });
   await first.waitUntilReady();
@@ -79,10 +80,11 @@ it("a restarted node does not keep the log that it has replayed", async () => {
   for (let written = 0; written < logBytes; written += value.length) await first.put("key", value);
   await first.close();
 
-  const before = heldBytes().outside;
+  const held = () => Object.values(heldBytes()).reduce((sum, bytes) => sum + bytes);
+  const before = held();
   const node = await CremaNode.open({ ...options, checkpointLogBytes: 4 * logBytes });
   onTestFinished(() => node.close());
   await node.waitUntilReady();
   await node.put("key", "new");
-  await expect.poll(() => heldBytes().outside - before, { timeout: 10_000 }).toBeLessThan(logBytes / 2);
+  await expect.poll(() => held() - before, { timeout: 10_000 }).toBeLessThan(logBytes / 2);
 });

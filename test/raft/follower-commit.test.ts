@@ -55,3 +55,19 @@ test("a heartbeat replaces a lost offer", () => {
   cluster.tick();
   expect(dataApplied(follower)).toEqual(["a"]);
 });
+
+test.each(["add-learner", "remove"])(
+  "a leader that becomes the sole voter by %s reads what it had offered",
+  (type) => {
+    const { cluster, leader, follower } = led(2);
+    leader.raft.propose([bytesOf("a")]);
+    cluster.settle(isAcknowledgement);
+    expect([dataApplied(leader), dataApplied(follower)]).toEqual([[], ["a"]]);
+    const committed = follower.raft.commit;
+    leader.raft.proposeMembership({ type: "simple", steps: [{ type, node: nodeOf(2) }] });
+    expect(leader.raft.configuration.voters).toEqual([nodeOf(1)]);
+    leader.raft.readIndex(1);
+    cluster.settle();
+    expect(leader.reads).toEqual([{ context: 1, index: committed }]);
+  },
+);

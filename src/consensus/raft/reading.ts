@@ -15,7 +15,8 @@ export function askForRead(state: RaftState, leading: Leading, context: number):
   if (state.commit < leading.termStart) return "not-ready";
   leading.idleHeartbeats = 0;
   if (isQuorumWith(state, state.self)) {
-    state.readsGranted.push({ context, index: state.commit });
+    // A follower may have committed offered entries while it was still a voter.
+    state.readsGranted.push({ context, index: visibleIndex(state, leading) });
     return "queued";
   }
   leading.reads.ask(context);

@@ -9,11 +9,12 @@ import type { ClusterMap } from "../fleet/cluster/cluster-map.ts";
 import { shardsOf } from "../fleet/placement/shard-map.ts";
 import { systemVoterTarget } from "../fleet/placement/system-voters.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP } from "../foundation/base/ids.ts";
+import { SYSTEM_VOTERS_MAX } from "../foundation/base/limits.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 
-/** What is still missing, for people; null when nothing is. */
-export function whatIsMissing(fleet: Fleet): string | null {
+/** What is still missing, for people; null when nothing is. The system group needs at most `systemVotersMax` voters. */
+export function whatIsMissing(fleet: Fleet, systemVotersMax: number = SYSTEM_VOTERS_MAX): string | null {
   const { lives } = fleet;
   const first = lives[0];
   if (first === undefined) return "no process is running";
@@ -35,7 +36,7 @@ export function whatIsMissing(fleet: Fleet): string | null {
       return `the map still lists node ${nodeId}, which is gone`;
   }
   for (const group of shardsOf(map).allGroups) {
-    const missing = missingOfGroup(lives, map, group);
+    const missing = missingOfGroup(lives, map, group, systemVotersMax);
     if (missing !== null) return `group ${group}: ${missing}`;
   }
   return null;
@@ -60,7 +61,12 @@ export function losable(fleet: Fleet): readonly FleetLife[] {
   return fleet.lives.filter(({ node }) => !needed.has(node.nodeId));
 }
 
-function missingOfGroup(lives: readonly FleetLife[], map: ClusterMap, group: GroupId): string | null {
+function missingOfGroup(
+  lives: readonly FleetLife[],
+  map: ClusterMap,
+  group: GroupId,
+  systemVotersMax: number,
+): string | null {
   const replicas = new Map<NodeId, RaftGroup<unknown>>();
   let leader: RaftGroup<unknown> | null = null;
   for (const { node } of lives) {
@@ -79,7 +85,9 @@ function missingOfGroup(lives: readonly FleetLife[], map: ClusterMap, group: Gro
   const holders = lives.filter(({ node }) => node.options.weight > 0);
   const machines = new Set(holders.map(({ node }) => node.worker?.machine ?? node.nodeId)).size;
   const target =
-    group === SYSTEM_GROUP ? systemVoterTarget(machines) : Math.min(map.replicationFactor, machines);
+    group === SYSTEM_GROUP
+      ? Math.min(systemVoterTarget(machines), systemVotersMax)
+      : Math.min(map.replicationFactor, machines);
   // Of two one votes, and the other keeps up.
   const { progress } = leader.raft.status();
   const isInPlace = (node: NodeId) => target === 2 && progress.get(node)?.inStep === true;

@@ -12,6 +12,9 @@ import type { FleetLife } from "./machine.ts";
 
 /** Until every group is whole, all agree on the map, and nobody waits. The longest part is giving up the dead. */
 const CALM_LIMIT_MS = 180_000;
+/** The system group grows beyond three voters only when its new members have passed probation, which can take ten minutes. */
+const SYSTEM_VOTERS_IN_PROBATION = 3;
+const PROBATION_MS_MAX = 600_000;
 const LOOK_EVERY_MS = 50;
 const REQUEST_TIMEOUT_MS = 5_000;
 const REQUEST_LIMIT_MS = 10_000;
@@ -24,6 +27,12 @@ const MOVE_NOTICED_MS = 12_000;
 
 /** Waits until the fleet is whole; what is still missing after that, or null. */
 export async function becomesWhole(fleet: Fleet, limitMs: number = CALM_LIMIT_MS): Promise<string | null> {
+  const missing = await missingAfter(fleet, limitMs);
+  const mayAwaitProbation = missing !== null && whatIsMissing(fleet, SYSTEM_VOTERS_IN_PROBATION) === null;
+  return mayAwaitProbation ? missingAfter(fleet, PROBATION_MS_MAX) : missing;
+}
+
+async function missingAfter(fleet: Fleet, limitMs: number): Promise<string | null> {
   const endMs = fleet.nowMs + limitMs;
   for (;;) {
     const isMoving = fleet.nowMs < fleet.movedAtMs + MOVE_NOTICED_MS;

@@ -35,7 +35,8 @@ function ioredis(options) {
 }
 
 async function listenAt({ respAddress }, channel: string) {
-  const redis = ioredis(respAddress);
+  // A node that learns of its first sentinels makes clients named ioredis reconnect, which this listener cannot do.
+  const redis = ioredis({ ...respAddress, disableClientInfo: true });
   const id = await redis.client("ID");
   const heard = [];
   await redis.on("message", (_, text) => heard.push(String(text))).subscribe(channel);

@@ -13,7 +13,7 @@ import { SYSTEM_VOTERS_MAX } from "../foundation/base/limits.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 
-/** What is still missing, for people; null when nothing is. The system group needs at most `systemVotersMax` voters. */
+/** Describes why the fleet is not healthy yet, or returns null if it is. The system group needs at most `systemVotersMax` voters. */
 export function whatIsMissing(fleet: Fleet, systemVotersMax: number = SYSTEM_VOTERS_MAX): string | null {
   const { lives } = fleet;
   const first = lives[0];

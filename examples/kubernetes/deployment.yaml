@@ -219,10 +219,10 @@ spec:
                 command: ["crema", "health", "--safe-to-stop", "--wait", "90s"]
           resources:
             limits:
-              memory: 2Gi
+              memory: 2304Mi
             requests:
               cpu: "2"
-              memory: 2Gi
+              memory: 2304Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -207,7 +207,9 @@ describe("compose.yaml", () => {
         node.respPort,
         node.httpPort,
       ]);
-      expect(Number.parseInt(service.mem_limit, 10) * 2 ** 20).toBeGreaterThan(memoryNeededBy(node));
+      expect(Number.parseInt(service.mem_limit, 10) * 2 ** 20).toBeGreaterThan(
+        memoryNeededBy(settingsOf(environment)),
+      );
       const context = join("examples/container", service.build.context);
       expect(existsSync(join(ROOT, context, service.build.dockerfile))).toBe(true);
     },

@@ -41,7 +41,8 @@ export function settingsOf(
   return { ...settings, node: { ...DEFAULT_NODE_OPTIONS, ...settings.node } };
 }
 
-/** The memory that docs/guides/deploying.md asks for a node with 16 shards. */
-export function memoryNeededBy({ maxMemoryBytes = Number.NaN }): number {
-  return 1.5 * maxMemoryBytes + 512 * 2 ** 20;
+/** The memory that docs/guides/deploying.md and workers.md ask for a node whose keys are often overwritten. */
+export function memoryNeededBy({ node, workers }: DaemonSettings): number {
+  const factor = node.dataDir ? 2.5 : 1.5;
+  return factor * Number(node.maxMemoryBytes) + Number(workers) * 512 * 2 ** 20;
 }

@@ -191,7 +191,9 @@ describe.each([
   });
 
   it("has room for what a node may hold", () => {
-    expect(bytesOf(container.resources.limits.memory ?? "")).toBeGreaterThanOrEqual(memoryNeededBy(node));
+    expect(bytesOf(container.resources.limits.memory ?? "")).toBeGreaterThanOrEqual(
+      memoryNeededBy(settingsOf(environment)),
+    );
     expect(container.resources.limits.cpu).toBeUndefined();
   });
 

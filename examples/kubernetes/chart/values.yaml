@@ -25,6 +25,7 @@ persistence:
 # Flags of crema-node, without their dashes. See docs/reference/options.md.
 settings:
   shards: auto
+  # If you raise this limit, also raise persistence.size and the memory under resources.
   max-memory: 512mb
   # A full cluster refuses writes. Use lfu for a cache.
   eviction: none
@@ -33,13 +34,14 @@ settings:
   # Keep this equal to the requested cores. Without a CPU limit, auto would count all cores of the machine.
   workers: 2
 
+# Allow 2.5 times max-memory, or 1.5 times without persistence, plus 512 MiB for each worker.
 # There is no CPU limit, because the other nodes take a throttled process for a failing one.
 resources:
   requests:
     cpu: "2"
-    memory: 2Gi
+    memory: 2304Mi
   limits:
-    memory: 2Gi
+    memory: 2304Mi
 
 # A stopping pod first waits until no shard depends on it, and then hands over its work. Without persistence it also hands over
 # its data, which takes about 15 seconds for each gigabyte.

@@ -2,7 +2,7 @@
  * How loudly the daemon says what a node reports.
  */
 
-import { isWorkerDetail } from "../src/fleet/status/events/event-subject.ts";
+import { isWorkerDetail } from "../src/control/status/events/event-subject.ts";
 import type { NodeEvent } from "../src/index.ts";
 
 export function eventLevel(event: NodeEvent): "debug" | "info" | "warn" {

@@ -18,7 +18,7 @@ const PROGRAMS = {
 const LIBRARY = {
   index: "src/index.ts",
   client: "src/client-index.ts",
-  keyv: "src/keyv.ts",
+  keyv: "src/library/adapters/keyv.ts",
   opentelemetry: "src/opentelemetry.ts",
   "express-session": "src/library/adapters/express-session.ts",
   "fastify-session": "src/library/adapters/fastify-session.ts",
@@ -26,8 +26,8 @@ const LIBRARY = {
   "rate-limiter-flexible": "src/library/adapters/rate-limiter-flexible.ts",
   next: "src/library/adapters/next.ts",
   unstorage: "src/library/adapters/unstorage.ts",
-  sqlite: "src/storage/disk/sqlite-eventual-storage.ts",
-  lmdb: "src/storage/disk/lmdb-eventual-storage.ts",
+  sqlite: "src/keyspaces/eventual-disk/sqlite-eventual-storage.ts",
+  lmdb: "src/keyspaces/eventual-disk/lmdb-eventual-storage.ts",
   testing: "test/conformance/testing.ts",
 };
 

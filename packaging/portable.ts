@@ -41,7 +41,7 @@ export function inlineLz4(): Plugin {
   return {
     name: "inline-lz4",
     transform(code, id) {
-      if (id === resolve("src/network/wire/lz4.ts"))
+      if (id === resolve("src/foundation/encoding/lz4.ts"))
         return replaced(code, "createRequire(import.meta.url)(", "require(");
       if (!id.endsWith("lz4_wasm_nodejs.js")) return null;
       const name = "lz4_wasm_nodejs_bg.wasm";

@@ -2,22 +2,12 @@
  * A client for programs that use a cluster without being a member.
  */
 
-export type { CremaCache } from "./crema-cache.ts";
 export { CremaClient } from "./crema-client.ts";
-export type { SeedProvider, SeedRequest } from "./fleet/cluster/seeds/seed-provider.ts";
 export type { Address } from "./foundation/base/address.ts";
 export { CremaError, type CremaErrorCode } from "./foundation/base/errors.ts";
+export type { SeedProvider, SeedRequest } from "./foundation/ports/seed-provider.ts";
 export { type Consistency, TooFewAnswersError } from "./keyspaces/eventual/consistency.ts";
 export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
-export type { EventualCounter } from "./keyspaces/eventual-api/eventual-counter.ts";
-export type {
-  EventualChange,
-  EventualKeyspace,
-  EventualPutOptions,
-} from "./keyspaces/eventual-api/eventual-keyspace.ts";
-export type { EventualSet } from "./keyspaces/eventual-api/eventual-set.ts";
-export type { EventualOptions, KeyspaceStatus } from "./keyspaces/eventual-api/keyspace-api.ts";
-export type { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
 export type { CacheStats, Codec } from "./library/api/cache-api.ts";
 export type { CacheValue, Versioned } from "./library/api/cache-values.ts";
 export type { CollectionOptions, TakeOptions } from "./library/api/collections/collection.ts";
@@ -36,6 +26,7 @@ export type {
   LoadManyContext,
 } from "./library/api/computed/computed-options.ts";
 export type { Load } from "./library/api/computed/computed-values.ts";
+export type { CremaCache } from "./library/api/crema-cache.ts";
 export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./library/api/locks/election.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
@@ -57,6 +48,15 @@ export type {
   DisconnectedEvent,
   RejoinedEvent,
 } from "./library/client/rejoining-client.ts";
+export type { EventualCounter } from "./library/eventual-api/eventual-counter.ts";
+export type {
+  EventualChange,
+  EventualKeyspace,
+  EventualPutOptions,
+} from "./library/eventual-api/eventual-keyspace.ts";
+export type { EventualSet } from "./library/eventual-api/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./library/eventual-api/keyspace-api.ts";
+export type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./requests/contracts/call-options.ts";
 export type {
   Change,
@@ -69,6 +69,6 @@ export type {
   ChangeValue,
   DataChange,
   ShardNotice,
-} from "./requests/contracts/change-feed.ts";
+} from "./streams/changes/change-feed.ts";
 export type { WatchChange } from "./streams/changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./streams/changes/watch-reader.ts";

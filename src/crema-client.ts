@@ -3,13 +3,13 @@
  * only might need one starts as fast as before.
  */
 
-import { CremaCache } from "./crema-cache.ts";
-import type { EventualKeyspace } from "./keyspaces/eventual-api/eventual-keyspace.ts";
-import type { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
 import type { CacheValue } from "./library/api/cache-values.ts";
+import { CremaCache } from "./library/api/crema-cache.ts";
 import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 import type { GivenClientOptions } from "./library/client/client-options.ts";
 import type { ClientEvents, RejoiningClient } from "./library/client/rejoining-client.ts";
+import type { EventualKeyspace } from "./library/eventual-api/eventual-keyspace.ts";
+import type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 
 /** A client of one cluster. It holds no data and opens no port, and must be able to reach the cluster port of every member. */
 export class CremaClient extends CremaCache {

@@ -3,42 +3,37 @@
  * that only might need one starts as fast as before.
  */
 
-import { CremaCache } from "./crema-cache.ts";
+import { placementApi } from "./control/placement-rules/rule-changes.ts";
 import type { RecoveryPlan } from "./fleet/cluster/recovery/recovery-plan.ts";
 import type { DiscardedWrites } from "./fleet/cluster/settings/discard-reports.ts";
 import type { UpgradePlan } from "./fleet/cluster/upgrade.ts";
-import { shardsOf } from "./fleet/placement/shard-map.ts";
-import { placementApi } from "./fleet/placement-rules/rule-changes.ts";
+import type { LogEntry, LogLevel, NodeEvent } from "./fleet/member/node-events.ts";
 import type { Address } from "./foundation/base/address.ts";
 import { nameArgument, numberArgument } from "./foundation/base/arguments.ts";
 import { CremaError } from "./foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "./foundation/base/ids.ts";
+import { type GivenNodeOptions, parseSeed } from "./foundation/config/options.ts";
+import { shardsOf } from "./foundation/sharding/shard-map.ts";
 import type { EventualStorage } from "./keyspaces/eventual/storage.ts";
-import { EventualKeyspace } from "./keyspaces/eventual-api/eventual-keyspace.ts";
-import { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
 import type { CacheValue } from "./library/api/cache-values.ts";
 import { ClusterConfiguration, ClusterUsers, PlacementRules } from "./library/api/cluster-administration.ts";
+import { CremaCache } from "./library/api/crema-cache.ts";
 import type { SubscribeOptions, Subscription } from "./library/api/subscription.ts";
+import { EventualKeyspace } from "./library/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 import { Service } from "./library/services/service.ts";
 import type { ServiceHandlers, UnknownHandlers } from "./library/services/service-types.ts";
-import type { JoinOptions, LeaveOptions } from "./requests/contracts/admin-api.ts";
 import { readOptions } from "./requests/contracts/call-options.ts";
-import type { LogEntry, LogLevel, NodeEvent } from "./requests/contracts/node-events.ts";
 import type { SkipOrder, SkipPlan } from "./requests/contracts/quarantine.ts";
+import type { RunningNode } from "./runtime/run/running-node.ts";
+import type { JoinOptions, LeaveOptions } from "./servers/admin/admin-api.ts";
 import type {
   ReshardOptions,
   ReshardPlan,
   ReshardStatus,
   ReshardTarget,
-} from "./requests/contracts/reshard-api.ts";
-import type {
-  ClusterStatus,
-  MemberStatus,
-  NodeMetrics,
-  RebalanceStatus,
-} from "./requests/contracts/status.ts";
-import { type GivenNodeOptions, parseSeed } from "./runtime/config/options.ts";
-import type { RunningNode } from "./runtime/run/running-node.ts";
+} from "./servers/admin/reshard-api.ts";
+import type { ClusterStatus, MemberStatus, NodeMetrics, RebalanceStatus } from "./servers/admin/status.ts";
 
 /** Callbacks and resources for {@link CremaNode.open}. */
 export interface OpenHooks {

@@ -1,15 +1,15 @@
 /** A read replica inside a program. The code that runs it is loaded when the first one is opened. */
 
-import { CremaCache } from "./crema-cache.ts";
 import { type CremaNode, nodeOf, type OpenHooks } from "./crema-node.ts";
 import type { Address } from "./foundation/base/address.ts";
+import type { GivenNodeOptions } from "./foundation/config/options.ts";
+import type { GivenReplicaOptions } from "./foundation/config/replica-options.ts";
+import { CremaCache } from "./library/api/crema-cache.ts";
 import { CALL_OPTIONS, type CallOptions, checkOptions } from "./requests/contracts/call-options.ts";
 import type { PromoteOptions, ReplicaStatus } from "./requests/contracts/replica-api.ts";
 import { BY_PROGRAM } from "./requests/contracts/settings-api.ts";
-import type { NodeMetrics } from "./requests/contracts/status.ts";
-import type { GivenNodeOptions } from "./runtime/config/options.ts";
-import type { GivenReplicaOptions } from "./runtime/config/replica-options.ts";
 import type { RunningReplica } from "./runtime/run/running-replica.ts";
+import type { NodeMetrics } from "./servers/admin/status.ts";
 
 /** Callbacks for {@link CremaReplica.open}. Those of a node also serve the node that a promotion makes. */
 export interface ReplicaHooks extends OpenHooks {

@@ -2,7 +2,7 @@
  * A cluster member embedded in your process, and the types of the data API.
  */
 
-export type { CremaCache } from "./crema-cache.ts";
+export { describeEvent } from "./control/status/events/event-text.ts";
 export { CremaNode, type OpenHooks } from "./crema-node.ts";
 export { CremaReplica, type ReplicaHooks } from "./crema-replica.ts";
 export type {
@@ -20,27 +20,30 @@ export type {
   RebalanceProgress,
 } from "./fleet/cluster/rebalancing/rebalance-progress.ts";
 export type { RecoveryPlan, RecoveryStep } from "./fleet/cluster/recovery/recovery-plan.ts";
-export type { SeedProvider, SeedRequest } from "./fleet/cluster/seeds/seed-provider.ts";
 export type { DiscardedWrites } from "./fleet/cluster/settings/discard-reports.ts";
 export type { OldMember, UpgradePlan } from "./fleet/cluster/upgrade.ts";
-export { describeEvent } from "./fleet/status/events/event-text.ts";
+export type { EventMachine, LogEntry, NodeEvent } from "./fleet/member/node-events.ts";
 export type { Address } from "./foundation/base/address.ts";
 export { formatAddress, parseAddress } from "./foundation/base/address.ts";
 export { CremaError, type CremaErrorCode } from "./foundation/base/errors.ts";
 export { parseFsync } from "./foundation/base/fsync-policy.ts";
 export type { ClusterId, NodeId, ShardId } from "./foundation/base/ids.ts";
+export {
+  DEFAULT_CLUSTER_PORT,
+  DEFAULT_HTTP_PORT,
+  DEFAULT_NODE_OPTIONS,
+  DEFAULT_RESP_PORT,
+  type GivenNodeOptions,
+  IDLE_TTL_MS_MAX,
+  IDLE_TTL_MS_MIN,
+  MEMORY_BYTES_MIN,
+  type NodeOptions,
+} from "./foundation/config/options.ts";
+export type { GivenReplicaOptions } from "./foundation/config/replica-options.ts";
+export type { SeedProvider, SeedRequest } from "./foundation/ports/seed-provider.ts";
 export { type Consistency, TooFewAnswersError } from "./keyspaces/eventual/consistency.ts";
 export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
 export type { EventualStorage, StoredChange } from "./keyspaces/eventual/storage.ts";
-export type { EventualCounter } from "./keyspaces/eventual-api/eventual-counter.ts";
-export type {
-  EventualChange,
-  EventualKeyspace,
-  EventualPutOptions,
-} from "./keyspaces/eventual-api/eventual-keyspace.ts";
-export type { EventualSet } from "./keyspaces/eventual-api/eventual-set.ts";
-export type { EventualOptions, KeyspaceStatus } from "./keyspaces/eventual-api/keyspace-api.ts";
-export type { Keyspaces } from "./keyspaces/eventual-api/keyspaces.ts";
 export type { CacheStats, Codec } from "./library/api/cache-api.ts";
 export type { CacheValue, Versioned } from "./library/api/cache-values.ts";
 export type {
@@ -64,6 +67,7 @@ export type {
   LoadManyContext,
 } from "./library/api/computed/computed-options.ts";
 export type { Load } from "./library/api/computed/computed-values.ts";
+export type { CremaCache } from "./library/api/crema-cache.ts";
 export type { LiveMap, LiveMapEvents, LiveMapOptions } from "./library/api/live-map.ts";
 export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./library/api/locks/election.ts";
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
@@ -78,6 +82,15 @@ export type { RateLimit, RateLimitOptions, RateLimitResult } from "./library/api
 export type { ReceivedMessage, SubscribeOptions, Subscription } from "./library/api/subscription.ts";
 export type { Operation, ResultOf, ResultsOf, TypedRead } from "./library/api/transaction-operations.ts";
 export type { TypedChange } from "./library/api/typed-watch.ts";
+export type { EventualCounter } from "./library/eventual-api/eventual-counter.ts";
+export type {
+  EventualChange,
+  EventualKeyspace,
+  EventualPutOptions,
+} from "./library/eventual-api/eventual-keyspace.ts";
+export type { EventualSet } from "./library/eventual-api/eventual-set.ts";
+export type { EventualOptions, KeyspaceStatus } from "./library/eventual-api/keyspace-api.ts";
+export type { Keyspaces } from "./library/eventual-api/keyspaces.ts";
 export type { Service } from "./library/services/service.ts";
 export {
   type MemberAnswer,
@@ -87,25 +100,8 @@ export {
   type ServiceOptions,
   type ServiceTarget,
 } from "./library/services/service-types.ts";
-export type { JoinOptions, LeaveOptions } from "./requests/contracts/admin-api.ts";
 export type { CallOptions, PutOptions, TransactionOptions } from "./requests/contracts/call-options.ts";
-export type {
-  Change,
-  ChangeBatch,
-  ChangedKey,
-  ChangedKeyState,
-  ChangeFeed,
-  ChangeOptions,
-  ChangeOrigin,
-  ChangeValue,
-  DataChange,
-  ShardMerge,
-  ShardNotice,
-  ShardSplit,
-} from "./requests/contracts/change-feed.ts";
-export type { EventMachine, LogEntry, NodeEvent } from "./requests/contracts/node-events.ts";
 export type { PlacementSuggestion } from "./requests/contracts/placement-api.ts";
-export type { Problem, ProblemSeverity } from "./requests/contracts/problems.ts";
 export type {
   EntryCommand,
   QuarantinedReplica,
@@ -119,6 +115,14 @@ export type {
   ReplicaStatus,
 } from "./requests/contracts/replica-api.ts";
 export type {
+  ClusterUser,
+  ConfigValue,
+  SettingsChange,
+  UserDeletion,
+} from "./requests/contracts/settings-api.ts";
+export type { JoinOptions, LeaveOptions } from "./servers/admin/admin-api.ts";
+export type { Problem, ProblemSeverity } from "./servers/admin/problems.ts";
+export type {
   ClusterShape,
   MergeStatus,
   ReplicaAmount,
@@ -127,15 +131,8 @@ export type {
   ReshardStatus,
   ReshardTarget,
   SplitStatus,
-} from "./requests/contracts/reshard-api.ts";
+} from "./servers/admin/reshard-api.ts";
 export type {
-  ClusterUser,
-  ConfigValue,
-  SettingsChange,
-  UserDeletion,
-} from "./requests/contracts/settings-api.ts";
-export type {
-  BackupStatus,
   ClusterStatus,
   GroupStatus,
   MemberState,
@@ -146,18 +143,21 @@ export type {
   RebalanceStatus,
   SettingDifference,
   ShardStatus,
-} from "./requests/contracts/status.ts";
-export {
-  DEFAULT_CLUSTER_PORT,
-  DEFAULT_HTTP_PORT,
-  DEFAULT_NODE_OPTIONS,
-  DEFAULT_RESP_PORT,
-  type GivenNodeOptions,
-  IDLE_TTL_MS_MAX,
-  IDLE_TTL_MS_MIN,
-  MEMORY_BYTES_MIN,
-  type NodeOptions,
-} from "./runtime/config/options.ts";
-export type { GivenReplicaOptions } from "./runtime/config/replica-options.ts";
+} from "./servers/admin/status.ts";
+export type { BackupStatus } from "./streams/backup/backup-api.ts";
+export type {
+  Change,
+  ChangeBatch,
+  ChangedKey,
+  ChangedKeyState,
+  ChangeFeed,
+  ChangeOptions,
+  ChangeOrigin,
+  ChangeValue,
+  DataChange,
+  ShardMerge,
+  ShardNotice,
+  ShardSplit,
+} from "./streams/changes/change-feed.ts";
 export type { WatchChange } from "./streams/changes/watch-feed.ts";
 export type { Watch, WatchOptions } from "./streams/changes/watch-reader.ts";

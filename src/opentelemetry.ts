@@ -14,9 +14,9 @@ import {
   type TracerProvider,
   trace,
 } from "@opentelemetry/api";
-import type { CremaCache } from "./crema-cache.ts";
 import type { CremaError } from "./foundation/base/errors.ts";
 import type { NodeId, ShardId } from "./foundation/base/ids.ts";
+import type { CremaCache } from "./library/api/crema-cache.ts";
 import type { RequestSpan, ServedSpan, Tracer } from "./requests/contracts/tracing.ts";
 
 /** Options of {@link traceCalls}. */

@@ -3,10 +3,10 @@
  */
 
 import type { ClusterStatus, NodeEvent, RebalanceStatus, ReshardPlan, ReshardTarget } from "../src/index.ts";
-import type { ClientList, HotKeyList, LockList } from "../src/requests/contracts/activity.ts";
-import type { RecentEvents } from "../src/requests/contracts/recorded-event.ts";
-import type { HistoryAnswer } from "../src/runtime/http/history-answer.ts";
-import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/runtime/http/key-answers.ts";
+import type { ClientList, HotKeyList, LockList } from "../src/requests/traffic/activity.ts";
+import type { RecentEvents } from "../src/servers/admin/recorded-event.ts";
+import type { HistoryAnswer } from "../src/servers/http/history-answer.ts";
+import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/servers/http/key-answers.ts";
 import type { ReshardAnswer } from "./picture.ts";
 
 const TIMEOUT_MS = 8_000;

@@ -1,8 +1,8 @@
 /** The text of a recorded event, with the names of machines in place of ids. */
 
-import { describeEvent } from "../src/fleet/status/events/event-text.ts";
+import { describeEvent } from "../src/control/status/events/event-text.ts";
 import type { ClusterStatus } from "../src/index.ts";
-import type { RecordedEvent } from "../src/requests/contracts/recorded-event.ts";
+import type { RecordedEvent } from "../src/servers/admin/recorded-event.ts";
 import { namesIn, withoutRepeatedAddress } from "./remembered.ts";
 
 /** These say the same whichever node has emitted them. */

@@ -9,10 +9,10 @@ import type {
   ReshardStatus,
   ReshardTarget,
 } from "../src/index.ts";
-import type { ClientList, HotKeyList, LockList } from "../src/requests/contracts/activity.ts";
-import type { RecentEvents } from "../src/requests/contracts/recorded-event.ts";
-import type { HistoryAnswer } from "../src/runtime/http/history-answer.ts";
-import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/runtime/http/key-answers.ts";
+import type { ClientList, HotKeyList, LockList } from "../src/requests/traffic/activity.ts";
+import type { RecentEvents } from "../src/servers/admin/recorded-event.ts";
+import type { HistoryAnswer } from "../src/servers/http/history-answer.ts";
+import type { DatabaseList, KeyList, KeyValue, MemoryUse } from "../src/servers/http/key-answers.ts";
 
 export type View = "cluster" | "load" | "activity" | "keys" | "memory";
 

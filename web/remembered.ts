@@ -2,9 +2,9 @@
  * What follows from a status alone is found out once: a large cluster takes long to look through, and the page is drawn often.
  */
 
-import { problemsOf } from "../src/fleet/status/health/status-problems.ts";
-import { type MachineStatus, machinesIn } from "../src/fleet/status/machine-status.ts";
-import { labelsOf } from "../src/fleet/status/node-labels.ts";
+import { problemsOf } from "../src/control/status/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../src/control/status/machine-status.ts";
+import { labelsOf } from "../src/control/status/node-labels.ts";
 import type { ClusterStatus } from "../src/index.ts";
 
 export function remembered<Found>(

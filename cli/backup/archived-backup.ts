@@ -1,6 +1,6 @@
 /** The state in a location of automatic backups, as the bytes of a backup file. */
 import { setTimeout as delay } from "node:timers/promises";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import {
   type ArchivedState,
   findArchivedState,

@@ -2,8 +2,8 @@
  * Reading a backup file: part by part, every checksum compared, in the words people need when it is wrong.
  */
 import { type FileHandle, open } from "node:fs/promises";
-import type { BackupHeader } from "../../src/network/wire/backup/backup-codec.ts";
-import { BackupFault, type BackupPart, BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
+import type { BackupHeader } from "../../src/streams/backup/format/backup-codec.ts";
+import { BackupFault, type BackupPart, BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
 import { placementRulesIn } from "../../src/streams/backup/history/placement-block.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { isStandardInput } from "./backup-target.ts";

@@ -3,6 +3,7 @@
  * proved to be what was written. It holds one chunk at a time, so a long file needs little memory.
  */
 import { unreachable } from "../../src/foundation/base/assert.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import {
   BACKUP_FORMAT,
   BACKUP_MAGIC,
@@ -12,9 +13,8 @@ import {
   ENCRYPTED_BACKUP_FORMAT,
   EXTENDED_BACKUP_FORMAT,
   HEADER_START_BYTES,
-} from "../../src/network/wire/backup/backup-codec.ts";
-import { BackupFault } from "../../src/network/wire/backup/backup-reader.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+} from "../../src/streams/backup/format/backup-codec.ts";
+import { BackupFault } from "../../src/streams/backup/format/backup-reader.ts";
 import {
   CHUNK_BYTES_MAX,
   CHUNK_HEAD_BYTES,

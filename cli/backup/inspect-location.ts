@@ -1,6 +1,6 @@
 /** `crema backup list` and `crema backup verify` for a location of automatic backups. Neither needs a cluster. */
 
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import {
   type ChainSummary,
   type Inventory,

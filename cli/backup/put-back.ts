@@ -5,8 +5,8 @@
  * block may be sent twice, so a failure of the moment is met by sending it again.
  */
 
-import { hasEvicted } from "../../src/requests/contracts/restore-api.ts";
 import { placementRulesIn } from "../../src/streams/backup/history/placement-block.ts";
+import { hasEvicted } from "../../src/streams/backup/restore/restore-api.ts";
 import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterHttp, PutBackAnswer } from "../operator/cluster-http.ts";
 import { readBackupFile } from "./backup-file.ts";

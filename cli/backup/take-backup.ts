@@ -5,8 +5,8 @@
  * leader at a time. @see docs/decisions/0013-backups.md
  */
 import { CremaError } from "../../src/index.ts";
-import { encodeBackupEnd, encodeBackupHeader } from "../../src/network/wire/backup/backup-codec.ts";
-import { BackupFault, BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
+import { encodeBackupEnd, encodeBackupHeader } from "../../src/streams/backup/format/backup-codec.ts";
+import { BackupFault, BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterContents, ClusterHttp } from "../operator/cluster-http.ts";

@@ -3,12 +3,12 @@
  * two passes. @see docs/decisions/0013-backups.md
  */
 
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
-import { FrameSplitter } from "../../src/network/wire/changes/change-frame.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { decodeItem, isBatchFrame } from "../../src/streams/backup/history/history-item.ts";
 import { findRestorePoint, type History } from "../../src/streams/backup/history/restore-point.ts";
 import { stateFile } from "../../src/streams/backup/history/state-file.ts";
 import { HistorySpool } from "../../src/streams/buckets/history-spool.ts";
+import { FrameSplitter } from "../../src/streams/changes/format/change-frame.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterContents, ClusterHttp } from "../operator/cluster-http.ts";

@@ -2,9 +2,9 @@
  * `--print-config`: what this start comes to, from all sources and defaults, as a file for `--config`.
  */
 
-import { NODE_OPTIONS } from "../../src/runtime/config/option-table.ts";
-import { DEFAULT_NODE_OPTIONS } from "../../src/runtime/config/options.ts";
-import { misplacedOption } from "../../src/runtime/config/replica-options.ts";
+import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
+import { misplacedOption } from "../../src/foundation/config/replica-options.ts";
 import { formatByteSize } from "../byte-size.ts";
 import { formatDuration } from "../duration.ts";
 import { tomlText } from "./config-toml.ts";

@@ -3,8 +3,8 @@
  * Exit codes: 0 left as told, 1 failed or told twice, 2 asked for something impossible.
  */
 
+import { withoutArguments } from "../../src/foundation/config/seed-source.ts";
 import { CremaNode, formatAddress, type LogEntry, type NodeEvent } from "../../src/index.ts";
-import { withoutArguments } from "../../src/runtime/config/seed-source.ts";
 import { eventLevel } from "../event-level.ts";
 import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";

@@ -1,6 +1,6 @@
 /** How a process of `crema-node` ends when it cannot go on. */
 import { CremaError, type CremaErrorCode } from "../../src/foundation/base/errors.ts";
-import { UnusableSetting } from "../../src/runtime/config/unusable-setting.ts";
+import { UnusableSetting } from "../../src/foundation/config/unusable-setting.ts";
 import type { Logger } from "./log.ts";
 
 /** Another start with the same settings ends the same way. */

@@ -11,8 +11,8 @@ import {
   isNameOrAny,
   type OptionDescription,
   type OptionSpec,
-} from "../../src/runtime/config/option-kinds.ts";
-import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/runtime/config/seed-source.ts";
+} from "../../src/foundation/config/option-kinds.ts";
+import { isProviderSeed, parseSeedSource, splitSeeds } from "../../src/foundation/config/seed-source.ts";
 import { formatByteSize, parseByteSize } from "../byte-size.ts";
 import { formatDuration, parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";

@@ -4,9 +4,13 @@
  * `CREMA_RESP_PORT` and the field "resp-port".
  */
 import { WORKERS_MAX } from "../../src/foundation/base/limits.ts";
-import type { OptionDescription, OptionGroup, OptionValue } from "../../src/runtime/config/option-kinds.ts";
-import { NODE_OPTIONS } from "../../src/runtime/config/option-table.ts";
-import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/runtime/config/options.ts";
+import type {
+  OptionDescription,
+  OptionGroup,
+  OptionValue,
+} from "../../src/foundation/config/option-kinds.ts";
+import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
+import { DEFAULT_HTTP_PORT, DEFAULT_RESP_PORT } from "../../src/foundation/config/options.ts";
 import { choiceFlag, countFlag, type Flag, flagOfOption, formatFlag, switchFlag, textFlag } from "./flag.ts";
 
 const PROCESS_FLAGS = Object.freeze({

@@ -3,16 +3,16 @@
  * The command line wins over the environment, the environment over the file, the file over the defaults.
  */
 
-import { checkRestoreTime } from "../../src/runtime/config/backup-options.ts";
-import { NODE_OPTIONS } from "../../src/runtime/config/option-table.ts";
+import { checkRestoreTime } from "../../src/foundation/config/backup-options.ts";
+import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import {
   DEFAULT_HTTP_PORT,
   DEFAULT_NODE_OPTIONS,
   DEFAULT_RESP_PORT,
   type NodeOptions,
   resolveNodeOptions,
-} from "../../src/runtime/config/options.ts";
-import { misplacedOption, resolveReplicaOptions } from "../../src/runtime/config/replica-options.ts";
+} from "../../src/foundation/config/options.ts";
+import { misplacedOption, resolveReplicaOptions } from "../../src/foundation/config/replica-options.ts";
 import { UsageError } from "../usage-error.ts";
 import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";

@@ -1,5 +1,5 @@
 import { DRAIN_OVERTIME_MS_MAX } from "../../src/foundation/base/limits.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/runtime/config/options.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/foundation/config/options.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
 import type { Logger } from "./log.ts";
 

@@ -1,7 +1,7 @@
 /** What a command line of `crema import` asks for, and which flags go together. */
 
 import { DATABASES } from "../../src/foundation/base/databases.ts";
-import { binaryFromText } from "../../src/network/wire/binary-text.ts";
+import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
 import type { KeyFilter } from "../../src/streams/import/selection.ts";
 import type { CommandArguments } from "../operator/command.ts";
 import { UsageError } from "../usage-error.ts";

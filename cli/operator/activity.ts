@@ -4,8 +4,8 @@ import {
   clientTables,
   hotKeyTables,
   lockTables,
-} from "../../src/fleet/status/activity/activity-tables.ts";
-import { labelsOf, NodeLabels } from "../../src/fleet/status/node-labels.ts";
+} from "../../src/control/status/activity/activity-tables.ts";
+import { labelsOf, NodeLabels } from "../../src/control/status/node-labels.ts";
 import { textTable } from "../terminal/text-table.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

@@ -20,9 +20,9 @@ import type {
   UpgradePlan,
 } from "../../src/index.ts";
 import type { ServerTrust } from "../../src/network/net/server-trust.ts";
-import type { RestoreCapacity } from "../../src/requests/contracts/restore-api.ts";
-import type { StopVerdict } from "../../src/requests/contracts/status.ts";
+import type { StopVerdict } from "../../src/servers/admin/status.ts";
 import { extraTimeMs } from "../../src/storage/shard/transactions/extra-time.ts";
+import type { RestoreCapacity } from "../../src/streams/backup/restore/restore-api.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { escapingReviver } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";

@@ -1,6 +1,6 @@
 /** `crema config ...`: the configuration values that belong to the cluster. */
 
-import { labelsOf } from "../../src/fleet/status/node-labels.ts";
+import { labelsOf } from "../../src/control/status/node-labels.ts";
 import { Glob } from "../../src/foundation/base/glob.ts";
 import type { ConfigValue, SettingsChange } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";

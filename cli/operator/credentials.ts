@@ -3,8 +3,8 @@
  * everybody on a machine sees the flags of its programs.
  */
 import { readFileSync } from "node:fs";
-import { binaryFromText } from "../../src/network/wire/binary-text.ts";
-import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
+import { passwordsIn } from "../../src/foundation/encoding/credential-lines.ts";
+import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { AnswerRefused } from "./answer-refused.ts";
 import { passwordOfSecret } from "./secret-password.ts";

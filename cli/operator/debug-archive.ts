@@ -3,8 +3,8 @@
  * large fleet does not have to fit into memory.
  */
 
-import { machineIdOf, machinesIn, workersWith } from "../../src/fleet/status/machine-status.ts";
-import { labelsOf } from "../../src/fleet/status/node-labels.ts";
+import { machineIdOf, machinesIn, workersWith } from "../../src/control/status/machine-status.ts";
+import { labelsOf } from "../../src/control/status/node-labels.ts";
 import type { ClusterStatus, MemberStatus } from "../../src/index.ts";
 import { packageVersion } from "../package-version.ts";
 import { PLAIN } from "../terminal/colours.ts";

@@ -2,7 +2,7 @@
  * What one node tells a maintainer, as files that people can read, and why some are missing.
  */
 
-import { workersWith } from "../../src/fleet/status/machine-status.ts";
+import { workersWith } from "../../src/control/status/machine-status.ts";
 import {
   describeEvent,
   formatAddress,

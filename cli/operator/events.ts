@@ -2,8 +2,8 @@
  * `crema events`: what one node sees happen, as it happens.
  */
 
-import { isWorkerDetail } from "../../src/fleet/status/events/event-subject.ts";
-import { labelsOf, mentionsId, type NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import { isWorkerDetail } from "../../src/control/status/events/event-subject.ts";
+import { labelsOf, mentionsId, type NodeLabels } from "../../src/control/status/node-labels.ts";
 import { describeEvent, type NodeEvent } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

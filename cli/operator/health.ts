@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as delay } from "node:timers/promises";
-import type { StopVerdict } from "../../src/requests/contracts/status.ts";
+import type { StopVerdict } from "../../src/servers/admin/status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { parseDurationMs } from "../duration.ts";
 import { UsageError } from "../usage-error.ts";

@@ -2,7 +2,7 @@
  * What somebody sees who waits for a node to leave. On standard error: the outcome is for programs, too.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { workersWith } from "../../src/fleet/status/machine-status.ts";
+import { workersWith } from "../../src/control/status/machine-status.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { ProgressScreen } from "../terminal/progress-screen.ts";
 import type { ClusterHttp } from "./cluster-http.ts";

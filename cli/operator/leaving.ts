@@ -3,7 +3,7 @@
  * other members say.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { workersWith } from "../../src/fleet/status/machine-status.ts";
+import { workersWith } from "../../src/control/status/machine-status.ts";
 import { type ClusterStatus, formatAddress, parseAddress } from "../../src/index.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { NodeUnreachable } from "./answer-refused.ts";

@@ -2,7 +2,7 @@
  * `crema join` and `crema leave`: changing who belongs to the cluster, by hand.
  */
 
-import { machineIdOf, machinesIn } from "../../src/fleet/status/machine-status.ts";
+import { machineIdOf, machinesIn } from "../../src/control/status/machine-status.ts";
 import {
   type ClusterStatus,
   DEFAULT_NODE_OPTIONS,

@@ -2,7 +2,7 @@
  * How far a shard is on its way, in words.
  */
 
-import type { NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import type { NodeLabels } from "../../src/control/status/node-labels.ts";
 import type { GroupMove } from "../../src/index.ts";
 
 export function stateText({ state, phase, to, learning }: GroupMove, labels: Pick<NodeLabels, "of">): string {

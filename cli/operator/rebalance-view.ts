@@ -2,7 +2,7 @@
  * The rebalancing in lines of 100 columns: how it stands, what each node carries and should, and what is on its way.
  */
 
-import { type LabelledMember, NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import { type LabelledMember, NodeLabels } from "../../src/control/status/node-labels.ts";
 import type { GroupMove, RebalanceStatus } from "../../src/index.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";

@@ -2,7 +2,7 @@
  * A plan of recovery in words and a table: who is lost, what becomes of each group, and what it costs.
  */
 
-import { NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import { NodeLabels } from "../../src/control/status/node-labels.ts";
 import type { MemberStatus, RecoveryPlan } from "../../src/index.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";

@@ -2,7 +2,7 @@
  * `crema status`, `crema members` and `crema shards`: the same answer of `/status`, more or less of it.
  */
 
-import { troublesIn } from "../../src/fleet/status/health/status-problems.ts";
+import { troublesIn } from "../../src/control/status/health/status-problems.ts";
 import type { ClusterStatus } from "../../src/index.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand, WATCH_FLAG } from "./command.ts";

@@ -9,9 +9,9 @@ import {
   sentences,
   troubledMembers,
   troublesIn,
-} from "../../src/fleet/status/health/status-problems.ts";
-import { type MachineStatus, machinesIn } from "../../src/fleet/status/machine-status.ts";
-import { labelsOf, type NodeLabels } from "../../src/fleet/status/node-labels.ts";
+} from "../../src/control/status/health/status-problems.ts";
+import { type MachineStatus, machinesIn } from "../../src/control/status/machine-status.ts";
+import { labelsOf, type NodeLabels } from "../../src/control/status/node-labels.ts";
 import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";

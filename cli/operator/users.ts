@@ -1,8 +1,8 @@
 /** `crema user ...`: the users that belong to the cluster. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { passwordsIn } from "../../src/foundation/encoding/credential-lines.ts";
 import type { ClusterUser, SettingsChange, UserDeletion } from "../../src/index.ts";
-import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";

@@ -1,7 +1,7 @@
 /** The texts of `crema reshard`: a plan, the present state, and the result. */
 
 import type { ReplicaAmount, ReshardPlan, ReshardStatus, ReshardTarget } from "../../src/index.ts";
-import { mergeText, splitText } from "../../src/requests/contracts/reshard-progress.ts";
+import { mergeText, splitText } from "../../src/servers/admin/reshard-progress.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import { counted } from "../sim/figures.ts";
 

@@ -1,7 +1,7 @@
 /** Follows a committed change until it is complete, also across a restart of the node that is asked. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { ReshardStatus, ReshardTarget } from "../../src/index.ts";
-import { reshardProgress } from "../../src/requests/contracts/reshard-progress.ts";
+import { reshardProgress } from "../../src/servers/admin/reshard-progress.ts";
 import { CommandFailed } from "../command-failed.ts";
 import { AnswerRefused, NodeUnreachable } from "../operator/answer-refused.ts";
 import type { ClusterHttp } from "../operator/cluster-http.ts";

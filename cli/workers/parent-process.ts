@@ -1,7 +1,7 @@
 /** The life of the parent process of `crema-node --workers`. It loads no node, and has the exit codes of one. */
 import cluster from "node:cluster";
 import { formatAddress } from "../../src/foundation/base/address.ts";
-import { DEFAULT_NODE_OPTIONS } from "../../src/runtime/config/options.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
 import { exitOnFailures, startFailed } from "../daemon/failures.ts";
 import { openLog } from "../daemon/log.ts";

@@ -2,7 +2,7 @@
 import cluster from "node:cluster";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/runtime/config/options.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../src/foundation/config/options.ts";
 
 const SHARED_PORTS = ["respPort", "httpPort", "changesPort", "sentinelPort"] as const;
 

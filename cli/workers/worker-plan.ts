@@ -1,9 +1,9 @@
 /** Whether `crema-node` runs as one process, or as the parent of workers. */
 import cluster from "node:cluster";
+import { storedWorkers } from "../../src/consensus/disk/worker-folders.ts";
 import { WORKERS_MAX } from "../../src/foundation/base/limits.ts";
 import { autoWorkerCount } from "../../src/runtime/run/workers/worker-count.ts";
 import { portConflict } from "../../src/runtime/run/workers/worker-options.ts";
-import { storedWorkers } from "../../src/storage/disk/worker-folders.ts";
 import type { DaemonSettings } from "../daemon/settings.ts";
 import { UsageError } from "../usage-error.ts";
 

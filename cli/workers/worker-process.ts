@@ -1,6 +1,6 @@
 /** The life of one worker process. `node:cluster` ends it at once when its parent has gone. */
 
-import { eventSubject } from "../../src/fleet/status/events/event-subject.ts";
+import { eventSubject } from "../../src/control/status/events/event-subject.ts";
 import type { LogEntry } from "../../src/index.ts";
 import type { ToWorker } from "../../src/runtime/run/workers/messages.ts";
 import { RunningWorker } from "../../src/runtime/run/workers/running-worker.ts";

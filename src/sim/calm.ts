@@ -6,10 +6,10 @@
 
 import type { RaftGroup } from "../consensus/host/raft-group.ts";
 import type { ClusterMap } from "../fleet/cluster/cluster-map.ts";
-import { shardsOf } from "../fleet/placement/shard-map.ts";
 import { systemVoterTarget } from "../fleet/placement/system-voters.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP } from "../foundation/base/ids.ts";
 import { SYSTEM_VOTERS_MAX } from "../foundation/base/limits.ts";
+import { shardsOf } from "../foundation/sharding/shard-map.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";
 

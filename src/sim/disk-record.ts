@@ -1,7 +1,7 @@
 /**
  * One record on a virtual disk: length, checksum of length and payload, payload. A reader sees at once whether it is whole.
  */
-import { crc32 } from "../network/wire/crc32.ts";
+import { crc32 } from "../foundation/encoding/crc32.ts";
 
 /** CRC-32, then the length, four bytes each, big-endian. */
 export const RECORD_HEADER_BYTES = 8;

@@ -2,9 +2,9 @@
  * The bug that has not been found yet: a script that writes a key, and then makes the replica that runs it fail.
  */
 
-import type { ClusterNode } from "../fleet/node/cluster-node.ts";
-import type { ShardLayout } from "../fleet/placement/shard-map.ts";
+import type { ClusterNode } from "../control/node/cluster-node.ts";
 import type { ShardId } from "../foundation/base/ids.ts";
+import type { ShardLayout } from "../foundation/sharding/shard-map.ts";
 import type { LogOp } from "../storage/shard/log-op.ts";
 
 /** The value that the script writes before it fails. No replica may ever show it. */

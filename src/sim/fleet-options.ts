@@ -1,13 +1,13 @@
 import type { HostProbe } from "../consensus/host/multi-raft-events.ts";
 import type { HostOptions } from "../consensus/host/options.ts";
-import type { SeedProvider } from "../fleet/cluster/seeds/seed-provider.ts";
-import type { KeyHash } from "../fleet/placement/key-hash.ts";
 import type { VersionRange } from "../foundation/base/cluster-version.ts";
+import type { BACKUP_OPTIONS } from "../foundation/config/backup-options.ts";
+import type { NodeOptions } from "../foundation/config/options.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
-import type { Resolver } from "../foundation/ports/network.ts";
+import type { SeedProvider } from "../foundation/ports/seed-provider.ts";
 import type { WorkerPlace } from "../foundation/ports/worker.ts";
-import type { BACKUP_OPTIONS } from "../runtime/config/backup-options.ts";
-import type { NodeOptions } from "../runtime/config/options.ts";
+import type { KeyHash } from "../foundation/sharding/key-hash.ts";
+import type { Resolver } from "../network/transport/network.ts";
 import type { Life } from "./life.ts";
 import type { Machine } from "./machine.ts";
 

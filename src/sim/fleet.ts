@@ -7,28 +7,28 @@
  */
 
 import { VolatileLogStore } from "../consensus/host/volatile-log-store.ts";
-import { createClusterNode } from "../fleet/node/cluster-node.ts";
-import { joinNamed } from "../fleet/node/joining/join.ts";
+import { createClusterNode } from "../control/node/cluster-node.ts";
+import { joinNamed } from "../control/node/joining/join.ts";
 import {
   NodeSupervisor,
   optionsAfterDamage,
   optionsWithoutCluster,
   type SupervisorDeps,
-} from "../fleet/node/lifecycle/node-supervisor.ts";
-import type { DrainOptions } from "../fleet/node/lifecycle/shutdown.ts";
-import type { NodePorts } from "../fleet/node/node-ports.ts";
-import type { KeyHash } from "../fleet/placement/key-hash.ts";
-import { describeEvent } from "../fleet/status/events/event-text.ts";
+} from "../control/node/lifecycle/node-supervisor.ts";
+import type { DrainOptions } from "../control/node/lifecycle/shutdown.ts";
+import type { NodePorts } from "../control/node/node-ports.ts";
+import { describeEvent } from "../control/status/events/event-text.ts";
+import type { LogLevel, NodeEvent } from "../fleet/member/node-events.ts";
 import { type Address, formatAddress } from "../foundation/base/address.ts";
 import { CremaError } from "../foundation/base/errors.ts";
 import { parseFsync } from "../foundation/base/fsync-policy.ts";
 import type { ClusterId } from "../foundation/base/ids.ts";
 import { Random } from "../foundation/base/random.ts";
+import { type NodeOptions, resolveNodeOptions } from "../foundation/config/options.ts";
 import { VolatileNoteFile } from "../foundation/ports/note-file.ts";
+import type { KeyHash } from "../foundation/sharding/key-hash.ts";
 import type { Replica } from "../keyspaces/eventual/replica.ts";
 import { NameCache, type NameDone } from "../network/transport/name-cache.ts";
-import type { LogLevel, NodeEvent } from "../requests/contracts/node-events.ts";
-import { type NodeOptions, resolveNodeOptions } from "../runtime/config/options.ts";
 import { DriftingClock } from "./drifting-clock.ts";
 import type { BootOptions, FleetObserver, FleetParts } from "./fleet-options.ts";
 import type { Life } from "./life.ts";

@@ -3,7 +3,7 @@
  * that comes back begins a new life, under a new id when it has no disk and under the old one when it has.
  */
 
-import type { ClusterNode } from "../fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../control/node/cluster-node.ts";
 import type { Address } from "../foundation/base/address.ts";
 import type { VirtualProcess } from "./virtual-process.ts";
 

@@ -5,7 +5,7 @@
 
 import { CremaError } from "../foundation/base/errors.ts";
 import { groupOfShard, shardId } from "../foundation/base/ids.ts";
-import { ShardMachine } from "../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../requests/replica/shard-machine.ts";
 import { whatIsMissing } from "./calm.ts";
 import type { Fleet } from "./fleet.ts";
 import type { FleetLife } from "./machine.ts";

@@ -2,13 +2,13 @@
  * A machine of a simulated fleet: what stays when the process on it ends.
  */
 
-import type { SeedProvider } from "../fleet/cluster/seeds/seed-provider.ts";
-import type { NodePorts } from "../fleet/node/node-ports.ts";
+import type { StoreFormat } from "../consensus/log-store/log-store.ts";
+import type { NodePorts } from "../control/node/node-ports.ts";
 import type { Address } from "../foundation/base/address.ts";
 import type { VersionRange } from "../foundation/base/cluster-version.ts";
-import type { StoreFormat } from "../foundation/ports/log-store.ts";
 import type { Whereabouts } from "../foundation/ports/machine.ts";
 import type { NoteFile } from "../foundation/ports/note-file.ts";
+import type { SeedProvider } from "../foundation/ports/seed-provider.ts";
 import type { WorkerPlace } from "../foundation/ports/worker.ts";
 import type { Life } from "./life.ts";
 import type { VirtualDisk } from "./virtual-disk.ts";

@@ -3,9 +3,9 @@
  * real `ClusterClient` in a process of its own. Workloads use it to exercise locks, computed values and queues as users do.
  */
 
-import { type CacheSource, CremaCache } from "../crema-cache.ts";
-import type { ClusterNode } from "../fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../control/node/cluster-node.ts";
 import type { Address } from "../foundation/base/address.ts";
+import { type CacheSource, CremaCache } from "../library/api/crema-cache.ts";
 import type { ClusterClient } from "../library/client/cluster-client.ts";
 import { RejoiningClient } from "../library/client/rejoining-client.ts";
 import type { Fleet } from "./fleet.ts";

@@ -3,10 +3,10 @@
  * is not in the options is drawn from the seed, in one order, so that equal options give equal histories.
  */
 
-import { loadKeyHash } from "../fleet/placement/key-hash.ts";
 import type { Address } from "../foundation/base/address.ts";
 import { Random } from "../foundation/base/random.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
+import { loadKeyHash } from "../foundation/sharding/key-hash.ts";
 import type { Eviction } from "./checkers/evictions.ts";
 import { drawFaults } from "./drawn-faults.ts";
 import { drawHost, drawWays } from "./drawn-surroundings.ts";

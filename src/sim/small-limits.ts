@@ -5,8 +5,8 @@
 
 import { VOLATILE_POLICIES, type VolatilePolicy } from "../foundation/base/eviction-policy.ts";
 import { Random } from "../foundation/base/random.ts";
+import { MEMORY_BYTES_MIN, type NodeOptions } from "../foundation/config/options.ts";
 import type { DataBounds } from "../foundation/ports/machine.ts";
-import { MEMORY_BYTES_MIN, type NodeOptions } from "../runtime/config/options.ts";
 import type { RunOptions } from "./run-options.ts";
 
 export type LimitOptions = Pick<

@@ -1,10 +1,10 @@
 /** An object store on virtual time. A request takes effect even if its process has died or is paused by then. */
 
 import type { Random } from "../foundation/base/random.ts";
+import type { NodeOptions } from "../foundation/config/options.ts";
 import type { Clock } from "../foundation/ports/clock.ts";
-import type { BackupStores, ObjectStore, Spool } from "../foundation/ports/object-store.ts";
-import type { NodeOptions } from "../runtime/config/options.ts";
 import { CHAINS } from "../streams/backup/archive/layout.ts";
+import type { BackupStores, ObjectStore, Spool } from "../streams/backup/object-store.ts";
 
 const LATENCY_MS_MAX = 40;
 /** Smaller uploads pass between the packets of larger ones. */

@@ -2,8 +2,8 @@
  * Datagrams on a virtual network: each one is lost, doubled, delayed or held back as the conditions and the seed say.
  */
 import { type Address, formatAddress } from "../foundation/base/address.ts";
-import type { Datagrams } from "../foundation/ports/network.ts";
 import type { NameCache } from "../network/transport/name-cache.ts";
+import type { Datagrams } from "../network/transport/network.ts";
 import { checksum } from "./checksum.ts";
 import { isAddress, type VirtualNetwork } from "./virtual-network.ts";
 import { ENTRY, type VirtualProcess } from "./virtual-process.ts";

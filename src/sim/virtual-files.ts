@@ -2,7 +2,7 @@
 import { CremaError } from "../foundation/base/errors.ts";
 import type { Random } from "../foundation/base/random.ts";
 import { type Clock, sleep } from "../foundation/ports/clock.ts";
-import type { Files } from "../foundation/ports/files.ts";
+import type { Files } from "../library/read-replica/files.ts";
 
 const DELAY_MS_MAX = 40;
 

@@ -1,5 +1,5 @@
 /** The apply journal of a virtual disk. A power loss does the worst that it can: the last mark that was not synced away comes back. */
-import type { JournalFile } from "../foundation/ports/log-store.ts";
+import type { JournalFile } from "../consensus/log-store/log-store.ts";
 
 export class VirtualJournal {
   #content = new Uint8Array(0);

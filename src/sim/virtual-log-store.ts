@@ -3,11 +3,7 @@
  * appended to the one file there is. One process life of one node; the disk goes on to the next.
  */
 
-import type { Tombstone } from "../consensus/raft/tombstone.ts";
-import { CremaError } from "../foundation/base/errors.ts";
-import type { FsyncPolicy } from "../foundation/base/fsync-policy.ts";
-import type { GroupId } from "../foundation/base/ids.ts";
-import type { Clock } from "../foundation/ports/clock.ts";
+import { mustLast, NewVotes } from "../consensus/log-store/lasting-changes.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
@@ -19,15 +15,19 @@ import type {
   StoreDone,
   StoredPast,
   StoredReplica,
-} from "../foundation/ports/log-store.ts";
-import { mustLast, NewVotes } from "../network/wire/log-store/lasting-changes.ts";
+} from "../consensus/log-store/log-store.ts";
 import {
   type StoreChange,
   type StoredMachine,
   StoreRecordEncoder,
-} from "../network/wire/log-store/store-record.ts";
-import { type Replayed, StoreReplay } from "../network/wire/log-store/store-replay.ts";
-import { voteCells, votesIn } from "../network/wire/vote-codec.ts";
+} from "../consensus/log-store/store-record.ts";
+import { type Replayed, StoreReplay } from "../consensus/log-store/store-replay.ts";
+import { voteCells, votesIn } from "../consensus/log-store/vote-codec.ts";
+import type { Tombstone } from "../consensus/raft/tombstone.ts";
+import { CremaError } from "../foundation/base/errors.ts";
+import type { FsyncPolicy } from "../foundation/base/fsync-policy.ts";
+import type { GroupId } from "../foundation/base/ids.ts";
+import type { Clock } from "../foundation/ports/clock.ts";
 import type { DiskDone, VirtualDisk } from "./virtual-disk.ts";
 import { ENTRY, type VirtualProcess } from "./virtual-process.ts";
 

@@ -3,8 +3,8 @@
  */
 import { type Address, formatAddress } from "../foundation/base/address.ts";
 import type { Timer } from "../foundation/ports/clock.ts";
-import type { Connection, Streams } from "../foundation/ports/network.ts";
 import type { NameCache } from "../network/transport/name-cache.ts";
+import type { Connection, Streams } from "../network/transport/network.ts";
 import { checksum } from "./checksum.ts";
 import { type PipeSink, StreamPipe } from "./stream-pipe.ts";
 import { type BreakManner, type CrashManner, isAddress, type VirtualNetwork } from "./virtual-network.ts";

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { Users } from "../../src/execution/access/users.ts";
-import { rightsOf } from "../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { rightsOf } from "../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 
 const [, ...cases] = readFileSync(new URL("redis-rules.txt", import.meta.url), "utf8")
   .trim()

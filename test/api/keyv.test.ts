@@ -2,7 +2,7 @@
  * The store for Keyv, by the calls that Keyv makes: it puts its namespace before each key itself, and tells the store which it is.
  */
 import { beforeAll, expect, test } from "vitest";
-import { KeyvCrema } from "../../src/keyv.ts";
+import { KeyvCrema } from "../../src/library/adapters/keyv.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { SharedCache } from "./shared-cache.ts";
 

@@ -1,7 +1,7 @@
 /** The command tables of docs/reference/redis-commands.md, generated from the declarations. Update the page with `vitest run docs.test -u`. */
 import { firstRelease } from "../../src/foundation/base/cluster-version.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
-import type { ServerCommand } from "../../src/runtime/server/command-table.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
+import type { ServerCommand } from "../../src/servers/redis/command-table.ts";
 import type { CommandGroup } from "../../src/storage/shard/execution/command-metadata.ts";
 
 const START =

@@ -33,8 +33,7 @@ describe("docs/reference/errors.md", () => {
 describe("docs/reference/events.md", () => {
   it("explains every event, and no other, with the level of its log line", () => {
     const [, union = ""] =
-      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/requests/contracts/node-events.ts")) ??
-      [];
+      /export type NodeEvent =([\s\S]*?);\n\n/.exec(readSource("src/fleet/member/node-events.ts")) ?? [];
     const types = [...union.matchAll(/readonly type: ([^;}]+)/g)].flatMap((match) =>
       quoted(match[1] ?? "", '"'),
     );
@@ -112,11 +111,11 @@ describe("CONTRIBUTING.md", () => {
 });
 
 describe("docs/architecture.md", () => {
-  it("lists the folder of each module with its purity", () => {
+  it("lists the modules in the order of their layers, each with its purity", () => {
     const drawn = [...readSource("docs/architecture.md").matchAll(/^\| `(src\/[\w/-]+)` \|.*\| (\w+) \|$/gm)];
     const folders = Object.keys(MODULES).filter((name) => existsSync(join(ROOT, pathOf(name))));
     expect(drawn.map(([, path, purity]) => [path, purity]).sort()).toEqual(
-      folders.map((name) => [pathOf(name), MODULES[name].purity]).sort(),
+      folders.map((name) => [pathOf(name), MODULES[name].purity]),
     );
   });
 });

@@ -3,9 +3,9 @@
  */
 import { dirname } from "node:path";
 import { describe, expect, it } from "vitest";
-import { legacyViolations, unusedSelectors, violations } from "./import-table.ts";
+import { legacyViolations, moduleOf, unusedSelectors, violations } from "./import-table.ts";
 import { importedModules, readSource, sourceFiles } from "./imports.ts";
-import { LEGACY_SELECTORS, MODULES, wordsOf } from "./modules.ts";
+import { AREAS, LEGACY_SELECTORS, MODULES, pathOf, wordsOf } from "./modules.ts";
 
 describe("import table", () => {
   it("is kept by every file of src, cli, web and examples", () => {
@@ -17,16 +17,20 @@ describe("import table", () => {
   it.each([
     [
       "src/consensus/raft/log.ts",
-      `import { a } from "../swim/swim.ts";`,
-      "'raft' must not import 'src/consensus/swim/swim.ts'",
+      `import { a } from "../../network/swim/swim.ts";`,
+      "'raft' must not import 'src/network/swim/swim.ts'",
     ],
     [
       "src/consensus/raft/log.ts",
-      `import type { A } from "../../foundation/ports/log-store.ts";`,
-      "'raft' must not import 'src/foundation/ports/log-store.ts'",
+      `import type { A } from "../../foundation/ports/clock.ts";`,
+      "'raft' must not import 'src/foundation/ports/clock.ts'",
     ],
     ["src/foundation/base/ids.ts", `import "node:crypto";`, "'base' must not import 'node:crypto'"],
-    ["src/network/wire/frame.ts", `import { x } from "node:fs";`, "'wire' must not import 'node:fs'"],
+    [
+      "src/foundation/encoding/lz4.ts",
+      `import { x } from "node:fs";`,
+      "'encoding' must not import 'node:fs'",
+    ],
     [
       "src/consensus/host/gossip.ts",
       `export * from "../../network/net/streams.ts";`,
@@ -40,12 +44,12 @@ describe("import table", () => {
     [
       "src/network/net/streams.ts",
       `import { a } from "../../consensus/host/gossip.ts";`,
-      "'net' must not import 'src/consensus/host/gossip.ts'",
+      "'src/consensus/host/gossip.ts' lies above the area 'network'",
     ],
     [
       "src/fleet/cluster/founding/founding.ts",
       `import {\n  a,\n  b,\n} from "../../../sim/virtual-clock.ts";`,
-      "'cluster' must not import 'src/sim/virtual-clock.ts'",
+      "'src/sim/virtual-clock.ts' lies above the area 'fleet'",
     ],
     [
       "src/fleet/cluster/founding/founding.ts",
@@ -54,13 +58,18 @@ describe("import table", () => {
     ],
     [
       "src/index.ts",
-      `export { a } from "./runtime/server/x.ts";`,
-      "'index' must not import 'src/runtime/server/x.ts'",
+      `export { a } from "./servers/redis/x.ts";`,
+      "'index' must not import 'src/servers/redis/x.ts'",
     ],
     [
       "cli/crema.ts",
-      `import { a } from "../src/requests/contracts/admin-api.ts";`,
-      "'cli' must not import 'src/requests/contracts/admin-api.ts'",
+      `import { a } from "../src/servers/admin/admin-api.ts";`,
+      "'cli' must not import 'src/servers/admin/admin-api.ts'",
+    ],
+    [
+      "src/library/api/cache.ts",
+      `import type { A } from "../../index.ts";`,
+      "'src/index.ts' lies above the area 'library'",
     ],
     ["examples/a.ts", `import { a } from "../src/index.ts";`, "'examples' must not import 'src/index.ts'"],
     ["src/consensus/raft/log.ts", `import { a } from "./entry";`, "'./entry' lacks its extension"],
@@ -75,7 +84,7 @@ describe("import table", () => {
     expect(
       violations(
         "src/network/net/streams.ts",
-        `import net from "node:net"; import type { P } from "../../foundation/ports/log-store.ts";`,
+        `import net from "node:net"; import type { P } from "../../foundation/ports/clock.ts";`,
       ),
     ).toEqual([]);
   });
@@ -109,6 +118,11 @@ describe("import table", () => {
     expect(upwards).toEqual([]);
   });
 
+  it("has at most 14 areas, and every file lies in the area of its module", () => {
+    expect(Object.keys(AREAS).length).toBeLessThanOrEqual(14);
+    expect(sourceFiles("src").filter((file) => !file.startsWith(pathOf(moduleOf(file))))).toEqual([]);
+  });
+
   it("keeps every source folder to about 40 files", () => {
     const folders = ["src", "cli", "web"].flatMap(sourceFiles).map((file) => dirname(file));
     const crowded = [...new Set(folders)].filter(
@@ -133,8 +147,8 @@ describe("legacy code", () => {
   it.each([
     ["src/library/api/cache.ts", `import { a } from "./legacy/old.ts";`],
     ["src/library/api/cache.ts", `import type { A } from "./legacy/old.ts";`],
-    ["src/fleet/node/cluster-node.ts", `export * from "../../library/api/legacy/old.ts";`],
-    ["src/fleet/node/legacy/other.ts", `import { a } from "../../../library/api/legacy/old.ts";`],
+    ["src/control/node/cluster-node.ts", `export * from "../../library/api/legacy/old.ts";`],
+    ["src/control/node/legacy/other.ts", `import { a } from "../../../library/api/legacy/old.ts";`],
   ])("cannot be imported by a second file: %s with %s", (file, source) => {
     expect(legacyViolations(file, source, planted)).toEqual([
       `${file}: only 'src/library/api/locks/lock.ts' may import 'src/library/api/legacy/old.ts'`,

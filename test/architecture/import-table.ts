@@ -53,6 +53,7 @@ function forbidden(file: string, module: string, specifier: string): string | nu
   if (specifier.startsWith(".")) {
     const target = resolve(file, specifier);
     if (!target.endsWith(".ts") && !specifier.includes("${")) return `'${specifier}' lacks its extension`;
+    if (depthOf(target) < depthOf(file)) return `'${target}' lies above the area '${file.split("/")[1]}'`;
     const isAllowed = [module, ...wordsOf(imports)].some(
       (each) => each === moduleOf(target) || target === each || target === pathOf(each),
     );
@@ -67,9 +68,14 @@ function forbidden(file: string, module: string, specifier: string): string | nu
   return allowed.includes(name) ? null : `'${module}' must not import the package '${name}'`;
 }
 
+/** Returns the position of a file's area, counted from the top. Entry points and programs lie above all areas, at -1. */
+function depthOf(file: string): number {
+  return file.startsWith("src/") ? Object.keys(AREAS).indexOf(file.split("/")[1]) : -1;
+}
+
 /** `src/consensus/raft/log.ts` is in module raft, `src/index.ts` in index, `cli/daemon/flags.ts` in cli. */
-function moduleOf(file: string): string {
+export function moduleOf(file: string): string {
   const parts = file.split("/");
-  const name = parts[0] === "src" ? parts[Object.hasOwn(AREAS, parts[1]) ? 2 : 1] : parts[0];
+  const name = parts[0] === "src" ? parts[AREAS[parts[1]] ? 2 : 1] : parts[0];
   return (name ?? "").replace(/\.ts$/, "");
 }

@@ -3,8 +3,8 @@
  */
 
 import { LATENCY_BOUNDS_MS } from "../../src/requests/traffic/latency-buckets.ts";
-import { METRIC_GROUPS } from "../../src/runtime/http/metric-texts.ts";
-import { FAMILIES } from "../../src/runtime/server/resp-stats.ts";
+import { METRIC_GROUPS } from "../../src/servers/http/metric-texts.ts";
+import { FAMILIES } from "../../src/servers/redis/resp-stats.ts";
 
 const INTRODUCTION = `# Metrics
 
@@ -15,7 +15,7 @@ the meaning says otherwise. [Monitoring](../guides/monitoring.md) recommends ale
 The histograms of requests have buckets at ${LATENCY_BOUNDS_MS.map((ms) => ms / 1_000).join(", ")} seconds.
 The values of the label \`family\` are ${FAMILIES.map(code).join(", ")}.
 
-<!-- Generated from src/runtime/http/metric-texts.ts: \`npx vitest run test/examples/monitoring.test.ts --update\` rewrites this page. -->
+<!-- Generated from src/servers/http/metric-texts.ts: \`npx vitest run test/examples/monitoring.test.ts --update\` rewrites this page. -->
 `;
 
 /** Labels of prom-client's metrics that appear only while there is something to count. */

@@ -1,5 +1,5 @@
 /**
- * The one list of modules: their order, how pure each is, and what each may import. Whatever is not listed is forbidden.
+ * The one list of areas and modules: their order, how pure each is, and what each may import. Whatever is not listed is forbidden.
  * `import-table.test.ts` and `purity.test.ts` enforce it, and docs/architecture.md draws it.
  */
 
@@ -28,24 +28,25 @@ const deterministic = (imports: string, external = ""): Module => ({
 });
 const system = (imports: string, external = "node:*"): Module => ({ purity: "system", imports, external });
 
-/** Requests and replies carry strings of more than 16 MiB in pages. */
-const LONG_STRINGS = "store/collections/paged-string.ts store/value-table.ts";
-const SHARD_MESSAGES = `shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts shard/long-strings/references.ts ${LONG_STRINGS}`;
-const PUBLIC_TYPES = "crema-cache eventual-api api changes contracts config cluster eventual base";
-
-/** The folders of `src`, which group the modules by subject. They are not layers. The simulator is an area and a module at once. */
+/**
+ * The folders of `src` with their modules, from the top layer to the bottom one. A file imports only from its own area and the areas
+ * below it. The simulator is an area and a module at once.
+ */
 export const AREAS: Readonly<Record<string, string>> = Object.freeze({
-  library: "adapters local client services api",
-  runtime: "run http server config",
-  streams: "import export read-replica buckets backup changes",
-  fleet: "node reshard status placement-rules cluster placement",
-  requests: "client-access routing traffic contracts pubsub",
-  keyspaces: "eventual-api eventual crdt",
-  execution: "scripts commands access lua",
-  storage: "replica disk log-files shard rdb store",
-  consensus: "host raft swim",
-  network: "discovery net transport wire",
-  foundation: "logging scheduler ports base",
+  sim: "",
+  runtime: "run",
+  control: "node reshard status placement-rules",
+  servers: "http export redis client-access admin",
+  library: "local adapters read-replica client eventual-api services api",
+  streams: "import buckets backup changes",
+  requests: "routing replica traffic contracts pubsub",
+  keyspaces: "eventual-disk eventual crdt",
+  fleet: "member cluster placement",
+  consensus: "host disk log-store raft-codec raft",
+  network: "discovery net transport swim-codec swim",
+  execution: "scripts commands resp access lua",
+  storage: "shard-codec shard rdb store log-files",
+  foundation: "config logging scheduler ports sharding encoding base",
 });
 
 /** Returns the path from the repository's root for a module of `src` ("raft"), or for a file of one ("raft/log.ts"). */
@@ -59,160 +60,200 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   examples: system("", "node:* crema-node"),
   // The dashboard runs in a browser. It shares the CLI's wording and the types of the HTTP responses.
   web: system(
-    `cli/operator/move-text.ts status/node-labels.ts status/activity/activity-tables.ts status/health/status-problems.ts status/machine-status.ts index
-     base/ids.ts base/limits.ts placement/shard-tree.ts cli/event-level.ts contracts/activity.ts contracts/problems.ts contracts/recorded-event.ts contracts/reshard-progress.ts http/history-answer.ts http/key-answers.ts status/events/event-text.ts`,
+    `cli/event-level.ts cli/operator/move-text.ts index status/activity/activity-tables.ts status/events/event-text.ts
+     status/health/status-problems.ts status/machine-status.ts status/node-labels.ts http/history-answer.ts http/key-answers.ts
+     admin/problems.ts admin/recorded-event.ts admin/reshard-progress.ts traffic/activity.ts sharding/shard-tree.ts base/ids.ts
+     base/limits.ts`,
     "",
   ),
   // Flags derive from the option table without loading a node. The CLI reads and writes backup files itself.
   cli: system(
-    `contracts/status.ts status/health/status-problems.ts status/events/event-subject.ts status/machine-status.ts status/node-labels.ts status/activity/activity-tables.ts
-     contracts/restore-api.ts index sim import rdb/rdb-records.ts run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
-     run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts disk/worker-folders.ts buckets backup wire/changes/change-frame.ts config net/secret/key-ring.ts net/server-trust.ts placement/key-hash.ts wire/backup/backup-codec.ts
-     wire/backup/backup-reader.ts wire/binary-text.ts wire/credential-lines.ts wire/wire-error.ts shard/transactions/extra-time.ts contracts/reshard-progress.ts base`,
+    `index sim run/followed-files.ts run/workers/messages.ts run/workers/running-worker.ts run/workers/supervisor.ts
+     run/workers/worker-count.ts run/workers/worker-link.ts run/workers/worker-options.ts run/workers/worker-slot.ts
+     status/activity/activity-tables.ts status/events/event-subject.ts status/health/status-problems.ts status/machine-status.ts
+     status/node-labels.ts admin/reshard-progress.ts admin/status.ts import buckets backup changes/format/change-frame.ts
+     disk/worker-folders.ts net/secret/key-ring.ts net/server-trust.ts shard-codec/binary-text.ts shard/transactions/extra-time.ts
+     rdb/rdb-records.ts config sharding/key-hash.ts encoding base`,
     "node:* jsonc-parser smol-toml yaml yargs yargs-parser pino pino-pretty",
   ),
 
   // Entry points of the package.
-  adapters: system(
-    "crema-cache api contracts/call-options.ts base/errors.ts",
-    "node:* express-session rate-limiter-flexible",
+  opentelemetry: system("api/crema-cache.ts contracts base", "@opentelemetry/api"),
+  index:
+    deterministic(`crema-replica crema-node status/events/event-text.ts admin eventual-api services api backup/backup-api.ts changes contracts
+     eventual member cluster config ports/seed-provider.ts base`),
+  "client-index": deterministic(
+    "crema-client client eventual-api api changes contracts eventual ports/seed-provider.ts base",
   ),
-  // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster. Of `api/cache-api.ts` it imports one type.
-  local: system(
-    `keyv api/cache-api.ts api/value-codec.ts contracts/call-options.ts disk/store-error.ts disk/unref-clock.ts log-files wire/binary-text.ts wire/crc32c.ts
-     api/computed/load-scope.ts api/computed/load-wait.ts ports/clock.ts wire/packed-values.ts store base`,
+  "crema-replica": deterministic("crema-node run admin api/crema-cache.ts contracts config base"),
+  "crema-node": deterministic(
+    "run placement-rules admin eventual-api services api contracts eventual member cluster config sharding base",
   ),
-  keyv: system("base/system-error.ts", "node:events"),
-  opentelemetry: system("crema-cache contracts base", "@opentelemetry/api"),
-  index: deterministic(`crema-replica crema-node status/events/event-text.ts services ${PUBLIC_TYPES}`),
-  "client-index": deterministic(`crema-client client ${PUBLIC_TYPES}`),
-  "crema-replica": deterministic("crema-node crema-cache run contracts config base"),
-  "crema-node": deterministic(`run placement-rules services ${PUBLIC_TYPES} placement/shard-map.ts`),
-  "crema-client": deterministic("crema-cache run client eventual-api api"),
+  "crema-client": deterministic("run client eventual-api api"),
 
   sim: deterministic(
-    `backup crema-cache read-replica client node status eventual-api api changes routing replica contracts config cluster eventual host transport ports scripts/lua-scripts.ts commands/command-table.ts wire
-     run/cluster-settings.ts run/order-log.ts run/runtime-config.ts import/resp/reply-parser.ts server access/users.ts pubsub/listeners.ts
-     shard rdb store raft swim placement crdt base`,
+    `run/cluster-settings.ts run/order-log.ts run/runtime-config.ts node status redis admin read-replica client eventual-api api
+     import/resp/reply-parser.ts backup changes routing replica contracts pubsub/listeners.ts eventual crdt member cluster
+     placement host log-store raft transport scripts/lua-scripts.ts commands/command-table.ts resp access/users.ts shard-codec
+     shard rdb store config ports sharding encoding base`,
     "node:buffer",
   ),
-  run: system(
-    `export buckets backup http server crema-cache read-replica client node reshard status placement-rules eventual-api services api/cache-api.ts api/locks/lock.ts changes routing replica contracts discovery config net disk cluster eventual pubsub host
-     transport/own-route.ts traffic logging scheduler ports access commands/command-table.ts wire placement base`,
+
+  run: system(`node reshard status placement-rules http export redis admin read-replica client eventual-api services api/cache-api.ts
+     api/crema-cache.ts api/locks/lock.ts buckets backup changes routing replica traffic contracts pubsub eventual-disk eventual
+     member cluster host disk log-store discovery net transport/format/login-codec.ts transport/own-route.ts
+     commands/command-table.ts access shard-codec config logging scheduler ports sharding encoding base`),
+
+  // Only assembles the modules below it, and runs a node's lifecycle and membership.
+  node: deterministic(`reshard status placement-rules client-access admin eventual-api services api backup changes routing replica traffic pubsub
+     eventual member cluster placement host log-store raft transport swim scripts commands/command-table.ts shard config scheduler
+     ports sharding encoding base`),
+  reshard:
+    deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement raft transport shard store config
+     scheduler sharding encoding base`),
+  status:
+    deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts admin backup changes routing replica traffic pubsub
+     eventual member cluster placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
+  "placement-rules": deterministic(
+    "routing replica contracts member cluster transport shard-codec shard sharding base",
   ),
-  // A client of Redis and of Crema's Redis port.
-  import: system(
-    "net/server-trust.ts commands/command-facts.ts commands/command-table.ts wire/resp/request-text.ts rdb store/collections/register-text.ts store/memory-cost.ts base",
-    "node:* xxhash-wasm",
-  ),
-  export: system("server changes/stream/read-rights.ts contracts config net/accepting.ts access wire base"),
+
   http: system(
-    `server backup/restore/restore-writer.ts changes/stream/read-rights.ts eventual-api/keyspace-api.ts eventual-api/keyspaces.ts traffic contracts
-     net/accepting.ts scheduler scripts/script-commands.ts commands access wire ${SHARD_MESSAGES} placement/shard-map.ts placement/shard-tree.ts base`,
+    `redis admin eventual-api/keyspace-api.ts eventual-api/keyspaces.ts backup/format/backup-codec.ts
+     backup/format/backup-libraries.ts backup/format/backup-reader.ts backup/restore/restore-writer.ts changes/change-feed.ts
+     changes/stream/read-rights.ts traffic contracts net/accepting.ts scripts/script-commands.ts commands access shard-codec
+     shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts store/collections/paged-string.ts store/value-table.ts
+     scheduler sharding encoding base`,
     "node:* prom-client",
   ),
+  export:
+    system(`redis admin changes/change-feed.ts changes/format/change-frame.ts changes/stream/read-rights.ts net/accepting.ts access
+     shard-codec config encoding base`),
   // Servers know the requests and replies of a shard, never its state.
-  server: system(
-    `traffic logging changes routing/current-request-api.ts contracts config net/accepting.ts
-     net/shared-input.ts net/system-clock.ts transport/logins.ts pubsub scheduler ports/clock.ts scripts/shebang.ts scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts commands access wire
-     shard/execution/command-metadata.ts shard/execution/command-table.ts shard/metering/limit-replies.ts shard/transactions/extra-time.ts
-     ${SHARD_MESSAGES} placement/shard-map.ts base`,
+  redis:
+    system(`admin changes routing/current-request-api.ts traffic contracts pubsub net/accepting.ts net/shared-input.ts
+     net/system-clock.ts transport/format/handshake-codec.ts transport/format/login-codec.ts transport/logins.ts
+     scripts/key-analysis.ts scripts/script-commands.ts scripts/script-rights.ts scripts/shebang.ts commands resp access
+     shard-codec shard/execution/command-metadata.ts shard/execution/command-table.ts shard/log-op.ts
+     shard/long-strings/references.ts shard/metering/limit-replies.ts shard/query.ts shard/reply.ts shard/shard-api.ts
+     shard/transactions/extra-time.ts store/collections/paged-string.ts store/value-table.ts config logging scheduler
+     ports/clock.ts sharding encoding base`),
+  "client-access":
+    deterministic(`admin eventual-api/keyspace-calls.ts changes routing replica traffic contracts pubsub eventual crdt member cluster transport
+     scripts commands/command-table.ts commands/permission-check.ts shard-codec shard scheduler ports sharding encoding base`),
+  admin: deterministic("backup changes traffic contracts member cluster base"),
+
+  // The embedded store shares collections, codecs, checksums and the rules of `getOrSet` with the cluster. Of `api/cache-api.ts` it imports one type.
+  local:
+    system(`adapters/keyv.ts api/cache-api.ts api/computed/load-scope.ts api/computed/load-wait.ts api/value-codec.ts
+     contracts/call-options.ts disk/store-error.ts disk/unref-clock.ts shard-codec/binary-text.ts store log-files ports/clock.ts
+     encoding base`),
+  adapters: system(
+    "api contracts/call-options.ts base/errors.ts base/system-error.ts",
+    "node:* express-session rate-limiter-flexible",
   ),
-  "crema-cache": deterministic("api changes contracts base"),
   "read-replica": deterministic(
-    "client changes replica log-files contracts cluster scheduler ports scripts commands/command-table.ts wire shard store placement base",
+    `client changes replica contracts member cluster scripts commands/command-table.ts shard-codec shard store log-files scheduler
+     ports sharding encoding base`,
     "node:buffer",
   ),
-  client: deterministic(
-    "eventual-api api changes routing replica traffic contracts config cluster pubsub transport ports commands/command-table.ts wire placement base",
+  client:
+    deterministic(`eventual-api api changes routing replica traffic contracts pubsub cluster transport commands/command-table.ts shard-codec
+     config ports sharding encoding base`),
+  "eventual-api":
+    deterministic(`services/served-streams.ts api replica traffic contracts eventual crdt transport shard-codec shard ports sharding encoding
+     base`),
+  services: deterministic("contracts member transport shard-codec ports encoding base"),
+  api: deterministic(
+    `changes routing replica/request-limits.ts contracts pubsub commands/command-table.ts shard-codec shard
+     store/collections/paged-string.ts store/value-table.ts ports sharding encoding base`,
+    "lru-cache node:async_hooks",
   ),
-  // Only assembles the modules below it, and runs a node's lifecycle and membership.
-  node: deterministic(
-    `reshard status placement-rules client-access eventual-api services backup api changes routing replica traffic contracts config cluster eventual
-     pubsub host transport scheduler ports scripts commands/command-table.ts wire shard raft swim placement base`,
+
+  // A client of Redis and of Crema's Redis port.
+  import: system(
+    `net/server-trust.ts commands/command-facts.ts commands/command-table.ts resp/request-text.ts rdb
+     store/collections/register-text.ts store/memory-cost.ts base`,
+    "node:* xxhash-wasm",
   ),
-  reshard: deterministic(
-    "status/cluster-view.ts changes routing replica contracts config cluster transport scheduler wire shard store raft placement base",
-  ),
-  status: deterministic(
-    `placement-rules/rule-suggestions.ts client-access/connected-clients.ts backup changes routing replica traffic contracts config cluster eventual pubsub host transport scheduler ports
-     wire shard raft swim placement base`,
-  ),
-  "placement-rules": deterministic("routing replica contracts cluster transport wire shard placement base"),
-  "client-access": deterministic(
-    `eventual-api/keyspace-calls.ts changes routing replica traffic contracts cluster eventual pubsub transport scheduler ports scripts
-     commands/command-table.ts commands/permission-check.ts wire shard placement/layout-version.ts crdt base`,
-  ),
-  "eventual-api": deterministic(
-    "services/served-streams.ts api replica traffic contracts eventual transport ports wire shard placement crdt base",
-  ),
-  services: deterministic("contracts transport ports wire base"),
   buckets: system(
-    "backup/archive/key-mismatch.ts backup/archive/layout.ts backup/archive/object-archived.ts backup/history/history-item.ts backup/history/restore-point.ts discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts config ports wire base",
+    `backup/archive/key-mismatch.ts backup/archive/layout.ts backup/archive/object-archived.ts backup/format/backup-codec.ts
+     backup/history/history-item.ts backup/history/restore-point.ts backup/object-store.ts changes/format/change-frame.ts
+     discovery/aws-connection.ts discovery/aws-settings.ts discovery/load-package.ts config encoding base`,
     "node:* @aws-sdk/client-s3",
   ),
   backup: deterministic(
-    `changes routing contracts config cluster eventual transport ports commands/command-table.ts commands/replies/reply-forms.ts wire
-     cluster/capacity/member-usage.ts cluster/capacity/fleet-usage.ts shard rdb store crdt placement/key-rules.ts placement/tag-indexes.ts placement/shard-map.ts placement/shard-tree.ts placement/usage.ts base`,
+    `changes routing replica/read-barrier.ts replica/shard-service.ts contracts eventual crdt member cluster placement/usage.ts
+     transport commands/command-table.ts commands/replies/reply-forms.ts shard-codec shard rdb store config
+     scheduler/background.ts ports sharding encoding base`,
     "node:buffer",
-  ),
-  api: deterministic(
-    `changes routing replica/request-limits.ts contracts pubsub ports commands/command-table.ts wire shard ${LONG_STRINGS} placement/shard-map.ts placement/tag-indexes.ts base`,
-    "node:async_hooks lru-cache",
   ),
   changes: deterministic(
-    "routing replica contracts config pubsub transport scheduler ports wire shard rdb store placement/shard-map.ts placement/shard-tree.ts base",
+    `routing replica contracts pubsub member transport resp shard-codec shard rdb store config scheduler ports sharding encoding
+     base`,
     "node:buffer",
   ),
-  routing: deterministic(
-    "replica contracts cluster host transport ports wire shard store/collections/paged-string.ts raft swim placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
-  ),
-  replica: deterministic(
-    "contracts config cluster host transport scheduler ports wire shard store raft placement/layout-version.ts placement/shard-map.ts placement/usage.ts placement/planner.ts base",
-  ),
+
+  routing:
+    deterministic(`replica contracts member cluster host raft transport swim shard-codec shard store/collections/paged-string.ts ports sharding
+     encoding base`),
+  replica:
+    deterministic(`contracts member cluster placement/planner.ts placement/usage.ts host log-store raft transport shard-codec shard store config
+     scheduler ports sharding encoding base`),
   traffic: deterministic(
-    "contracts logging ports commands/command-table.ts shard store/flat-string.ts placement/shard-map.ts base",
+    "contracts commands/command-table.ts shard store/flat-string.ts logging ports sharding base",
     "node:buffer",
   ),
-  contracts: deterministic("config cluster host transport ports shard placement/shard-map.ts base"),
-  discovery: system("config cluster/seeds/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
-  config: deterministic("cluster/seeds/seed-provider.ts base"),
-  net: system("transport/name-cache.ts ports wire base"),
-  disk: system(
-    "eventual/storage.ts log-files ports wire raft/entry.ts raft/tombstone.ts base",
-    "node:* level lmdb",
+  contracts: deterministic("host shard sharding base"),
+  pubsub: deterministic("transport ports sharding encoding base"),
+
+  "eventual-disk": system("eventual disk base", "node:* level lmdb"),
+  eventual: deterministic("crdt placement transport store/memory-cost.ts ports encoding base"),
+  crdt: pure("base"),
+
+  member: deterministic("cluster host transport config ports base"),
+  cluster: deterministic(
+    "placement host log-store raft transport swim-codec shard-codec scheduler ports sharding encoding base",
   ),
-  cluster: deterministic("host transport scheduler ports wire raft placement base"),
-  eventual: deterministic("transport ports wire store/memory-cost.ts placement crdt base"),
-  pubsub: deterministic("transport ports wire placement/layout-version.ts placement/shard-tree.ts base"),
-  host: deterministic("transport scheduler ports wire shard/entry-steps.ts raft swim base"),
-  transport: deterministic("scheduler ports wire base"),
-  logging: deterministic("scheduler ports base"),
-  "log-files": pure("ports/clock.ts"),
-  scheduler: pure("ports"),
-  ports: pure("raft base"),
+  placement: pure("base"),
+
+  host: deterministic(
+    "log-store raft-codec raft transport swim-codec swim shard/entry-steps.ts scheduler ports encoding base",
+  ),
+  disk: system("log-store raft/entry.ts raft/tombstone.ts log-files ports encoding base", "node:* level"),
+  "log-store": deterministic("raft-codec raft encoding base"),
+  "raft-codec": deterministic("raft encoding base"),
+  raft: pure("base"),
+
+  discovery: system("config ports/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
+  net: system("transport/name-cache.ts transport/network.ts swim-codec ports encoding base"),
+  transport: deterministic("scheduler ports encoding base", "node:buffer"),
+  "swim-codec": deterministic("swim encoding base"),
+  swim: pure("base"),
+
   // Scripts run on every replica.
   scripts: pure(
-    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts shard store lua placement/shard-map.ts base",
+    "commands access/channel-rules.ts access/key-rules.ts access/redis-commands.ts lua shard store sharding base",
   ),
   // A data command knows neither its connection nor the node.
-  commands: pure("shard rdb store placement/shard-map.ts base"),
-  access: system("wire/credential-lines.ts base", "node:crypto"),
-  // `node:zlib` provides CRC-32.
-  wire: deterministic(
-    "shard store raft swim placement/shard-tree.ts base",
-    "node:buffer node:module node:util node:zlib msgpackr lz4-wasm-nodejs",
-  ),
-  shard: pure(
-    "rdb store placement/layout-version.ts placement/shard-map.ts placement/shard-tree.ts placement/key-rules.ts base",
-  ),
+  commands: pure("shard rdb store sharding base"),
+  resp: deterministic("store encoding base", "node:buffer"),
+  access: system("encoding base", "node:crypto"),
+  lua: pure("base"),
+
+  "shard-codec": deterministic("shard store encoding base", "node:buffer"),
+  shard: pure("rdb store sharding base"),
   rdb: pure("store base"),
   store: pure("base"),
-  raft: pure("base"),
-  swim: pure("base"),
-  placement: pure("base", "xxhash-wasm"),
-  crdt: pure("base"),
-  lua: pure("base"),
+  "log-files": pure("ports/clock.ts"),
+
+  config: deterministic("ports/seed-provider.ts base"),
+  logging: deterministic("scheduler ports base"),
+  scheduler: pure("ports"),
+  ports: pure("base"),
+  sharding: pure("base", "xxhash-wasm"),
+  // `node:zlib` provides CRC-32.
+  encoding: deterministic("base", "lz4-wasm-nodejs msgpackr node:buffer node:module node:util node:zlib"),
   base: pure(""),
 });
 
@@ -232,17 +273,16 @@ export const LEGACY_SELECTORS: Readonly<Record<string, string>> = Object.freeze(
   "src/keyspaces/eventual/legacy/settling-records.ts": "src/keyspaces/eventual/hand-off.ts",
   "src/keyspaces/eventual/legacy/unconfirmed-offers.ts": "src/keyspaces/eventual/delivery.ts",
   "src/keyspaces/eventual/legacy/undated-tombstones.ts": "src/keyspaces/eventual/replica.ts",
-  "src/requests/client-access/legacy/old-client-channel.ts": "src/requests/client-access/serve-clients.ts",
-  "src/requests/client-access/legacy/old-client-requests.ts": "src/fleet/node/assembly/membership-layer.ts",
-  "src/requests/client-access/legacy/served-request-meter.ts":
-    "src/requests/client-access/connected-clients.ts",
-  "src/keyspaces/eventual-api/legacy/stalled-keyspace-writes.ts":
-    "src/keyspaces/eventual-api/keyspace-calls.ts",
-  "src/keyspaces/eventual-api/legacy/unprepared-keyspace-writes.ts":
-    "src/keyspaces/eventual-api/remote-keyspaces.ts",
+  "src/servers/client-access/legacy/old-client-channel.ts": "src/servers/client-access/serve-clients.ts",
+  "src/servers/client-access/legacy/old-client-requests.ts": "src/control/node/assembly/membership-layer.ts",
+  "src/servers/client-access/legacy/served-request-meter.ts":
+    "src/servers/client-access/connected-clients.ts",
+  "src/library/eventual-api/legacy/stalled-keyspace-writes.ts": "src/library/eventual-api/keyspace-calls.ts",
+  "src/library/eventual-api/legacy/unprepared-keyspace-writes.ts":
+    "src/library/eventual-api/remote-keyspaces.ts",
   "src/execution/lua/legacy/unmetered-allowance.ts": "src/execution/lua/runtime/interpreter.ts",
   "src/execution/scripts/legacy/locked-key-check.ts": "src/execution/scripts/script-run.ts",
-  "src/fleet/status/legacy/old-findings.ts": "src/fleet/status/health/health-reports.ts",
+  "src/control/status/legacy/old-findings.ts": "src/control/status/health/health-reports.ts",
   "src/storage/shard/legacy/effect-recorder.ts": "src/storage/shard/cache-machine.ts",
   "src/storage/shard/legacy/stored-encoding.ts": "src/storage/shard/queries/object.ts",
   "src/storage/shard/legacy/script-members.ts": "src/storage/shard/execution/effort.ts",

@@ -2,8 +2,8 @@
  * docs/reference/options.md as the table of options says it.
  */
 import { FLAG_GROUPS, FLAGS, type FlagName, shownName } from "../../cli/daemon/flags.ts";
-import type { OptionDescription } from "../../src/runtime/config/option-kinds.ts";
-import { NODE_OPTIONS } from "../../src/runtime/config/option-table.ts";
+import type { OptionDescription } from "../../src/foundation/config/option-kinds.ts";
+import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 
 const INTRODUCTION = `# Options
 
@@ -23,7 +23,7 @@ A program gives the same options to \`CremaNode.open\`, under the name in the se
 in milliseconds, sizes in bytes. There the Redis and the HTTP port are closed unless they are named, and
 snapshots are limited to 64 MiB/s.
 
-<!-- Generated from src/runtime/config/option-table.ts: \`npx vitest run test/architecture --update\` writes this page anew. -->
+<!-- Generated from src/foundation/config/option-table.ts: \`npx vitest run test/architecture --update\` writes this page anew. -->
 `;
 
 const optionOfFlag = new Map(

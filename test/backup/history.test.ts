@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from "vitest";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { decodeItem, encodeItem } from "../../src/streams/backup/history/history-item.ts";
 import { HistorySpool } from "../../src/streams/buckets/history-spool.ts";
 

@@ -5,7 +5,7 @@
  * Then, unless `--freeze` is given, it prints the latency beside a slow member, also for etcd. `--kills 0` measures only that.
  */
 import { parseArgs } from "node:util";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import type { ClusterStatus } from "../../src/index.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { CremaProcess } from "./clusters/crema-process.ts";

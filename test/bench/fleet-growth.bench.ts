@@ -4,10 +4,10 @@
  */
 import { setImmediate as turn } from "node:timers/promises";
 import { bench } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { whatIsUneven } from "../../src/sim/balance.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
 
 const SEED = 2_026n;
 const SIZES = [3, 8, 16, 32, 64, 125, 250].filter(

@@ -7,12 +7,12 @@
  * `redis-server` is found (on the PATH, or where `REDIS_SERVER` says), it holds the same data for comparison.
  */
 import { bench, describe } from "vitest";
+import { BatchBuilder } from "../../src/consensus/host/batch-builder.ts";
 import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
-import { BatchBuilder } from "../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeBatch, encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import type { SessionOp } from "../../src/storage/shard/log-op.ts";
+import { decodeBatch, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { HeatMeter, USES_MAX } from "../../src/storage/store/heat.ts";
 import { heldBytes } from "./held-bytes.ts";
 import { redisMemory } from "./redis-memory.ts";

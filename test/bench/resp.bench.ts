@@ -5,14 +5,14 @@
 import { Buffer } from "node:buffer";
 import { bench, describe } from "vitest";
 import { bulkForm, okForm } from "../../src/execution/commands/replies/reply-forms.ts";
-import { RespRequestParser } from "../../src/network/wire/resp/resp-request-parser.ts";
-import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
-import type { Client } from "../../src/runtime/server/client.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
-import { CommandTable } from "../../src/runtime/server/command-table.ts";
-import { type RequestHandler, RequestQueue } from "../../src/runtime/server/pipeline/request-queue.ts";
-import { Request } from "../../src/runtime/server/request.ts";
-import { TurnAllowance } from "../../src/runtime/server/turn-allowance.ts";
+import { RespRequestParser } from "../../src/execution/resp/resp-request-parser.ts";
+import { RespWriter } from "../../src/execution/resp/resp-writer.ts";
+import type { Client } from "../../src/servers/redis/client.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
+import { CommandTable } from "../../src/servers/redis/command-table.ts";
+import { type RequestHandler, RequestQueue } from "../../src/servers/redis/pipeline/request-queue.ts";
+import { Request } from "../../src/servers/redis/request.ts";
+import { TurnAllowance } from "../../src/servers/redis/turn-allowance.ts";
 
 const COUNT = 1_000;
 

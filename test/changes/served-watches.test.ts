@@ -2,10 +2,10 @@
 
 import { beforeEach, expect, test } from "vitest";
 import { shardId } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import type { ShardService } from "../../src/storage/replica/shard-service.ts";
+import type { ShardService } from "../../src/requests/replica/shard-service.ts";
 import type { Change } from "../../src/storage/shard/change.ts";
 import { NO_MERGES } from "../../src/storage/shard/merge/merge-state.ts";
 import { NO_SPLITS } from "../../src/storage/shard/split/split-state.ts";

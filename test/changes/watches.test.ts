@@ -1,9 +1,9 @@
 /** What programs that watch are told, and what those inside a node are. */
 
 import { expect, test } from "vitest";
-import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
 import { nameIn } from "../../src/foundation/base/databases.ts";
 import { shardId } from "../../src/foundation/base/ids.ts";
+import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
 import type { Change } from "../../src/storage/shard/change.ts";
 import { NO_MERGES } from "../../src/storage/shard/merge/merge-state.ts";
 import { NO_SPLITS } from "../../src/storage/shard/split/split-state.ts";

@@ -2,7 +2,7 @@
  * Asks every shard at once, through one node: who needs to know when a cluster serves again asks for it instead of for a
  * status, which may be right while requests still fail.
  */
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { type RedisServer, RespClient, RespError, type RespValue } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 

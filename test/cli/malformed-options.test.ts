@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { environmentName } from "../../cli/daemon/flags.ts";
 import { resolveDaemonSettings } from "../../cli/daemon/settings.ts";
 import { UsageError } from "../../cli/usage-error.ts";
-import { NODE_OPTIONS } from "../../src/runtime/config/option-table.ts";
+import { NODE_OPTIONS } from "../../src/foundation/config/option-table.ts";
 import { ROOT } from "../architecture/imports.ts";
 
 const RESTORES = { CREMA_RESTORE_FROM: "/backups" };

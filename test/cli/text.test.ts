@@ -8,7 +8,7 @@ import { editDistance, nearestName } from "../../cli/nearest-name.ts";
 import { ANSI, coloursFor } from "../../cli/terminal/colours.ts";
 import { cutToWidth, Screen } from "../../cli/terminal/screen.ts";
 import { textTable } from "../../cli/terminal/text-table.ts";
-import { NodeLabels } from "../../src/fleet/status/node-labels.ts";
+import { NodeLabels } from "../../src/control/status/node-labels.ts";
 
 describe("nearest name", () => {
   it.each([

@@ -7,9 +7,9 @@ import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.t
 import { bootNonce, groupOfShard, nodeId, type ShardId, shardId } from "../../src/foundation/base/ids.ts";
 import type { ClusterClient } from "../../src/library/client/cluster-client.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
+import { FRAME_RAFT } from "../../src/network/transport/format/frame-types.ts";
 import { PeerLinks } from "../../src/network/transport/peer-links.ts";
 import { Rpc } from "../../src/network/transport/rpc.ts";
-import { FRAME_RAFT } from "../../src/network/wire/frame-types.ts";
 import { testCacheCalls } from "../api/cache-calls.ts";
 import { connected, newClient } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";

@@ -1,7 +1,7 @@
 /** A client that is created while its cluster is down, and the events that report outages. In virtual time. */
 import { expect, test } from "vitest";
-import { CremaCache } from "../../src/crema-cache.ts";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { CremaCache } from "../../src/library/api/crema-cache.ts";
 import { RejoiningClient } from "../../src/library/client/rejoining-client.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -1,7 +1,7 @@
 /** When a client moves to a new cluster at its addresses, when it must not, and what it leaves behind. In virtual time. */
 import { expect, test } from "vitest";
-import { CremaCache } from "../../src/crema-cache.ts";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { CremaCache } from "../../src/library/api/crema-cache.ts";
 import { RejoiningClient } from "../../src/library/client/rejoining-client.ts";
 import { SILENCE_FOR_SMALLER_MS, SILENCE_MS } from "../../src/library/client/successor.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";

@@ -6,37 +6,37 @@ import { connect as connectPlainly, createServer } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { connect } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import type { ClusterNode } from "../../src/control/node/cluster-node.ts";
 import { clientIds } from "../../src/execution/access/client-ids.ts";
 import { Users } from "../../src/execution/access/users.ts";
-import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
 import { guardKeyOf } from "../../src/foundation/base/computed-keys.ts";
 import { nameIn } from "../../src/foundation/base/databases.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import { groupKey } from "../../src/keyspaces/crdt/group-key.ts";
-import { METHODS } from "../../src/keyspaces/eventual-api/keyspace-calls.ts";
 import type { ClusterClient } from "../../src/library/client/cluster-client.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { beginFrame, endFrame } from "../../src/network/wire/frame.ts";
-import * as FRAMES from "../../src/network/wire/frame-types.ts";
-import { NO_PROOF, writeHello } from "../../src/network/wire/handshake-codec.ts";
-import { encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { encodeLogin } from "../../src/network/wire/login-codec.ts";
-import { encodeQuery } from "../../src/network/wire/query-codec.ts";
-import { readCallResult, writeCall } from "../../src/network/wire/rpc-codec.ts";
-import { USER_METHODS } from "../../src/requests/client-access/call-rights.ts";
-import { USER_OPS, USER_QUERIES } from "../../src/requests/client-access/request-rights.ts";
+import { METHODS } from "../../src/library/eventual-api/keyspace-calls.ts";
+import { beginFrame, endFrame } from "../../src/network/transport/format/frame.ts";
+import * as FRAMES from "../../src/network/transport/format/frame-types.ts";
+import { NO_PROOF, writeHello } from "../../src/network/transport/format/handshake-codec.ts";
+import { encodeLogin } from "../../src/network/transport/format/login-codec.ts";
+import { readCallResult, writeCall } from "../../src/network/transport/format/rpc-codec.ts";
 import { openClient } from "../../src/runtime/run/open-client.ts";
-import { ClientLogins } from "../../src/runtime/server/client-logins.ts";
+import { USER_METHODS } from "../../src/servers/client-access/call-rights.ts";
+import { USER_OPS, USER_QUERIES } from "../../src/servers/client-access/request-rights.ts";
+import { ClientLogins } from "../../src/servers/redis/client-logins.ts";
 import { logOpSpecOfTag } from "../../src/storage/shard/log-op-table.ts";
 import { querySpecOfTag } from "../../src/storage/shard/query-table.ts";
 import { decodeReply } from "../../src/storage/shard/reply-codec.ts";
+import { encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
+import { encodeQuery } from "../../src/storage/shard-codec/query-codec.ts";
 import { METHOD_CHANGES } from "../../src/streams/changes/stream/protocol.ts";
 import { amount } from "../support/amount.ts";
 import { LoginCluster, SECRET } from "./login-cluster.ts";
 
 const words = (text: string): string[] => text.trim().split(/\s+/);
-/** A new operation, query or method belongs either here or in the rules of `src/requests/client-access`. */
+/** A new operation, query or method belongs either here or in the rules of `src/servers/client-access`. */
 const REFUSED_OPS = words(`
   append ask begin-copy begin-token-era call-function change-libraries clear clear-all copy-batch discard-copy drop-waits evict fenced
   forget-scripts get-delete get-expire hold increment-float load-script merge persist publish put-value raise-counters

@@ -10,7 +10,7 @@ import type { ClusterMap, MapMemberState, MemberIdentity } from "../../src/fleet
 import type { MapCommand } from "../../src/fleet/cluster/map-command.ts";
 import { CLUSTER_VERSION_MAX, CLUSTER_VERSION_MIN } from "../../src/foundation/base/cluster-version.ts";
 import { bootNonce, clusterId, nodeId, shardId } from "../../src/foundation/base/ids.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
 const hex64 = fc

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { LossWitness } from "../../src/fleet/cluster/recovery/loss-witness.ts";
 import { SeedPoller } from "../../src/fleet/cluster/seeds/seed-poller.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const [SURVIVOR, LOST] = ["10.0.0.1", "10.0.0.2"];

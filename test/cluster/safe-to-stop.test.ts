@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { unsafeToStop } from "../../src/control/status/health/safe-to-stop.ts";
 import type { GroupReport } from "../../src/fleet/cluster/group-report.ts";
-import { unsafeToStop } from "../../src/fleet/status/health/safe-to-stop.ts";
 import { type GroupId, groupId, type NodeId, SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
 import { identity, VirtualCluster } from "./virtual-cluster.ts";
 import { node, nodes } from "./virtual-group.ts";

@@ -10,7 +10,7 @@ import {
 import { applyMapCommand } from "../../src/fleet/cluster/map-machine.ts";
 import { METHOD_FETCH } from "../../src/fleet/cluster/map-spread.ts";
 import { ballotOf } from "../../src/fleet/cluster/recovery/recovery.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 import { mapOf } from "./example-map.ts";
 

@@ -9,7 +9,7 @@ import {
   encodeMapCommand,
 } from "../../src/fleet/cluster/cluster-codec.ts";
 import { doubleShards, endDoubling, setShardTarget } from "../../src/fleet/cluster/split-commands.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { damaged } from "../wire/arbitrary-bytes.ts";
 import { idOf, mapOf } from "./example-map.ts";
 

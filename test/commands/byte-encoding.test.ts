@@ -2,15 +2,15 @@
 import { expect, test } from "vitest";
 import { argumentsIn } from "../../src/execution/commands/database-arguments.ts";
 import { missingPermission } from "../../src/execution/commands/permission-check.ts";
+import { scanRequest } from "../../src/execution/resp/request-scan.ts";
+import { RespWriter } from "../../src/execution/resp/resp-writer.ts";
 import { ArgumentBytes } from "../../src/foundation/base/argument-bytes.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { encodeQuery } from "../../src/network/wire/query-codec.ts";
-import { scanRequest } from "../../src/network/wire/resp/request-scan.ts";
-import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import { arityAllows } from "../../src/storage/shard/execution/command-metadata.ts";
 import { logOpSpec } from "../../src/storage/shard/log-op-table.ts";
+import { encodeQuery } from "../../src/storage/shard-codec/query-codec.ts";
 import { generate, mutate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { encodeRequest } from "../server/resp-client.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type GivenNodeOptions, resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { type GivenNodeOptions, resolveNodeOptions } from "../../src/foundation/config/options.ts";
 
 test.each<[GivenNodeOptions, string]>([
   [{ password: "x", passwordFile: "y" }, "options password and passwordFile are mutually exclusive"],

@@ -3,8 +3,8 @@ import { expect, it } from "vitest";
 import { configText } from "../../cli/daemon/config-output.ts";
 import { resolveDaemonSettings } from "../../cli/daemon/settings.ts";
 import { UsageError } from "../../cli/usage-error.ts";
-import { fixedSeeds, resolveNodeOptions } from "../../src/runtime/config/options.ts";
-import { parseSeedSource } from "../../src/runtime/config/seed-source.ts";
+import { fixedSeeds, resolveNodeOptions } from "../../src/foundation/config/options.ts";
+import { parseSeedSource } from "../../src/foundation/config/seed-source.ts";
 
 const settings = (seed) =>
   resolveDaemonSettings({ argv: [`--seed=${seed}`], environment: {}, onTerminal: false });

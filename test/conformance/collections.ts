@@ -2,7 +2,7 @@
  * What hashes, lists, sets, sorted sets and streams promise to programs, whoever offers them.
  */
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
-import type { CremaCache } from "../../src/crema-cache.ts";
+import type { CremaCache } from "../../src/library/api/crema-cache.ts";
 
 export interface CollectionSubject {
   /** Two programs that use one cluster, which may be the same. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { EventualStorage, StoredChange } from "../../src/keyspaces/eventual/storage.ts";
-import { LevelEventualStorage } from "../../src/storage/disk/level-eventual-storage.ts";
+import { LevelEventualStorage } from "../../src/keyspaces/eventual-disk/level-eventual-storage.ts";
 import { folderBytes } from "../support/folder-bytes.ts";
 import { EVENTUAL_STORAGE_CLAIMS, type EventualStorageSubject } from "./eventual-storage.ts";
 

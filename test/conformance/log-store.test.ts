@@ -2,7 +2,6 @@
  * The simulated log store keeps what every log store must keep; and stores that are broken in one way each do not get by.
  */
 import { describe, expect, it } from "vitest";
-import { Random } from "../../src/foundation/base/random.ts";
 import type {
   CheckpointWriter,
   GroupWrite,
@@ -10,7 +9,8 @@ import type {
   StoreDone,
   StoredGroup,
   StoredPast,
-} from "../../src/foundation/ports/log-store.ts";
+} from "../../src/consensus/log-store/log-store.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore, type VirtualStoreOptions } from "../../src/sim/virtual-log-store.ts";

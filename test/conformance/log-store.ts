@@ -3,6 +3,15 @@
  * that does not hold throws an `AssertionError`. What is NOT claimed: that anything survives which was not confirmed.
  */
 import assert from "node:assert/strict";
+import type {
+  GroupWrite,
+  KeptCheckpoint,
+  LogBase,
+  LogStore,
+  NodeRecord,
+  StoredGroup,
+  StoredPast,
+} from "../../src/consensus/log-store/log-store.ts";
 import { configurationOf } from "../../src/consensus/raft/configuration.ts";
 import type { Entry } from "../../src/consensus/raft/entry.ts";
 import type { HardState } from "../../src/consensus/raft/ready.ts";
@@ -17,19 +26,7 @@ import {
   nodeId,
   term,
 } from "../../src/foundation/base/ids.ts";
-import type {
-  GroupWrite,
-  KeptCheckpoint,
-  LogBase,
-  LogStore,
-  NodeRecord,
-  StoredGroup,
-  StoredPast,
-} from "../../src/foundation/ports/log-store.ts";
 
-export type { Entry } from "../../src/consensus/raft/entry.ts";
-export type { HardState } from "../../src/consensus/raft/ready.ts";
-export type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
 export type {
   Checkpoint,
   CheckpointWriter,
@@ -41,7 +38,10 @@ export type {
   NodeRecord,
   StoredGroup,
   StoredPast,
-} from "../../src/foundation/ports/log-store.ts";
+} from "../../src/consensus/log-store/log-store.ts";
+export type { Entry } from "../../src/consensus/raft/entry.ts";
+export type { HardState } from "../../src/consensus/raft/ready.ts";
+export type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
 
 /** The log store under test: one medium, with controls for faults. */
 export interface LogStoreSubject {

@@ -4,8 +4,6 @@
  * where a test wants a durable node without a disk.
  */
 
-import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
-import type { GroupId } from "../../src/foundation/base/ids.ts";
 import type {
   Checkpoint,
   CheckpointWriter,
@@ -16,9 +14,11 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../../src/foundation/ports/log-store.ts";
-import { type StoreChange, StoreRecordEncoder } from "../../src/network/wire/log-store/store-record.ts";
-import { StoreReplay } from "../../src/network/wire/log-store/store-replay.ts";
+} from "../../src/consensus/log-store/log-store.ts";
+import { type StoreChange, StoreRecordEncoder } from "../../src/consensus/log-store/store-record.ts";
+import { StoreReplay } from "../../src/consensus/log-store/store-replay.ts";
+import type { Tombstone } from "../../src/consensus/raft/tombstone.ts";
+import type { GroupId } from "../../src/foundation/base/ids.ts";
 
 /** The simulated disk of a {@link MemoryLogStore}, which survives restarts. */
 export class MemoryMedium {

@@ -4,7 +4,7 @@
 import { statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it } from "vitest";
-import { askDf, blockBytes } from "../../src/storage/disk/free-space.ts";
+import { askDf, blockBytes } from "../../src/consensus/disk/free-space.ts";
 
 const here = tmpdir();
 const stats = statfsSync(here);

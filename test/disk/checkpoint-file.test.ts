@@ -6,14 +6,14 @@ import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { groupId } from "../../src/foundation/base/ids.ts";
-import type { KeptCheckpoint } from "../../src/foundation/ports/log-store.ts";
 import {
   CheckpointEncoder,
   checkpointDamage,
   readCheckpoint,
-} from "../../src/storage/disk/checkpoint-file.ts";
-import { CheckpointFiles, KeptFile } from "../../src/storage/disk/checkpoint-files.ts";
+} from "../../src/consensus/disk/checkpoint-file.ts";
+import { CheckpointFiles, KeptFile } from "../../src/consensus/disk/checkpoint-files.ts";
+import type { KeptCheckpoint } from "../../src/consensus/log-store/log-store.ts";
+import { groupId } from "../../src/foundation/base/ids.ts";
 
 let folder: string;
 

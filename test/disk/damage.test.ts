@@ -15,12 +15,12 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { DEFAULT_DISK_OPTIONS } from "../../src/consensus/disk/disk-options.ts";
+import { LevelDatabase } from "../../src/consensus/disk/level-database.ts";
+import { LevelLogStore } from "../../src/consensus/disk/level-log-store.ts";
+import { LOG_END_FILE } from "../../src/consensus/disk/mark-file.ts";
 import { CremaError } from "../../src/foundation/base/errors.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { DEFAULT_DISK_OPTIONS } from "../../src/storage/disk/disk-options.ts";
-import { LevelDatabase } from "../../src/storage/disk/level-database.ts";
-import { LevelLogStore } from "../../src/storage/disk/level-log-store.ts";
-import { LOG_END_FILE } from "../../src/storage/disk/mark-file.ts";
 import { amount } from "../support/amount.ts";
 import { LevelSubject } from "./level-subject.ts";
 import { StoreModel, stateText } from "./store-calls.ts";

@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DataDirectory } from "../../src/storage/disk/data-directory.ts";
-import { openStore } from "../../src/storage/disk/open-store.ts";
+import { DataDirectory } from "../../src/consensus/disk/data-directory.ts";
+import { openStore } from "../../src/consensus/disk/open-store.ts";
 
 const DISK = { fsync: { type: "always" }, checkpointsKept: 2, minFreeDiskBytes: 0 } as const;
 

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
-import { LmdbStorage } from "../../src/storage/disk/lmdb-eventual-storage.ts";
-import { SqliteStorage } from "../../src/storage/disk/sqlite-eventual-storage.ts";
+import { LmdbStorage } from "../../src/keyspaces/eventual-disk/lmdb-eventual-storage.ts";
+import { SqliteStorage } from "../../src/keyspaces/eventual-disk/sqlite-eventual-storage.ts";
 import { EVENTUAL_STORAGE_CLAIMS } from "../conformance/eventual-storage.ts";
 import { lacks, succeeds } from "../support/requirements.ts";
 

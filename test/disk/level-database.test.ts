@@ -2,7 +2,7 @@
  * What is asked of a database that is closed, as that of a full disk is, is refused by the promise: nothing is thrown at a timer.
  */
 import { expect, it } from "vitest";
-import { LevelDatabase } from "../../src/storage/disk/level-database.ts";
+import { LevelDatabase } from "../../src/consensus/disk/level-database.ts";
 
 it.each([
   ["write", (database: LevelDatabase) => database.write([{ sequence: 1, bytes: new Uint8Array(1) }], true)],

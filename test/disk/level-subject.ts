@@ -14,17 +14,17 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Random } from "../../src/foundation/base/random.ts";
-import type { LogStore } from "../../src/foundation/ports/log-store.ts";
-import { DEFAULT_DISK_OPTIONS, type DiskOptions } from "../../src/storage/disk/disk-options.ts";
+import { DEFAULT_DISK_OPTIONS, type DiskOptions } from "../../src/consensus/disk/disk-options.ts";
 import {
   LevelDatabase,
   logFiles,
   type RecordDatabase,
   type StoredRecord,
-} from "../../src/storage/disk/level-database.ts";
-import { LevelLogStore } from "../../src/storage/disk/level-log-store.ts";
-import type { TidyLimits } from "../../src/storage/disk/store-size.ts";
+} from "../../src/consensus/disk/level-database.ts";
+import { LevelLogStore } from "../../src/consensus/disk/level-log-store.ts";
+import type { TidyLimits } from "../../src/consensus/disk/store-size.ts";
+import type { LogStore } from "../../src/consensus/log-store/log-store.ts";
+import type { Random } from "../../src/foundation/base/random.ts";
 import type { LogStoreSubject } from "../conformance/log-store.ts";
 
 export type DiskState = "well" | "full" | "broken";

@@ -3,11 +3,11 @@
  * of all calls made, with all that was promised to last.
  */
 import { afterEach, describe, expect, it } from "vitest";
+import type { GroupWrite, LogStore } from "../../src/consensus/log-store/log-store.ts";
 import { configurationOf } from "../../src/consensus/raft/configuration.ts";
 import { type FsyncPolicy, parseFsync } from "../../src/foundation/base/fsync-policy.ts";
 import { groupId, logIndex, term } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { GroupWrite, LogStore } from "../../src/foundation/ports/log-store.ts";
 import { LevelSubject, WITHOUT_DATA } from "./level-subject.ts";
 import { SELF, StoreModel, stateText } from "./store-calls.ts";
 

@@ -2,9 +2,9 @@
  * Group commit: what comes together is written together, one write at a time, and confirmed in order.
  */
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { LateSync } from "../../src/storage/disk/late-sync.ts";
-import type { RecordDatabase, StoredRecord } from "../../src/storage/disk/level-database.ts";
-import { RecordQueue } from "../../src/storage/disk/record-queue.ts";
+import { LateSync } from "../../src/consensus/disk/late-sync.ts";
+import type { RecordDatabase, StoredRecord } from "../../src/consensus/disk/level-database.ts";
+import { RecordQueue } from "../../src/consensus/disk/record-queue.ts";
 
 /** Writes end when the test says so. */
 class HeldDatabase implements RecordDatabase {

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { planSpace } from "../../src/storage/disk/space-plan.ts";
+import { planSpace } from "../../src/consensus/disk/space-plan.ts";
 
 const MIB = 2 ** 20;
 

@@ -2,6 +2,13 @@
  * A history of calls of a store, and what they add up to: a plain model beside the real one.
  */
 
+import type {
+  GroupWrite,
+  LogBase,
+  LogStore,
+  NodeRecord,
+  StoredPast,
+} from "../../src/consensus/log-store/log-store.ts";
 import { configurationOf } from "../../src/consensus/raft/configuration.ts";
 import type { Entry } from "../../src/consensus/raft/entry.ts";
 import type { HardState } from "../../src/consensus/raft/ready.ts";
@@ -16,13 +23,6 @@ import {
   term,
 } from "../../src/foundation/base/ids.ts";
 import type { Random } from "../../src/foundation/base/random.ts";
-import type {
-  GroupWrite,
-  LogBase,
-  LogStore,
-  NodeRecord,
-  StoredPast,
-} from "../../src/foundation/ports/log-store.ts";
 
 export const SELF: NodeId = nodeId("1111111111111111");
 

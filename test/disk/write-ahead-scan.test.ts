@@ -5,8 +5,8 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { LevelDatabase } from "../../src/storage/disk/level-database.ts";
-import { damageIn, writeAheadDamage } from "../../src/storage/disk/write-ahead-scan.ts";
+import { LevelDatabase } from "../../src/consensus/disk/level-database.ts";
+import { damageIn, writeAheadDamage } from "../../src/consensus/disk/write-ahead-scan.ts";
 import { amount } from "../support/amount.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "crema-scan-"));

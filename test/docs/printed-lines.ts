@@ -2,13 +2,13 @@
  * The lines of a log that the documents show, made by what makes them in a node. A new sample needs its event here.
  */
 
-import { quorumLossAdvice } from "../../src/fleet/status/loss-advice.ts";
+import { quorumLossAdvice } from "../../src/control/status/loss-advice.ts";
 import { nodeId, shardId } from "../../src/foundation/base/ids.ts";
 import { LongTurnLog } from "../../src/foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../src/foundation/logging/request-log.ts";
 import { describeEvent } from "../../src/index.ts";
 import { capacityError, noQuorumError } from "../../src/requests/routing/pending-request.ts";
-import { strangerText } from "../../src/runtime/server/sign-in.ts";
+import { strangerText } from "../../src/servers/redis/sign-in.ts";
 import { HandClock } from "../host/hand-clock.ts";
 
 const outage = { shards: [0, 1, 2, 3, 4, 9].map(shardId), system: true };

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import Keyv5 from "keyv";
 import * as vitest from "vitest";
 import { CremaNode } from "../../src/index.ts";
-import { KeyvCrema } from "../../src/keyv.ts";
+import { KeyvCrema } from "../../src/library/adapters/keyv.ts";
 import { ROOT } from "../architecture/imports.ts";
 import { lacks } from "../support/requirements.ts";
 

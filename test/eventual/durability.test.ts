@@ -4,9 +4,9 @@ import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts
 import { Keeping } from "../../src/keyspaces/eventual/keeping.ts";
 import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
 import { Replica, TOMBSTONES_KEPT_MS } from "../../src/keyspaces/eventual/replica.ts";
-import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
-import { Keyspaces } from "../../src/keyspaces/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
+import { EventualKeyspace } from "../../src/library/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "../../src/library/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../src/library/eventual-api/local-keyspaces.ts";
 import { VirtualEventualDisk } from "../../src/sim/eventual-fleet/virtual-eventual-disk.ts";
 import { writer } from "../crdt/stamps.ts";
 import { connected } from "../support/virtual-client.ts";

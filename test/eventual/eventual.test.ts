@@ -4,9 +4,9 @@ import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts
 import type { TooFewAnswersError } from "../../src/keyspaces/eventual/consistency.ts";
 import { REPAIR_INTERVAL_MS } from "../../src/keyspaces/eventual/repair.ts";
 import { Replica } from "../../src/keyspaces/eventual/replica.ts";
-import { EventualKeyspace } from "../../src/keyspaces/eventual-api/eventual-keyspace.ts";
-import { LocalKeyspaces } from "../../src/keyspaces/eventual-api/local-keyspaces.ts";
-import { textFromBinary } from "../../src/network/wire/binary-text.ts";
+import { EventualKeyspace } from "../../src/library/eventual-api/eventual-keyspace.ts";
+import { LocalKeyspaces } from "../../src/library/eventual-api/local-keyspaces.ts";
+import { textFromBinary } from "../../src/storage/shard-codec/binary-text.ts";
 import { writer } from "../crdt/stamps.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

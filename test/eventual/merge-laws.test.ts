@@ -4,8 +4,8 @@ import { Random } from "../../src/foundation/base/random.ts";
 import { groupKey } from "../../src/keyspaces/crdt/group-key.ts";
 import type { LwwRecord } from "../../src/keyspaces/crdt/lww-map.ts";
 import { Replica } from "../../src/keyspaces/eventual/replica.ts";
-import { countOf } from "../../src/keyspaces/eventual-api/counters.ts";
-import { membersOf } from "../../src/keyspaces/eventual-api/sets.ts";
+import { countOf } from "../../src/library/eventual-api/counters.ts";
+import { membersOf } from "../../src/library/eventual-api/sets.ts";
 import { writer } from "../crdt/stamps.ts";
 
 const SEEDS = 60;

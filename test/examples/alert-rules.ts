@@ -1,10 +1,10 @@
 /** Generates examples/monitoring/alerts.yaml: one rule for each kind of problem, and those for what only a scraper can see. */
-import { PROBLEM_KINDS, type ProblemDefinition } from "../../src/requests/contracts/problems.ts";
+import { PROBLEM_KINDS, type ProblemDefinition } from "../../src/servers/admin/problems.ts";
 
 const HEADER = `# Alerts for Prometheus, explained in docs/guides/monitoring.md under "Alerts". \`job\` is the name that prometheus.yaml gives to the nodes.
 # Every node reports the problems of the whole cluster in crema_problems, so an alert names the affected machine in the label \`node\`.
 #
-# Generated from src/requests/contracts/problems.ts: \`npx vitest run test/examples/monitoring.test.ts --update\` rewrites this file.
+# Generated from src/servers/admin/problems.ts: \`npx vitest run test/examples/monitoring.test.ts --update\` rewrites this file.
 
 groups:
   - name: crema

@@ -3,7 +3,7 @@
  */
 import { environmentName, FLAG_NAMES } from "../../cli/daemon/flags.ts";
 import { type DaemonSettings, resolveDaemonSettings } from "../../cli/daemon/settings.ts";
-import { DEFAULT_NODE_OPTIONS } from "../../src/runtime/config/options.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 
 /** `NAME=value` lines, as systemd's EnvironmentFile and container engines read them. */
 export function readEnvironmentFile(text: string): Readonly<Record<string, string>> {

@@ -7,8 +7,8 @@ import { connect as connectTls, createServer as createTlsServer } from "node:tls
 import { Redis } from "ioredis";
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { Authority } from "../support/certificates.ts";

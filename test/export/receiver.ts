@@ -1,7 +1,7 @@
 /** The receiving end of a connection of the TCP export. */
 import type { Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import { FrameSplitter, openFrame } from "../../src/network/wire/changes/change-frame.ts";
+import { FrameSplitter, openFrame } from "../../src/streams/changes/format/change-frame.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 
 export class Receiver {

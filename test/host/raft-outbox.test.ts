@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { RaftOutbox } from "../../src/consensus/host/raft-outbox.ts";
 import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { readRaftMessage } from "../../src/consensus/raft-codec/raft-codec.ts";
 import { groupId, logIndex, nodeId, term } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteSlab } from "../../src/foundation/encoding/byte-slab.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import type { FrameManner } from "../../src/network/transport/frame-stream.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteSlab } from "../../src/network/wire/byte-slab.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { readRaftMessage } from "../../src/network/wire/raft-codec.ts";
 
 const SELF = nodeId("1".repeat(16));
 const PEER = nodeId("2".repeat(16));

@@ -1,8 +1,8 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { SliceCutter, SliceJoiner } from "../../src/consensus/host/slice-stream.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { BULK_CHUNK_BYTES_MAX } from "../../src/network/transport/bulk-stream.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
 
 function sourceOf(slices: readonly Uint8Array[]) {
   let at = 0;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
 import { SliceCutter } from "../../src/consensus/host/slice-stream.ts";
 import { SnapshotTransfer, type SnapshotTransferParts } from "../../src/consensus/host/snapshot-transfer.ts";
+import type { CheckpointWriter } from "../../src/consensus/log-store/log-store.ts";
 import { CremaError } from "../../src/foundation/base/errors.ts";
 import { groupId, nodeId } from "../../src/foundation/base/ids.ts";
-import type { CheckpointWriter } from "../../src/foundation/ports/log-store.ts";
 import { Background } from "../../src/foundation/scheduler/background.ts";
 import type { BulkAdmission } from "../../src/network/transport/bulk.ts";
 import type { BulkSink } from "../../src/network/transport/bulk-stream.ts";

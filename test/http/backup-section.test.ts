@@ -1,7 +1,7 @@
 /** The per-shard backup route while shards split. */
 import { expect, it } from "vitest";
-import { decodeBackupEntries } from "../../src/network/wire/backup/backup-codec.ts";
-import { BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
+import { decodeBackupEntries } from "../../src/streams/backup/format/backup-codec.ts";
+import { BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
 import { http, openNode, redisOf } from "../read-replica/sources.ts";
 
 const KEYS = Array.from({ length: 100 }, (_, at) => `key${at}`).sort();

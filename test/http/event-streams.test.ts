@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { SYSTEM_GROUP } from "../../src/foundation/base/ids.ts";
-import { EVENT_STREAMS_MAX } from "../../src/runtime/http/event-streams.ts";
+import { EVENT_STREAMS_MAX } from "../../src/servers/http/event-streams.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 
 let fixture: HttpDoorFixture;

@@ -7,12 +7,12 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { nodeId } from "../../src/foundation/base/ids.ts";
 import { SystemClock } from "../../src/network/net/system-clock.ts";
 import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
-import { DiskUse } from "../../src/runtime/http/disk-use.ts";
-import { FleetHistory } from "../../src/runtime/http/fleet-history.ts";
-import { History } from "../../src/runtime/http/history.ts";
-import { quantile } from "../../src/runtime/http/history-steps.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
-import { RespStats } from "../../src/runtime/server/resp-stats.ts";
+import { DiskUse } from "../../src/servers/http/disk-use.ts";
+import { FleetHistory } from "../../src/servers/http/fleet-history.ts";
+import { History } from "../../src/servers/http/history.ts";
+import { quantile } from "../../src/servers/http/history-steps.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
+import { RespStats } from "../../src/servers/redis/resp-stats.ts";
 import { FakeAdmin } from "../server/fake-door.ts";
 
 const BEGUN_MS = 1_000_000;

@@ -5,8 +5,8 @@ import { Users } from "../../src/execution/access/users.ts";
 import { NO_REQUEST_NOTES } from "../../src/foundation/logging/request-log.ts";
 import { SystemClock } from "../../src/network/net/system-clock.ts";
 import { RequestMeter } from "../../src/requests/traffic/request-meter.ts";
-import { rightsOf } from "../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { rightsOf } from "../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import { ROUTES } from "../docs/routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

@@ -7,8 +7,8 @@ import {
   type HttpServer,
   type HttpServerOptions,
   openHttpServer,
-} from "../../src/runtime/http/http-server.ts";
-import type { RespStats } from "../../src/runtime/server/resp-stats.ts";
+} from "../../src/servers/http/http-server.ts";
+import type { RespStats } from "../../src/servers/redis/resp-stats.ts";
 import { FakeAdmin, FakeDoor, type FakeDoorOptions } from "../server/fake-door.ts";
 
 export interface HttpFixtureOptions extends FakeDoorOptions {

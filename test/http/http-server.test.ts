@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
-import { openHttpServer } from "../../src/runtime/http/http-server.ts";
-import { SILENT_LOGGER } from "../../src/runtime/server/logger.ts";
+import { openHttpServer } from "../../src/servers/http/http-server.ts";
+import { SILENT_LOGGER } from "../../src/servers/redis/logger.ts";
 import { FakeAdmin, FakeDoor } from "../server/fake-door.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 

@@ -6,9 +6,9 @@ import { type IncomingMessage, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { Users } from "../../src/execution/access/users.ts";
-import { type Asking, type HttpNames, PageGuard } from "../../src/runtime/http/page-guard.ts";
-import { rightsOf } from "../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { type Asking, type HttpNames, PageGuard } from "../../src/servers/http/page-guard.ts";
+import { rightsOf } from "../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import { type HttpDoorFixture, openHttpDoor } from "./http-fixture.ts";
 
 const NAMES: HttpNames = { own: ["127.0.0.1", "box", "A.Example."], added: [] };

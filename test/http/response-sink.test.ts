@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ResponseSink } from "../../src/runtime/http/response-sink.ts";
+import { ResponseSink } from "../../src/servers/http/response-sink.ts";
 
 const CHUNK = new Uint8Array(256 * 1024);
 let server: Server;

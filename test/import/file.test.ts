@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { requestText } from "../../src/network/wire/resp/request-text.ts";
+import { requestText } from "../../src/execution/resp/request-text.ts";
 import { lengthText, stringText } from "../../src/storage/rdb/rdb-encoding.ts";
 import { testFolder } from "../integration/durability/backup-process.ts";
 import { failure, Importer, runImport, success } from "./importer.ts";

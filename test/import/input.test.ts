@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, it } from "vitest";
-import { requestText } from "../../src/network/wire/resp/request-text.ts";
+import { requestText } from "../../src/execution/resp/request-text.ts";
 import { openFiles } from "../../src/streams/import/input/file-input.ts";
 import { fileRecords, TruncatedLog } from "../../src/streams/import/input/file-records.ts";
 import { filesInManifest } from "../../src/streams/import/input/manifest.ts";

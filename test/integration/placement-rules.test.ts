@@ -1,8 +1,8 @@
 /** Placement rules through the ports of nodes in this process. */
 
 import { expect, it, onTestFinished } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
-import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
 import { http, newFolder, openNode, openReplica, redisOf } from "../read-replica/sources.ts";
 import { waitUntil } from "./wait-until.ts";
 

@@ -2,10 +2,10 @@
 import { spawn } from "node:child_process";
 import { Redis } from "ioredis";
 import { expect, it, onTestFinished } from "vitest";
+import { requestText } from "../../src/execution/resp/request-text.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { requestText } from "../../src/network/wire/resp/request-text.ts";
-import { FEEDS_MAX } from "../../src/requests/contracts/feed.ts";
 import { crc64 } from "../../src/storage/rdb/crc64.ts";
+import { FEEDS_MAX } from "../../src/streams/changes/redis-feed/feed.ts";
 import { amount } from "../support/amount.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { DATABASES, drawCommands } from "./drawn-commands.ts";

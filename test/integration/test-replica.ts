@@ -1,8 +1,8 @@
 /** A client that asks as a replica of Redis does, and keeps what it is sent. */
 import { createConnection, type Socket } from "node:net";
 import { onTestFinished } from "vitest";
-import { requestText } from "../../src/network/wire/resp/request-text.ts";
-import { RespRequestParser } from "../../src/network/wire/resp/resp-request-parser.ts";
+import { requestText } from "../../src/execution/resp/request-text.ts";
+import { RespRequestParser } from "../../src/execution/resp/resp-request-parser.ts";
 import { waitUntil } from "./wait-until.ts";
 
 /** Answers to REPLCONF, then what PSYNC says, then the length of the file or its mark. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { UNREF_CLOCK } from "../../src/storage/disk/unref-clock.ts";
+import { UNREF_CLOCK } from "../../src/consensus/disk/unref-clock.ts";
 import { LogEnd } from "../../src/storage/log-files/log-end.ts";
 
 beforeEach(() => void vi.useFakeTimers());

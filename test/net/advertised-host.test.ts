@@ -1,9 +1,9 @@
 import type { NetworkInterfaceInfo } from "node:os";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
 import { hostToAdvertise } from "../../src/network/net/advertised-host.ts";
 import type { Interfaces } from "../../src/network/net/own-interfaces.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 
 const LOOPBACK = addressed("127.0.0.1", "::1");
 

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { networkInterfaces } from "node:os";
 import { afterEach, describe, expect, it } from "vitest";
 import type { Address } from "../../src/foundation/base/address.ts";
-import type { Datagrams } from "../../src/foundation/ports/network.ts";
 import { newDatagramCounters, openDatagrams } from "../../src/network/net/datagrams.ts";
+import type { Datagrams } from "../../src/network/transport/network.ts";
 import { lacks } from "../support/requirements.ts";
 
 const LOOPBACK = { host: "127.0.0.1", port: 0 };

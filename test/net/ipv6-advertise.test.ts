@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { addressFamilyWarning } from "../../src/network/net/advertised-host.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 
 test.each(["fd00::5", "::1", "2001:db8:0:0:0:0:0:1"])(
   "%s may be advertised without brackets",

@@ -4,8 +4,8 @@
 import { createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import type { Address } from "../../src/foundation/base/address.ts";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 
 async function started(): Promise<CremaNode> {
   const node = await CremaNode.open({ port: 0, respPort: 0, httpPort: 0, gossip: "local" });

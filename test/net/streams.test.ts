@@ -3,10 +3,10 @@ import { afterEach, describe, expect, test } from "vitest";
 import { bootNonce, clusterId, nodeId } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
 import type { Clock } from "../../src/foundation/ports/clock.ts";
-import type { Connection, Streams } from "../../src/foundation/ports/network.ts";
 import { Background } from "../../src/foundation/scheduler/background.ts";
 import { openStreams, type StreamsOptions } from "../../src/network/net/streams.ts";
 import { Bulk } from "../../src/network/transport/bulk.ts";
+import type { Connection, Streams } from "../../src/network/transport/network.ts";
 import { PeerLinks } from "../../src/network/transport/peer-links.ts";
 import { Rpc } from "../../src/network/transport/rpc.ts";
 

@@ -4,7 +4,7 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../src/foundation/base/errors.ts";
 import { groupId, groupOfShard } from "../../src/foundation/base/ids.ts";
-import type { NodeOptions } from "../../src/runtime/config/options.ts";
+import type { NodeOptions } from "../../src/foundation/config/options.ts";
 import type { VirtualMember } from "../support/virtual-cluster.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

@@ -4,9 +4,9 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { nodeId } from "../../src/foundation/base/ids.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const cluster = new VirtualCluster(31);

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { HeldChanges } from "../../src/storage/replica/quarantine/held-changes.ts";
+import { HeldChanges } from "../../src/requests/replica/quarantine/held-changes.ts";
 import { PagedString } from "../../src/storage/store/collections/paged-string.ts";
 
 const put = (revision, key, value = "v") => ({ revision, type: "put", key, value });

@@ -1,7 +1,7 @@
 /** Short commands on a long string cost what they touch, so a pipeline of them is applied at once. */
 import { expect, test, vi } from "vitest";
-import { decodeBatch } from "../../src/network/wire/log-op-codec.ts";
 import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
+import { decodeBatch } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const MIB = 1024 * 1024;

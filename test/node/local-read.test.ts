@@ -3,15 +3,15 @@
  */
 import { beforeAll, describe, expect, test, vi } from "vitest";
 import { RaftGroup } from "../../src/consensus/host/raft-group.ts";
-import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../../src/control/node/cluster-node.ts";
 import type { AbortSignalLike } from "../../src/foundation/base/abort-signal.ts";
 import { CremaError } from "../../src/foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../src/foundation/base/ids.ts";
-import { binaryFromText } from "../../src/network/wire/binary-text.ts";
-import { FRAME_RESPONSES } from "../../src/network/wire/frame-types.ts";
+import { FRAME_RESPONSES } from "../../src/network/transport/format/frame-types.ts";
 import { OUTSTANDING_MAX } from "../../src/requests/routing/router.ts";
 import type { Query } from "../../src/storage/shard/query.ts";
 import { encodeReply } from "../../src/storage/shard/reply-codec.ts";
+import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const cluster = new VirtualCluster(71);

@@ -1,7 +1,7 @@
 /** Strings that change in place, on whole nodes in virtual time. */
 import { expect, test, vi } from "vitest";
-import { CremaCache } from "../../src/crema-cache.ts";
 import { SINCE } from "../../src/foundation/base/cluster-version.ts";
+import { CremaCache } from "../../src/library/api/crema-cache.ts";
 import { PagedString } from "../../src/storage/store/collections/paged-string.ts";
 import { writeKeys } from "../../src/streams/backup/restore/restore-writer.ts";
 import { fleet as splitFleet } from "../reshard/split-fleet.ts";

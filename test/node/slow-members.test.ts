@@ -1,6 +1,6 @@
 /** Whole fleets in virtual time. The simulator's episode `slow-member` bounds latencies and moves. */
 import { expect, test } from "vitest";
-import { memberState, troublesIn } from "../../src/fleet/status/health/status-problems.ts";
+import { memberState, troublesIn } from "../../src/control/status/health/status-problems.ts";
 import { whatIsUneven } from "../../src/sim/balance.ts";
 import { SimulatedFleet } from "../support/simulated-fleet.ts";
 

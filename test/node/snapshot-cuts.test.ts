@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { groupId } from "../../src/foundation/base/ids.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const SHARD = groupId(1);

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import type { RaftGroup } from "../../src/consensus/host/raft-group.ts";
 import { groupId, shardId } from "../../src/foundation/base/ids.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const SHARD = groupId(1);

@@ -8,7 +8,7 @@ import type { RaftGroup } from "../../src/consensus/host/raft-group.ts";
 import { CremaError } from "../../src/foundation/base/errors.ts";
 import { groupId } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Seeds that once found something. 3022: a node isolated until it was removed. 7039: one removed before it knew it was in. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { indexMemberOf, TAG_INDEX_PREFIX } from "../../src/foundation/base/computed-keys.ts";
-import { denialOfCall } from "../../src/requests/client-access/request-rights.ts";
+import { denialOfCall } from "../../src/servers/client-access/request-rights.ts";
 
 const user = { name: "app", mayRun: () => true, mayUse: (key) => /^(tag:)?app:/.test(key) };
 

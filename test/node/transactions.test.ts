@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import type { Router } from "../../src/requests/routing/router.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
 import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import type { Reply } from "../../src/storage/shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../src/storage/shard/shard-api.ts";

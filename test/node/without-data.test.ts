@@ -1,10 +1,10 @@
 /** Members of weight 0 in upgrades and recoveries. The simulator's scenarios cover their ordinary life. In virtual time. */
 
 import { expect, test, vi } from "vitest";
+import { NodeSupervisor } from "../../src/control/node/lifecycle/node-supervisor.ts";
+import { keyspacesOf } from "../../src/control/node/node-keyspaces.ts";
 import { findMember } from "../../src/fleet/cluster/cluster-map.ts";
-import { NodeSupervisor } from "../../src/fleet/node/lifecycle/node-supervisor.ts";
-import { keyspacesOf } from "../../src/fleet/node/node-keyspaces.ts";
-import { failingTexts } from "../../src/requests/contracts/problems.ts";
+import { failingTexts } from "../../src/servers/admin/problems.ts";
 import { readEventual } from "../../src/streams/backup/eventual-pages.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 

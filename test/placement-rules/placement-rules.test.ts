@@ -1,7 +1,7 @@
 /** Changes of placement rules that race with requests, in virtual time. */
 import { expect, it } from "vitest";
+import { installing } from "../../src/control/placement-rules/rule-changes.ts";
 import { ruleChange, ruleStateOf } from "../../src/fleet/cluster/settings/rule-state.ts";
-import { installing } from "../../src/fleet/placement-rules/rule-changes.ts";
 import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
 import { NO_TTL } from "../../src/storage/shard/log-op.ts";
 import { connected } from "../support/virtual-client.ts";

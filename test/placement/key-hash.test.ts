@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
-import { type KeyHash, loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { type KeyHash, loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 
 let hash: KeyHash;
 beforeAll(async () => {

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { expect, it } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
-import { KeyRules, patternProblem } from "../../src/fleet/placement/key-rules.ts";
-import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
-import { suggestionsFrom } from "../../src/fleet/placement-rules/rule-suggestions.ts";
+import { suggestionsFrom } from "../../src/control/placement-rules/rule-suggestions.ts";
 import { guardKeyOf } from "../../src/foundation/base/computed-keys.ts";
 import { nameIn } from "../../src/foundation/base/databases.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { KeyRules, patternProblem } from "../../src/foundation/sharding/key-rules.ts";
+import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
 import { CrossShardPrefixes } from "../../src/requests/routing/cross-shard-prefixes.ts";
 
 const { modulo } = await loadKeyHash();

@@ -13,7 +13,7 @@ import { placementPlan } from "../../src/fleet/cluster/rebalancing/placement-pla
 import { repairOnly } from "../../src/fleet/cluster/rebalancing/replica-lists.ts";
 import { BRANCHES, Owners } from "../../src/keyspaces/eventual/owners.ts";
 import { DEFAULT_SETTINGS } from "../../src/keyspaces/eventual/settings.ts";
-import { workerShare } from "../../src/storage/replica/capacity/worker-share.ts";
+import { workerShare } from "../../src/requests/replica/capacity/worker-share.ts";
 import { identityOf, idOf, mapOf } from "../cluster/example-map.ts";
 
 /** Worker `number` of machine `machine` is member `machine * 16 + number`. */

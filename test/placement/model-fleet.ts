@@ -3,6 +3,7 @@
  * and a move completes after a few ticks, during which both the old and the new replica take memory.
  */
 
+import { ReshardTimer } from "../../src/control/reshard/reshard-timer.ts";
 import { FleetHistory } from "../../src/fleet/cluster/capacity/fleet-history.ts";
 import { fleetUsage } from "../../src/fleet/cluster/capacity/fleet-usage.ts";
 import { DEFAULT_CONTROL_OPTIONS } from "../../src/fleet/cluster/control-situation.ts";
@@ -13,7 +14,6 @@ import { placementPlan, policyOf } from "../../src/fleet/cluster/rebalancing/pla
 import { shardLimitsChanges, shardModeChange } from "../../src/fleet/cluster/settings/shard-mode.ts";
 import { withShards } from "../../src/fleet/cluster/split-commands.ts";
 import { NO_USAGE } from "../../src/fleet/placement/usage.ts";
-import { ReshardTimer } from "../../src/fleet/reshard/reshard-timer.ts";
 import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
 import { clusterId, SHARDS_MAX } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { ReshardTimer } from "../../src/control/reshard/reshard-timer.ts";
 import { planReplicas } from "../../src/fleet/placement/plan.ts";
 import { planFleet } from "../../src/fleet/placement/planner.ts";
 import { sizesAt } from "../../src/fleet/placement/shard-sizes.ts";
 import { NO_USAGE } from "../../src/fleet/placement/usage.ts";
-import { ReshardTimer } from "../../src/fleet/reshard/reshard-timer.ts";
 import { idOf } from "../cluster/example-map.ts";
 import { ModelFleet, LIMITS as SHORT_WAITS } from "./model-fleet.ts";
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
-import { ShardMap, ShardMapCache, shardsOf } from "../../src/fleet/placement/shard-map.ts";
 import { nameIn } from "../../src/foundation/base/databases.ts";
 import { SLOTS } from "../../src/foundation/base/slots.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { ShardMap, ShardMapCache, shardsOf } from "../../src/foundation/sharding/shard-map.ts";
 
 const { modulo } = await loadKeyHash();
 const mapOf = (shardCount: number, keyHash?: "crc16") => new ShardMap({ shardCount, keyHash }, modulo);

@@ -1,7 +1,13 @@
 import { expect, test } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
-import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
-import { heirsOf, holdersOf, isDoubled, parentOf, treeOrder } from "../../src/fleet/placement/shard-tree.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
+import {
+  heirsOf,
+  holdersOf,
+  isDoubled,
+  parentOf,
+  treeOrder,
+} from "../../src/foundation/sharding/shard-tree.ts";
 
 const keyHash = await loadKeyHash();
 const KEYS = Array.from({ length: 2_000 }, (_, at) => `key:${at}`);

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { beforeAll, describe, expect, it } from "vitest";
 import xxhash from "xxhash-wasm";
-import { SHORT_BYTES_MAX, shortHashModulo } from "../../src/fleet/placement/short-hash.ts";
+import { SHORT_BYTES_MAX, shortHashModulo } from "../../src/foundation/sharding/short-hash.ts";
 
 let library: (bytes: Uint8Array) => bigint;
 beforeAll(async () => {

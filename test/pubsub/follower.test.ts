@@ -1,6 +1,6 @@
 /** The follower of logged messages, with responses in orders that a cluster rarely produces. */
 import { expect, test } from "vitest";
-import { layoutVersionOf } from "../../src/fleet/placement/layout-version.ts";
+import { layoutVersionOf } from "../../src/foundation/sharding/layout-version.ts";
 import { LogFollower } from "../../src/requests/pubsub/logged/follower.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 

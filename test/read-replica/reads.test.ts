@@ -1,7 +1,7 @@
 /** What clients of a read replica see. */
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode, CremaReplica } from "../../src/index.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import { LoginCluster, SECRET } from "../client/login-cluster.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { http, openNode, openReplica, redisOf } from "./sources.ts";

@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { FRAME_KINDS, FrameSplitter, openFrame } from "../../src/network/wire/changes/change-frame.ts";
+import { FRAME_KINDS, FrameSplitter, openFrame } from "../../src/streams/changes/format/change-frame.ts";
 import { decodeBatch } from "../../src/streams/changes/stream/batch-codec.ts";
 import { INHERITED, parsePosition } from "../../src/streams/changes/stream/position.ts";
 import { waitUntil } from "../integration/wait-until.ts";

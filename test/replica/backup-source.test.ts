@@ -4,12 +4,12 @@ import { expect, test } from "vitest";
 import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, clusterId, logIndex, nodeId, shardId } from "../../src/foundation/base/ids.ts";
-import { decodeBackupEntries } from "../../src/network/wire/backup/backup-codec.ts";
-import { decodeBackupLibraries } from "../../src/network/wire/backup/backup-libraries.ts";
-import { BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
-import { BackupSource } from "../../src/storage/replica/backup-source.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import { BackupSource } from "../../src/streams/backup/backup-source.ts";
+import { decodeBackupEntries } from "../../src/streams/backup/format/backup-codec.ts";
+import { decodeBackupLibraries } from "../../src/streams/backup/format/backup-libraries.ts";
+import { BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
 
 /** Larger than a part of a snapshot, so that they need several blocks. */
 const COMMENT = `-- ${"x".repeat(200_000)}`;

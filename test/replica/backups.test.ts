@@ -10,13 +10,13 @@ import { groupOfShard, type NodeId, type ShardId, shardId } from "../../src/foun
 import { Random } from "../../src/foundation/base/random.ts";
 import { Background } from "../../src/foundation/scheduler/background.ts";
 import type { RpcHandler } from "../../src/network/transport/rpc-server.ts";
-import { type BackupEntry, decodeBackupEntries } from "../../src/network/wire/backup/backup-codec.ts";
-import { BackupReader } from "../../src/network/wire/backup/backup-reader.ts";
-import type { BackupSink } from "../../src/requests/contracts/admin-api.ts";
+import type { BackupSink } from "../../src/servers/admin/admin-api.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
-import { BACKUP_STREAMS_MAX, Backups } from "../../src/storage/replica/backups.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import { NO_RUNNER } from "../../src/storage/shard/scripts/script-runner.ts";
+import { BACKUP_STREAMS_MAX, Backups } from "../../src/streams/backup/backups.ts";
+import { type BackupEntry, decodeBackupEntries } from "../../src/streams/backup/format/backup-codec.ts";
+import { BackupReader } from "../../src/streams/backup/format/backup-reader.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 afterEach(() => void vi.restoreAllMocks());

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { NO_TURN_NOTES } from "../../src/foundation/scheduler/turn-watch.ts";
-import { IncrementalQueries } from "../../src/storage/replica/incremental-queries.ts";
+import { IncrementalQueries } from "../../src/requests/replica/incremental-queries.ts";
 import type { IncrementalQuery } from "../../src/storage/shard/execution/incremental-query.ts";
 import type { Reply } from "../../src/storage/shard/reply.ts";
 import { HandClock } from "../host/hand-clock.ts";

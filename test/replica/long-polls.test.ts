@@ -1,6 +1,6 @@
 /** Whose calls a leader ends because their node asks for no news any more. */
 import { expect, it } from "vitest";
-import { LongPolls } from "../../src/storage/replica/long-polls.ts";
+import { LongPolls } from "../../src/requests/replica/long-polls.ts";
 import type { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import { BOOT } from "../shard/shard-driver.ts";
 

@@ -1,7 +1,7 @@
 /** What DEBUG does to the replicas of a node, in virtual time. */
 import { expect, test } from "vitest";
 import { shardId } from "../../src/foundation/base/ids.ts";
-import { reloadReplicas } from "../../src/storage/replica/reload.ts";
+import { reloadReplicas } from "../../src/requests/replica/reload.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 async function openNode(): Promise<{ cluster: VirtualCluster; member: VirtualMember }> {

@@ -3,7 +3,7 @@
  */
 import { expect, test } from "vitest";
 import { logIndex } from "../../src/foundation/base/ids.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { batch, inSession, open, set } from "../sim/checkers/batches.ts";
 
 /** A shard with keys of so many characters. */

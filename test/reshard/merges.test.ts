@@ -1,7 +1,7 @@
 /** Merges of whole nodes in virtual time: what carries over, what holds them up, and crashes at every step. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { CremaCache } from "../../src/crema-cache.ts";
 import { groupOfShard } from "../../src/foundation/base/ids.ts";
+import { CremaCache } from "../../src/library/api/crema-cache.ts";
 import { NO_ROUND, RoundFences } from "../../src/requests/routing/round-fences.ts";
 import { connected } from "../support/virtual-client.ts";
 import { redisOf, serve } from "../support/virtual-redis.ts";

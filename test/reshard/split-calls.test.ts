@@ -1,8 +1,8 @@
 /** Without faults, a split or a merge fails no call and delays none for long. Two of the five nodes, and the client, have no replica of a shard. */
 import { expect, test } from "vitest";
-import { CremaCache } from "../../src/crema-cache.ts";
 import { ANY_SHARD } from "../../src/foundation/base/ids.ts";
 import { sha1 } from "../../src/foundation/base/sha1.ts";
+import { CremaCache } from "../../src/library/api/crema-cache.ts";
 import { promisedReply } from "../../src/requests/contracts/promised-reply.ts";
 import { needsOtherShards } from "../../src/storage/shard/reply.ts";
 import { amount } from "../support/amount.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { refuseLoss } from "../../src/fleet/node/lifecycle/leave-check.ts";
-import { troublesIn } from "../../src/fleet/status/health/status-problems.ts";
+import { refuseLoss } from "../../src/control/node/lifecycle/leave-check.ts";
+import { troublesIn } from "../../src/control/status/health/status-problems.ts";
 import { fleet } from "./split-fleet.ts";
 
 /** Starts a split whose doubling cannot end, because no leader proposes to split its shard. */

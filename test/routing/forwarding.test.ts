@@ -4,15 +4,15 @@
 import { describe, expect, test } from "vitest";
 import { LeaderTable } from "../../src/fleet/cluster/leader-table.ts";
 import { nodeId, shardId } from "../../src/foundation/base/ids.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { encodeQuery } from "../../src/network/wire/query-codec.ts";
 import type { AttemptSink } from "../../src/requests/contracts/attempt.ts";
+import type { ShardService } from "../../src/requests/replica/shard-service.ts";
 import { Forwarding, type RequestEncoder } from "../../src/requests/routing/forwarding.ts";
 import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
-import type { ShardService } from "../../src/storage/replica/shard-service.ts";
+import { decodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
+import { encodeQuery } from "../../src/storage/shard-codec/query-codec.ts";
 
 /** A channel that keeps its frames. */
 class KeepingChannel {

@@ -1,6 +1,6 @@
 /** Whose silence counts against a quorum, and from when on. */
 import { expect, test } from "vitest";
-import type { ClusterNode } from "../../src/fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../../src/control/node/cluster-node.ts";
 import { groupId, nodeId } from "../../src/foundation/base/ids.ts";
 import { quorumLoss } from "../../src/requests/routing/group-quorum.ts";
 

@@ -1,9 +1,9 @@
 /** Read leases on whole nodes in virtual time. The scenario `read-leases` covers holders that are cut off or stall. */
 import { expect, test, vi } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
 import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
 import { VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
-import { choosePrimary } from "../../src/runtime/server/sentinel/primary-choice.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import { choosePrimary } from "../../src/servers/redis/sentinel/primary-choice.ts";
 import { driftingClockOf } from "../../src/sim/drifting-clock.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
 import { becomesWhole } from "../../src/sim/liveness.ts";

@@ -1,7 +1,7 @@
 /** A leader refuses a write that has been sent before. Its lane retries it, so nothing that follows may be decided first. */
 import { expect, test } from "vitest";
 import { groupOfShard, shardId } from "../../src/foundation/base/ids.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
 import { VirtualCluster } from "../support/virtual-cluster.ts";
 
 const OPTIONS = { timeoutMs: 30_000 };

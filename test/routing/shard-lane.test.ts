@@ -6,15 +6,15 @@
 import { expect, test } from "vitest";
 import type { CremaError } from "../../src/foundation/base/errors.ts";
 import { bootNonce, nodeId, type ShardId, shardId } from "../../src/foundation/base/ids.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { decodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
 import type { AttemptSink } from "../../src/requests/contracts/attempt.ts";
+import { proposeSingly } from "../../src/requests/replica/batched-requests.ts";
 import { Batcher } from "../../src/requests/routing/batches/batcher.ts";
 import type { LaneDeps } from "../../src/requests/routing/lane-deps.ts";
 import { PendingRequest } from "../../src/requests/routing/pending-request.ts";
 import { ShardLane } from "../../src/requests/routing/shard-lane.ts";
-import { proposeSingly } from "../../src/storage/replica/batched-requests.ts";
 import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import { decodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 
 const DEADLINE_MS = 5_000;
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { inheritFiles } from "../../src/runtime/run/accepted-files.ts";
 import { Access } from "../../src/runtime/run/access.ts";
 

@@ -1,10 +1,10 @@
 /** Names and rules are bytes. UTF-8 text contains bytes that are spaces or capitals in Latin-1. */
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { formatAclFile, parseAclFile } from "../../src/execution/access/acl-file.ts";
-import { binaryFromText } from "../../src/network/wire/binary-text.ts";
 import { unconfiguredUsers } from "../../src/runtime/run/access.ts";
 import { RunningNode } from "../../src/runtime/run/running-node.ts";
-import { rightsInScripts } from "../../src/runtime/server/scripts/script-rights.ts";
+import { rightsInScripts } from "../../src/servers/redis/scripts/script-rights.ts";
+import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
 import { RespClient } from "../integration/resp-client.ts";
 
 const WORDS = ["città", "Россия", "张", "así", "müller"];

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/crema-client.ts";
+import { resolveNodeOptions } from "../../src/foundation/config/options.ts";
 import { CremaNode } from "../../src/index.ts";
-import { resolveNodeOptions } from "../../src/runtime/config/options.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 

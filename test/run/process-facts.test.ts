@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DEFAULT_NODE_OPTIONS } from "../../src/runtime/config/options.ts";
+import { DEFAULT_NODE_OPTIONS } from "../../src/foundation/config/options.ts";
 import { plainFlags, processFacts, withoutSecrets } from "../../src/runtime/run/process-facts.ts";
 import { RecentPast } from "../../src/runtime/run/recent-past.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { CremaNode } from "../../src/crema-node.ts";
-import { ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 
 const ENTRIES = 200;
 const ENTRY_MS = 10;

@@ -3,16 +3,16 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { readUser } from "../../src/execution/access/cluster-users.ts";
 import { Rights } from "../../src/execution/access/rights.ts";
 import { CremaNode } from "../../src/index.ts";
-import { METHOD_KEYSPACES } from "../../src/keyspaces/eventual-api/keyspace-calls.ts";
-import { denialOfMethod } from "../../src/requests/client-access/call-rights.ts";
+import { METHOD_KEYSPACES } from "../../src/library/eventual-api/keyspace-calls.ts";
+import { denialOfMethod } from "../../src/servers/client-access/call-rights.ts";
 import {
   denialOfOp,
   denialOfQuery,
   needsChannel,
   needsPrefix,
-} from "../../src/requests/client-access/request-rights.ts";
-import { rightsOf } from "../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+} from "../../src/servers/client-access/request-rights.ts";
+import { rightsOf } from "../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 import { readRightsOf } from "../../src/streams/changes/stream/read-rights.ts";
 import { RespClient, RespError } from "../integration/resp-client.ts";
 

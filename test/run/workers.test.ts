@@ -4,7 +4,7 @@ import { planWorkers } from "../../cli/workers/worker-plan.ts";
 import { Supervisor } from "../../src/runtime/run/workers/supervisor.ts";
 import { autoWorkerCount } from "../../src/runtime/run/workers/worker-count.ts";
 import { workerOptions } from "../../src/runtime/run/workers/worker-options.ts";
-import { machineInfo } from "../../src/runtime/server/workers/machine-info.ts";
+import { machineInfo } from "../../src/servers/redis/workers/machine-info.ts";
 
 const GIB = 2 ** 30;
 

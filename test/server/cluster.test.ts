@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeId } from "../../src/foundation/base/ids.ts";
 import { slotOf } from "../../src/foundation/base/slots.ts";
-import type { MemberState, MemberStatus } from "../../src/requests/contracts/status.ts";
-import { spreadSlots } from "../../src/runtime/server/cluster/slots.ts";
+import type { MemberState, MemberStatus } from "../../src/servers/admin/status.ts";
+import { spreadSlots } from "../../src/servers/redis/cluster/slots.ts";
 import { fakeShardMap } from "./fake-door.ts";
 import { openRespDoor, type RespDoorFixture } from "./resp-fixture.ts";
 

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { keyAccessOf } from "../../src/execution/commands/command-facts.ts";
-import { rightsOf } from "../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
+import { rightsOf } from "../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
 
 interface Recorded {
   readonly categories: readonly string[];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { forEachKey } from "../../src/execution/commands/command-facts.ts";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
-import { CommandTable } from "../../src/runtime/server/command-table.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
+import { CommandTable } from "../../src/servers/redis/command-table.ts";
 
 const table = new CommandTable(COMMAND_SPECS);
 

@@ -8,7 +8,7 @@ import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../src/execution/scripts/lua-scripts.ts";
 import type { RecoveryPlan } from "../../src/fleet/cluster/recovery/recovery-plan.ts";
 import type { UpgradePlan } from "../../src/fleet/cluster/upgrade.ts";
-import { ShardMap } from "../../src/fleet/placement/shard-map.ts";
+import type { NodeEvent } from "../../src/fleet/member/node-events.ts";
 import type { AbortSignalLike } from "../../src/foundation/base/abort-signal.ts";
 import type { Address } from "../../src/foundation/base/address.ts";
 import { CLUSTER_VERSION_MAX, SINCE } from "../../src/foundation/base/cluster-version.ts";
@@ -26,16 +26,16 @@ import {
 } from "../../src/foundation/base/ids.ts";
 import { LateResult } from "../../src/foundation/base/late-result.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/requests/contracts/admin-api.ts";
-import type { NodeEvent } from "../../src/requests/contracts/node-events.ts";
-import { type Finding, type Problem, problem } from "../../src/requests/contracts/problems.ts";
+import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
 import type { RequestApi } from "../../src/requests/contracts/request-api.ts";
+import type { AdminApi, BackupSink, RuntimeConfig } from "../../src/servers/admin/admin-api.ts";
+import { type Finding, type Problem, problem } from "../../src/servers/admin/problems.ts";
 import type {
   ClusterStatus,
   MemberStatus,
   NodeMetrics,
   RebalanceStatus,
-} from "../../src/requests/contracts/status.ts";
+} from "../../src/servers/admin/status.ts";
 import { CacheMachine, ExpiredFirst } from "../../src/storage/shard/cache-machine.ts";
 import { Trial } from "../../src/storage/shard/cross-shard/trial.ts";
 import { isSupported } from "../../src/storage/shard/cross-shard/workspace.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { lineLogger } from "../../src/runtime/server/logger.ts";
+import { lineLogger } from "../../src/servers/redis/logger.ts";
 
 function opened() {
   const lines: string[] = [];

@@ -8,9 +8,9 @@ import {
   scoresForm,
   setForm,
 } from "../../src/execution/commands/replies/reply-forms.ts";
-import { RespWriter } from "../../src/network/wire/resp/resp-writer.ts";
-import { LongAnswer } from "../../src/runtime/server/long-answer.ts";
-import type { Request } from "../../src/runtime/server/request.ts";
+import { RespWriter } from "../../src/execution/resp/resp-writer.ts";
+import { LongAnswer } from "../../src/servers/redis/long-answer.ts";
+import type { Request } from "../../src/servers/redis/request.ts";
 
 const FORMS: Readonly<Record<string, ReplyForm>> = {
   mapForm,

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { processMemory } from "../../src/runtime/server/process-memory.ts";
+import { processMemory } from "../../src/servers/redis/process-memory.ts";
 
 afterEach(() => vi.restoreAllMocks());
 

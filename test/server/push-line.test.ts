@@ -1,6 +1,6 @@
 /** What a client is sent without having asked, in its place between the answers. */
 import { beforeEach, expect, test } from "vitest";
-import { PushLine } from "../../src/runtime/server/messages/push-line.ts";
+import { PushLine } from "../../src/servers/redis/messages/push-line.ts";
 
 const LIMITS = { pushedBytesMax: 100, pushedBytesLate: 50, pushedLateMs: 60_000 };
 

@@ -3,13 +3,13 @@
  */
 
 import type { TurnNotes } from "../../src/foundation/scheduler/turn-watch.ts";
-import type { RespLimits } from "../../src/runtime/server/resp-options.ts";
+import type { RespLimits } from "../../src/servers/redis/resp-options.ts";
 import {
   openRespServer,
   type RespServer,
   type RespServerOptions,
-} from "../../src/runtime/server/resp-server.ts";
-import type { NodeFacts } from "../../src/runtime/server/server-settings.ts";
+} from "../../src/servers/redis/resp-server.ts";
+import type { NodeFacts } from "../../src/servers/redis/server-settings.ts";
 import { FakeAdmin, FakeDoor, type FakeDoorOptions, FakeTuning } from "./fake-door.ts";
 import { loneMessages } from "./lone-messages.ts";
 import { RespTestClient, type Value } from "./resp-client.ts";

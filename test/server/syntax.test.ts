@@ -1,7 +1,7 @@
 /** How commands are called, told to people in one line and to redis-cli in pieces. */
 import { describe, expect, test } from "vitest";
-import { COMMAND_SPECS } from "../../src/runtime/server/command-specs.ts";
-import { type Argument, parseSyntax } from "../../src/runtime/server/syntax.ts";
+import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
+import { type Argument, parseSyntax } from "../../src/servers/redis/syntax.ts";
 
 /** The arguments as redis-cli shows them: how it looked at what COMMAND DOCS told it. */
 function shown(args: readonly Argument[], between = " "): string {

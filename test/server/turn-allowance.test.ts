@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { TurnAllowance } from "../../src/runtime/server/turn-allowance.ts";
+import { TurnAllowance } from "../../src/servers/redis/turn-allowance.ts";
 
 /** How many connections may begin something in one turn, when each takes all that it may, `steps` at a time. */
 function served(allowance: TurnAllowance, connections: number, steps: number): number {

@@ -1,13 +1,13 @@
 /** A replica that applies SETs from their bytes against one that decodes them. */
 import { expect, test } from "vitest";
+import { BatchBuilder } from "../../src/consensus/host/batch-builder.ts";
 import { SHARD_COMMANDS } from "../../src/execution/commands/command-table.ts";
 import { logIndex } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import { BatchBuilder } from "../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeBatch, encodeRules, encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { NO_HOST, ShardMachine } from "../../src/storage/replica/shard-machine.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { NO_HOST, ShardMachine } from "../../src/requests/replica/shard-machine.ts";
 import { EncodedSet } from "../../src/storage/shard/ops/encoded-set.ts";
+import { decodeBatch, encodeRules, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { pick } from "../fuzz/commands/generator.ts";
 import { NEWEST_RULES } from "../support/entry-rules.ts";
 import { BOOT, NODE, setCommand } from "./shard-driver.ts";

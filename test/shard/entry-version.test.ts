@@ -1,13 +1,13 @@
 /** The version in a log entry decides its results, whatever else the replica has applied. */
 import { expect, test } from "vitest";
+import { BatchBuilder } from "../../src/consensus/host/batch-builder.ts";
 import { ScriptShardApi } from "../../src/execution/scripts/script-shard-api.ts";
 import { CLUSTER_VERSION_MAX } from "../../src/foundation/base/cluster-version.ts";
-import { BatchBuilder } from "../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeBatch, encodeRules } from "../../src/network/wire/log-op-codec.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import { createScratch } from "../../src/storage/shard/cross-shard/scratch.ts";
 import { unlimitedRules } from "../../src/storage/shard/current-entry.ts";
 import { SYNTAX_ERROR } from "../../src/storage/shard/execution/arguments.ts";
+import { decodeBatch, encodeRules } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { SCRIPT_ORDER } from "../support/script-order.ts";
 import { outside, ShardDriver } from "./shard-driver.ts";
 

@@ -2,13 +2,13 @@ import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex } from "../../src/foundation/base/ids.ts";
 import { LOCK_TABLE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeSessionOp, encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/network/wire/snapshot-codec.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import { unlimitedRules } from "../../src/storage/shard/current-entry.ts";
 import { GRANT_PAUSE_MS } from "../../src/storage/shard/locks/lock-table.ts";
 import type { LogOp } from "../../src/storage/shard/log-op.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/storage/shard-codec/snapshot-codec.ts";
 import { drained, faultOf, outside, restored, ShardDriver, setCommand } from "./shard-driver.ts";
 
 const OWNERS = ["a", "b", "c"].map((letter) => bootNonce(letter.repeat(16)));

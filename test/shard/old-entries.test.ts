@@ -1,9 +1,9 @@
 /** Each line of the fixture is an operation as release 0.2.0 encoded it, with the reply and the accounted bytes of that release. */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { decodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
 import { UNVERSIONED_RULES } from "../../src/storage/shard/current-entry.ts";
+import { decodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { MeteredShard, script } from "./metering/metered-shard.ts";
 
 test("entries of 0.2.0 with a packing threshold, a trim size or OBJECT ENCODING give the same replies and sizes", () => {

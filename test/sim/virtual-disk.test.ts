@@ -2,10 +2,10 @@
  * The virtual disk loses, tears and damages what a disk may, never more, and a reader of it is never told a wrong value.
  */
 import { describe, expect, it } from "vitest";
+import type { StoredPast } from "../../src/consensus/log-store/log-store.ts";
 import { configurationOf } from "../../src/consensus/raft/configuration.ts";
 import { groupId, logIndex, term } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { StoredPast } from "../../src/foundation/ports/log-store.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { type DiskConditions, VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";

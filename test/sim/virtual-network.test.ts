@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Address } from "../../src/foundation/base/address.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { Connection } from "../../src/foundation/ports/network.ts";
+import type { Connection } from "../../src/network/transport/network.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { type NetworkConditions, VirtualNetwork } from "../../src/sim/virtual-network.ts";
 

@@ -3,9 +3,9 @@
  */
 import { expect, test } from "vitest";
 import { eventLevel } from "../../cli/event-level.ts";
-import { describeEvent } from "../../src/fleet/status/events/event-text.ts";
+import { describeEvent } from "../../src/control/status/events/event-text.ts";
+import { NodeEvents } from "../../src/fleet/member/node-events.ts";
 import type { NodeId } from "../../src/foundation/base/ids.ts";
-import { NodeEvents } from "../../src/requests/contracts/node-events.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 /** Five durable machines under way for a while, and what each says from the beginning at the level `warn`. */

@@ -2,7 +2,7 @@
  * When groups without a leader are worth a line: looked at once a second, on a clock of the test.
  */
 import { describe, expect, test } from "vitest";
-import { Outages, type Trouble } from "../../src/fleet/status/outages.ts";
+import { Outages, type Trouble } from "../../src/control/status/outages.ts";
 import { groupId } from "../../src/foundation/base/ids.ts";
 
 const TIMES = { patienceMs: 5_000, settledMs: 5_000, notBeforeMs: 0 };

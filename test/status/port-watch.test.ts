@@ -2,7 +2,7 @@
  * A firewall lets through one of the two protocols of the cluster port, or one direction: said once, and again when it is over.
  */
 import { expect, test } from "vitest";
-import type { NodeEvent } from "../../src/requests/contracts/node-events.ts";
+import type { NodeEvent } from "../../src/fleet/member/node-events.ts";
 import { amount } from "../support/amount.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 

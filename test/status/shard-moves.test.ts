@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import type { NodeEvent } from "../../src/fleet/member/node-events.ts";
 import {
   groupOfShard,
   type NodeId,
@@ -6,7 +7,6 @@ import {
   shardId,
   shardOfGroup,
 } from "../../src/foundation/base/ids.ts";
-import type { NodeEvent } from "../../src/requests/contracts/node-events.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 
 const SHARDS = 4;

@@ -3,8 +3,8 @@
  */
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import { streamId } from "../../src/storage/store/collections/stream-id.ts";
 import { TextHash } from "../../src/storage/store/text-hash.ts";
 import {

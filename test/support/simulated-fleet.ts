@@ -1,6 +1,6 @@
 /** A fleet in virtual time whose nodes are supervised: one that gives up its state goes on under a new id. */
 import { expect } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { Fleet } from "../../src/sim/fleet.ts";
 import { becomesWhole } from "../../src/sim/liveness.ts";
 

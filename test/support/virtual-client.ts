@@ -2,8 +2,8 @@
  * Clients of a virtual cluster, each on a machine of its own.
  */
 
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
 import type { Address } from "../../src/foundation/base/address.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { ClusterClient } from "../../src/library/client/cluster-client.ts";
 import type { VirtualCluster } from "./virtual-cluster.ts";
 

@@ -5,14 +5,14 @@
 
 import { VolatileLogStore } from "../../src/consensus/host/volatile-log-store.ts";
 import { isMember } from "../../src/consensus/raft/configuration.ts";
-import { type ClusterNode, createClusterNode } from "../../src/fleet/node/cluster-node.ts";
-import type { NodePorts } from "../../src/fleet/node/node-ports.ts";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { type ClusterNode, createClusterNode } from "../../src/control/node/cluster-node.ts";
+import type { NodePorts } from "../../src/control/node/node-ports.ts";
 import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
 import { type GroupId, groupId, type NodeId } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { Resolver } from "../../src/foundation/ports/network.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../src/runtime/config/options.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../src/foundation/config/options.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
+import type { Resolver } from "../../src/network/transport/network.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 import { VirtualDisk } from "../../src/sim/virtual-disk.ts";
 import { VirtualLogStore } from "../../src/sim/virtual-log-store.ts";

@@ -1,7 +1,7 @@
 /** The real Redis server of a node in virtual time, with connections in memory. */
 import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers/promises";
-import { openRespServer } from "../../src/runtime/server/resp-server.ts";
+import { openRespServer } from "../../src/servers/redis/resp-server.ts";
 import { FakeAdmin, FakeDoor, FakeTuning } from "../server/fake-door.ts";
 import { loneMessages } from "../server/lone-messages.ts";
 import { encodeRequest, RespTestClient } from "../server/resp-client.ts";

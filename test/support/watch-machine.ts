@@ -1,4 +1,4 @@
-import { HeldChanges } from "../../src/storage/replica/quarantine/held-changes.ts";
+import { HeldChanges } from "../../src/requests/replica/quarantine/held-changes.ts";
 
 /** Calls the listeners after each entry that a `CacheMachine` applies, as a replica does for its watchers. */
 export function watchMachine(machine, onChange, onNote = () => {}) {

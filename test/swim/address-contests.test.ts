@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { AliveClaim } from "../../src/consensus/swim/messages.ts";
-import { AddressContests } from "../../src/consensus/swim/responder.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import type { AliveClaim } from "../../src/network/swim/messages.ts";
+import { AddressContests } from "../../src/network/swim/responder.ts";
 import { idOf, metaOf } from "./virtual-network.ts";
 
 describe("a contest for an address", () => {

@@ -2,11 +2,11 @@
  * Generators of everything that gossip carries, within its limits.
  */
 import fc from "fast-check";
-import { INCARNATION_MAX, type MemberMeta, memberMetaProblem } from "../../src/consensus/swim/member.ts";
-import { RUMOUR_KEY_BYTES_MAX, RUMOUR_PAYLOAD_BYTES_MAX } from "../../src/consensus/swim/message-size.ts";
-import type { Rumour, StateExchange, SwimMessage, SwimPacket } from "../../src/consensus/swim/messages.ts";
 import type { Address } from "../../src/foundation/base/address.ts";
 import { bootNonce, type ClusterId, clusterId, nodeId } from "../../src/foundation/base/ids.ts";
+import { INCARNATION_MAX, type MemberMeta, memberMetaProblem } from "../../src/network/swim/member.ts";
+import { RUMOUR_KEY_BYTES_MAX, RUMOUR_PAYLOAD_BYTES_MAX } from "../../src/network/swim/message-size.ts";
+import type { Rumour, StateExchange, SwimMessage, SwimPacket } from "../../src/network/swim/messages.ts";
 
 const hex64 = fc.stringMatching(/^[0-9a-f]{16}$/);
 export const anyNodeId = hex64.map(nodeId);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { BroadcastQueue, retransmitLimit } from "../../src/consensus/swim/broadcast-queue.ts";
-import type { SwimMessage } from "../../src/consensus/swim/messages.ts";
+import { BroadcastQueue, retransmitLimit } from "../../src/network/swim/broadcast-queue.ts";
+import type { SwimMessage } from "../../src/network/swim/messages.ts";
 
 describe("the retransmit limit", () => {
   it.each([

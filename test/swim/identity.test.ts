@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { MemberMeta } from "../../src/consensus/swim/member.ts";
 import { clusterId } from "../../src/foundation/base/ids.ts";
+import type { MemberMeta } from "../../src/network/swim/member.ts";
 import { VirtualNetwork, type VirtualNode } from "./virtual-network.ts";
 
 const RED = clusterId("00000000000000aa");

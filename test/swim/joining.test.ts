@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { pushPullIntervalMs } from "../../src/consensus/swim/exchange-schedule.ts";
 import type { Address } from "../../src/foundation/base/address.ts";
+import { pushPullIntervalMs } from "../../src/network/swim/exchange-schedule.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 describe("joining", () => {

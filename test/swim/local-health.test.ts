@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { LocalHealth } from "../../src/consensus/swim/local-health.ts";
+import { LocalHealth } from "../../src/network/swim/local-health.ts";
 import { VirtualNetwork } from "./virtual-network.ts";
 
 describe("the local health multiplier", () => {

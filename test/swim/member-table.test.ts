@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import type { Member, MemberState } from "../../src/consensus/swim/member.ts";
-import { MemberTable } from "../../src/consensus/swim/member-table.ts";
 import { InvariantError } from "../../src/foundation/base/assert.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import type { Member, MemberState } from "../../src/network/swim/member.ts";
+import { MemberTable } from "../../src/network/swim/member-table.ts";
 import { idOf, metaOf } from "./virtual-network.ts";
 
 describe("the member table", () => {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
+import { Random } from "../../src/foundation/base/random.ts";
 import {
   checkMemberMeta,
   memberMetaBytes,
   memberMetaProblem,
   sameMeta,
-} from "../../src/consensus/swim/member.ts";
-import { resolveSwimOptions } from "../../src/consensus/swim/options.ts";
-import { Swim } from "../../src/consensus/swim/swim.ts";
-import { Random } from "../../src/foundation/base/random.ts";
+} from "../../src/network/swim/member.ts";
+import { resolveSwimOptions } from "../../src/network/swim/options.ts";
+import { Swim } from "../../src/network/swim/swim.ts";
 import { metaOf } from "./virtual-network.ts";
 
 const META = metaOf(new Random(1, 1), { name: "nœud-1", zone: "eu-1" });

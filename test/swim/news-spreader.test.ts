@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { MemberTable } from "../../src/consensus/swim/member-table.ts";
-import { messageBytes } from "../../src/consensus/swim/message-size.ts";
-import type { SwimMessage } from "../../src/consensus/swim/messages.ts";
-import { NewsSpreader } from "../../src/consensus/swim/news-spreader.ts";
-import { resolveSwimOptions } from "../../src/consensus/swim/options.ts";
-import { rumourOf } from "../../src/consensus/swim/rumours.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import { MemberTable } from "../../src/network/swim/member-table.ts";
+import { messageBytes } from "../../src/network/swim/message-size.ts";
+import type { SwimMessage } from "../../src/network/swim/messages.ts";
+import { NewsSpreader } from "../../src/network/swim/news-spreader.ts";
+import { resolveSwimOptions } from "../../src/network/swim/options.ts";
+import { rumourOf } from "../../src/network/swim/rumours.ts";
 import { idOf } from "./virtual-network.ts";
 
 const BYTES_FREE = 1_200;

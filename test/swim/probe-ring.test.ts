@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { ProbeRing } from "../../src/consensus/swim/probe-ring.ts";
 import type { NodeId } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import { ProbeRing } from "../../src/network/swim/probe-ring.ts";
 import { idOf } from "./virtual-network.ts";
 
 const always = () => true;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { RUMOUR_PAYLOAD_BYTES_MAX } from "../../src/consensus/swim/message-size.ts";
-import { Rumours, rumourOf } from "../../src/consensus/swim/rumours.ts";
+import { RUMOUR_PAYLOAD_BYTES_MAX } from "../../src/network/swim/message-size.ts";
+import { Rumours, rumourOf } from "../../src/network/swim/rumours.ts";
 import { idOf, VirtualNetwork } from "./virtual-network.ts";
 
 const BYTES = Uint8Array.of(1, 2, 3);

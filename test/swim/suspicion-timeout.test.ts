@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { resolveSwimOptions } from "../../src/consensus/swim/options.ts";
-import { suspicionBounds, suspicionTimeoutMs } from "../../src/consensus/swim/suspicion-timeout.ts";
+import { resolveSwimOptions } from "../../src/network/swim/options.ts";
+import { suspicionBounds, suspicionTimeoutMs } from "../../src/network/swim/suspicion-timeout.ts";
 
 const LAN = resolveSwimOptions();
 

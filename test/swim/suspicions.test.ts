@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Suspicions } from "../../src/consensus/swim/suspicions.ts";
+import { Suspicions } from "../../src/network/swim/suspicions.ts";
 import { idOf } from "./virtual-network.ts";
 
 const victim = idOf(1);

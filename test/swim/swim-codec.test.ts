@@ -1,17 +1,17 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { memberMetaBytes } from "../../src/consensus/swim/member.ts";
-import { messageBytes, PACKET_BYTES_MAX } from "../../src/consensus/swim/message-size.ts";
 import { clusterId, nodeId } from "../../src/foundation/base/ids.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
+import { memberMetaBytes } from "../../src/network/swim/member.ts";
+import { messageBytes, PACKET_BYTES_MAX } from "../../src/network/swim/message-size.ts";
 import {
   decodePacket,
   decodeStateExchange,
   EncryptedGossipError,
   encodePacket,
   encodeStateExchange,
-} from "../../src/network/wire/swim-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+} from "../../src/network/swim-codec/swim-codec.ts";
 import { anyMessage, anyMeta, anyPacket, anyState } from "./arbitraries.ts";
 
 const HEADER_BYTES = 20;

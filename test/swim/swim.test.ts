@@ -1,17 +1,17 @@
 import { describe, expect, it } from "vitest";
+import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
+import { InvariantError } from "../../src/foundation/base/assert.ts";
+import { Random } from "../../src/foundation/base/random.ts";
 import {
   INCARNATION_JUMP_MAX,
   INCARNATION_MAX,
   type Member,
   type MemberState,
-} from "../../src/consensus/swim/member.ts";
-import { messageBytes, PACKET_BODY_BYTES_MAX } from "../../src/consensus/swim/message-size.ts";
-import type { SwimMessage } from "../../src/consensus/swim/messages.ts";
-import { resolveSwimOptions, type SwimOptions } from "../../src/consensus/swim/options.ts";
-import { Swim } from "../../src/consensus/swim/swim.ts";
-import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
-import { InvariantError } from "../../src/foundation/base/assert.ts";
-import { Random } from "../../src/foundation/base/random.ts";
+} from "../../src/network/swim/member.ts";
+import { messageBytes, PACKET_BODY_BYTES_MAX } from "../../src/network/swim/message-size.ts";
+import type { SwimMessage } from "../../src/network/swim/messages.ts";
+import { resolveSwimOptions, type SwimOptions } from "../../src/network/swim/options.ts";
+import { Swim } from "../../src/network/swim/swim.ts";
 import { idOf, metaOf, VirtualNetwork } from "./virtual-network.ts";
 
 const OTHER = metaOf(new Random(3, 3), { id: idOf(7), address: { host: "10.0.0.7", port: 7 } });

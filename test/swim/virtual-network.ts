@@ -3,14 +3,14 @@
  * the simulator of the whole system is another, bigger thing.
  */
 
-import type { MemberMeta } from "../../src/consensus/swim/member.ts";
-import type { SwimPacket } from "../../src/consensus/swim/messages.ts";
-import { resolveSwimOptions, type SwimOptions } from "../../src/consensus/swim/options.ts";
-import type { SwimEvent } from "../../src/consensus/swim/output.ts";
-import { Swim } from "../../src/consensus/swim/swim.ts";
 import { type Address, formatAddress } from "../../src/foundation/base/address.ts";
 import { type NodeId, nodeId, randomBootNonce, randomNodeId } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
+import type { MemberMeta } from "../../src/network/swim/member.ts";
+import type { SwimPacket } from "../../src/network/swim/messages.ts";
+import { resolveSwimOptions, type SwimOptions } from "../../src/network/swim/options.ts";
+import type { SwimEvent } from "../../src/network/swim/output.ts";
+import { Swim } from "../../src/network/swim/swim.ts";
 
 const CHECK_EVERY_MS = 10;
 

@@ -8,8 +8,8 @@ import {
   readAbort,
   sendOpening,
 } from "../../src/network/transport/bulk-stream.ts";
-import { FRAME_BULK_ABORT, FRAME_RAFT } from "../../src/network/wire/frame-types.ts";
-import type { Identity } from "../../src/network/wire/handshake-codec.ts";
+import { FRAME_BULK_ABORT, FRAME_RAFT } from "../../src/network/transport/format/frame-types.ts";
+import type { Identity } from "../../src/network/transport/format/handshake-codec.ts";
 import { idOf, type LinkNode, LinkWorld, sendText } from "./link-world.ts";
 
 const MIB = 1024 * 1024;

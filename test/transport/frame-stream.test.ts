@@ -3,12 +3,12 @@
  */
 import { expect, test } from "vitest";
 import { ClusterVersion } from "../../src/foundation/base/cluster-version.ts";
-import type { Connection } from "../../src/foundation/ports/network.ts";
 import { FlushQueue } from "../../src/network/transport/flush-queue.ts";
+import { FRAME_BULK_DATA } from "../../src/network/transport/format/frame-types.ts";
 import { FrameStream } from "../../src/network/transport/frame-stream.ts";
 import { newLinkCounters } from "../../src/network/transport/link-counters.ts";
 import { DEFAULT_LINK_OPTIONS } from "../../src/network/transport/link-options.ts";
-import { FRAME_BULK_DATA } from "../../src/network/wire/frame-types.ts";
+import type { Connection } from "../../src/network/transport/network.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";
 
 const KIB = 1024;

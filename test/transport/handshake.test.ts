@@ -1,12 +1,17 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_VERSION_MAX, ClusterVersion } from "../../src/foundation/base/cluster-version.ts";
-import type { Connection } from "../../src/foundation/ports/network.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { beginFrame, endFrame } from "../../src/network/transport/format/frame.ts";
+import { FRAME_HELLO } from "../../src/network/transport/format/frame-types.ts";
+import {
+  type Hello,
+  type Identity,
+  NO_PROOF,
+  writeHello,
+} from "../../src/network/transport/format/handshake-codec.ts";
 import { judgeHello, judgeWelcome } from "../../src/network/transport/handshake.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { beginFrame, endFrame } from "../../src/network/wire/frame.ts";
-import { FRAME_HELLO } from "../../src/network/wire/frame-types.ts";
-import { type Hello, type Identity, NO_PROOF, writeHello } from "../../src/network/wire/handshake-codec.ts";
+import type { Connection } from "../../src/network/transport/network.ts";
 import { CLUSTER, idOf, LinkWorld, nonceOf, OTHER_CLUSTER } from "./link-world.ts";
 
 const LOCAL: Identity = {

@@ -14,11 +14,11 @@ import {
   nodeId,
 } from "../../src/foundation/base/ids.ts";
 import { Random } from "../../src/foundation/base/random.ts";
-import type { Connection, Streams } from "../../src/foundation/ports/network.ts";
 import { Background } from "../../src/foundation/scheduler/background.ts";
 import { Bulk } from "../../src/network/transport/bulk.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
 import type { LinkOptions } from "../../src/network/transport/link-options.ts";
+import type { Connection, Streams } from "../../src/network/transport/network.ts";
 import { PeerLinks } from "../../src/network/transport/peer-links.ts";
 import { Rpc } from "../../src/network/transport/rpc.ts";
 import { VirtualClock } from "../../src/sim/virtual-clock.ts";

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../src/network/transport/channel.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
 import {
   FRAME_RAFT,
   FRAME_REQUESTS,
   FRAME_RESPONSES,
   FRAME_WATCH,
-} from "../../src/network/wire/frame-types.ts";
+} from "../../src/network/transport/format/frame-types.ts";
 import { CLUSTER, idOf, type LinkNode, LinkWorld, nonceOf, OTHER_CLUSTER, sendText } from "./link-world.ts";
 
 async function pair(world = new LinkWorld()) {

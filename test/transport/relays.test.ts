@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Channel } from "../../src/network/transport/channel.ts";
+import { FRAME_MESSAGES } from "../../src/network/transport/format/frame-types.ts";
 import { Relays } from "../../src/network/transport/relay/relays.ts";
 import { TUNNEL_WINDOW_BYTES } from "../../src/network/transport/relay/tunnel.ts";
-import { FRAME_MESSAGES } from "../../src/network/wire/frame-types.ts";
 import { LinkWorld } from "./link-world.ts";
 
 /** Four nodes. `a` reaches `c` and `d`, but not `b`. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { CremaError } from "../../src/foundation/base/errors.ts";
-import { FRAME_CALL, FRAME_RAFT } from "../../src/network/wire/frame-types.ts";
+import { FRAME_CALL, FRAME_RAFT } from "../../src/network/transport/format/frame-types.ts";
 import { idOf, LinkWorld, nonceOf, OTHER_CLUSTER, sendText } from "./link-world.ts";
 
 const IN_A_SECOND = { timeoutMs: 1_000 };

@@ -4,7 +4,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { loadKeyHash } from "../../src/fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { findArchivedState } from "../../src/streams/backup/archive/archive-reader.ts";
 import { restoredState } from "../../src/streams/backup/history/restored-state.ts";
 import { openLocation } from "../../src/streams/buckets/open-location.ts";

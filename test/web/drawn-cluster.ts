@@ -7,7 +7,7 @@ import type {
   MemberStatus,
   RebalanceStatus,
   ShardStatus,
-} from "../../src/requests/contracts/status.ts";
+} from "../../src/servers/admin/status.ts";
 
 const COPIES = 3;
 

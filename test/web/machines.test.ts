@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { nodeId } from "../../src/foundation/base/ids.ts";
-import type { ClusterStatus } from "../../src/requests/contracts/status.ts";
+import type { ClusterStatus } from "../../src/servers/admin/status.ts";
 import { recordText } from "../../web/machine-events.ts";
 import { fleetIn, troublesIn, withoutRepeatedAddress } from "../../web/remembered.ts";
 import { drawnCluster } from "./drawn-cluster.ts";

@@ -11,7 +11,7 @@ import {
   encodeBackupEnd,
   encodeBackupHeader,
   encodeBackupShardEnd,
-} from "../../src/network/wire/backup/backup-codec.ts";
+} from "../../src/streams/backup/format/backup-codec.ts";
 
 export const CLUSTER = clusterId("00000000000000c1");
 /** One that was founded at the same address later. */

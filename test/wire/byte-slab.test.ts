@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { ByteSlab } from "../../src/network/wire/byte-slab.ts";
+import { ByteSlab } from "../../src/foundation/encoding/byte-slab.ts";
 
 describe("a ByteSlab", () => {
   test("keeps what it is given, whatever is given later and whatever becomes of the original", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { crc32c } from "../../src/network/wire/crc32c.ts";
+import { crc32c } from "../../src/foundation/encoding/crc32c.ts";
 import { crcBitByBit } from "./crc-bit-by-bit.ts";
 
 describe("crc32c", () => {

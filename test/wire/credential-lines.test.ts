@@ -2,9 +2,9 @@ import { randomBytes } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import { parseAclFile } from "../../src/execution/access/acl-file.ts";
 import { Rights } from "../../src/execution/access/rights.ts";
+import { passwordsIn } from "../../src/foundation/encoding/credential-lines.ts";
 import { KeyRing } from "../../src/network/net/secret/key-ring.ts";
-import { binaryFromText } from "../../src/network/wire/binary-text.ts";
-import { passwordsIn } from "../../src/network/wire/credential-lines.ts";
+import { binaryFromText } from "../../src/storage/shard-codec/binary-text.ts";
 
 const utf16 = (text: string) => Buffer.from(text, "utf16le");
 

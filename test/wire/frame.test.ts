@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { FRAME_BYTES_MAX } from "../../src/foundation/base/limits.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { beginFrame, endFrame, FrameReader } from "../../src/network/wire/frame.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
+import { beginFrame, endFrame, FrameReader } from "../../src/network/transport/format/frame.ts";
 
 interface Frame {
   readonly type: number;

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { bootNonce, clusterId, nodeId } from "../../src/foundation/base/ids.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import {
   type Hello,
   type Identity,
@@ -12,8 +13,7 @@ import {
   writeHello,
   writeRefusal,
   writeWelcome,
-} from "../../src/network/wire/handshake-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+} from "../../src/network/transport/format/handshake-codec.ts";
 
 const IDENTITY: Identity = {
   node: nodeId("0123456789abcdef"),

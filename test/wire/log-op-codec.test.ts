@@ -1,14 +1,14 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { BatchBuilder } from "../../src/consensus/host/batch-builder.ts";
 import { bootNonce, nodeId } from "../../src/foundation/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../src/foundation/base/limits.ts";
-import { BatchBuilder } from "../../src/network/wire/batch-builder.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeBatch, decodeSessionOp, encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { UNVERSIONED_RULES } from "../../src/storage/shard/current-entry.ts";
 import type { LogOp, SessionOp } from "../../src/storage/shard/log-op.ts";
+import { decodeBatch, decodeSessionOp, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 import { sessionCommand } from "./command-arbitraries.ts";
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { lz4Compress, lz4Decompress, lz4Store } from "../../src/network/wire/lz4.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { lz4Compress, lz4Decompress, lz4Store } from "../../src/foundation/encoding/lz4.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 
 const BYTES_MAX = 64 * 1024;

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { otherProtocol } from "../../src/network/wire/other-protocol.ts";
+import { otherProtocol } from "../../src/network/transport/format/other-protocol.ts";
 
 it.each([
   ["HTTP/1.1 400 Bad Request", "an HTTP server"],

@@ -2,8 +2,8 @@ import { inspect } from "node:util";
 import { runInNewContext } from "node:vm";
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { packValue, unpackValue } from "../../src/network/wire/packed-values.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { packValue, unpackValue } from "../../src/foundation/encoding/packed-values.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 
 function stored(value: unknown): Uint8Array {
   const packed = packValue(value);

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeQuery, encodeQuery } from "../../src/network/wire/query-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import type { Query } from "../../src/storage/shard/query.ts";
+import { decodeQuery, encodeQuery } from "../../src/storage/shard-codec/query-codec.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 import { query } from "./query-arbitraries.ts";
 

@@ -3,9 +3,9 @@ import fc from "fast-check";
 import type { Configuration } from "../../src/consensus/raft/configuration.ts";
 import type { Entry } from "../../src/consensus/raft/entry.ts";
 import type { RaftMessage } from "../../src/consensus/raft/messages.ts";
+import { encodeRaftMessage } from "../../src/consensus/raft-codec/raft-codec.ts";
 import { logIndex, type NodeId, nodeId, type Term, term as toTerm } from "../../src/foundation/base/ids.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { encodeRaftMessage } from "../../src/network/wire/raft-codec.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
 
 export const FROM = nodeId("00000000000000aa");
 export const TO = nodeId("00000000000000bb");

@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Entry } from "../../src/consensus/raft/entry.ts";
+import { decodeRaftMessage } from "../../src/consensus/raft-codec/raft-codec.ts";
 import { logIndex, term as toTerm } from "../../src/foundation/base/ids.ts";
-import { decodeRaftMessage } from "../../src/network/wire/raft-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { encode, FROM, messages, TO } from "./raft-arbitraries.ts";
 
 describe("the raft codec", () => {

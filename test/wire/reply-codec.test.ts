@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { ERROR_REPLY_CODES, FAULTS, type Reply } from "../../src/storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../src/storage/shard/reply-codec.ts";
 import { binaryString, damaged } from "./arbitrary-bytes.ts";

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { bootNonce, logIndex, nodeId } from "../../src/foundation/base/ids.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { crc32 } from "../../src/network/wire/crc32.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/network/wire/snapshot-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { crc32 } from "../../src/foundation/encoding/crc32.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 import { CacheMachine } from "../../src/storage/shard/cache-machine.ts";
 import type { SnapshotChunk } from "../../src/storage/shard/snapshot/snapshot-record.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/storage/shard-codec/snapshot-codec.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 import { crcBitByBit } from "./crc-bit-by-bit.ts";
 

@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { NO_RULES } from "../../src/fleet/placement/key-rules.ts";
-import { layoutVersionOf } from "../../src/fleet/placement/layout-version.ts";
-import { ByteReader } from "../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../src/network/wire/byte-writer.ts";
-import { decodeSessionOp, encodeSessionOp } from "../../src/network/wire/log-op-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+import { ByteReader } from "../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
+import { NO_RULES } from "../../src/foundation/sharding/key-rules.ts";
+import { layoutVersionOf } from "../../src/foundation/sharding/layout-version.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { damaged } from "./arbitrary-bytes.ts";
 
 const placement = { ...NO_RULES, shard: 2, shardCount: 6, foundingShards: 3, keyHash: "crc16" };

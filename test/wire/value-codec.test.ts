@@ -1,13 +1,13 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { checkMessagePack, NESTING_MAX } from "../../src/network/wire/messagepack-check.ts";
+import { checkMessagePack, NESTING_MAX } from "../../src/foundation/encoding/messagepack-check.ts";
 import {
   decodeValue,
   encodeValue,
   STRUCTURED_VALUE_BYTES_MAX,
   UnsendableValueError,
-} from "../../src/network/wire/value-codec.ts";
-import { WireError } from "../../src/network/wire/wire-error.ts";
+} from "../../src/foundation/encoding/value-codec.ts";
+import { WireError } from "../../src/foundation/encoding/wire-error.ts";
 
 const hex = (text: string): Uint8Array => Buffer.from(text, "hex");
 

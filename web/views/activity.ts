@@ -4,7 +4,7 @@ import {
   clientTables,
   hotKeyTables,
   lockTables,
-} from "../../src/fleet/status/activity/activity-tables.ts";
+} from "../../src/control/status/activity/activity-tables.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { namesIn } from "../remembered.ts";

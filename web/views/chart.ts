@@ -1,7 +1,7 @@
 /**
  * Curves over the last hour, with a value axis and a time axis.
  */
-import type { Series } from "../../src/runtime/http/history-answer.ts";
+import type { Series } from "../../src/servers/http/history-answer.ts";
 import { type ElementData, html, svg } from "../dom/element.ts";
 import { axisTop } from "../scale.ts";
 import { bytes } from "./numbers.ts";

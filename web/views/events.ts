@@ -3,7 +3,7 @@
  */
 import { eventLevel } from "../../cli/event-level.ts";
 import type { ClusterStatus } from "../../src/index.ts";
-import type { RecordedEvent } from "../../src/requests/contracts/recorded-event.ts";
+import type { RecordedEvent } from "../../src/servers/admin/recorded-event.ts";
 import { type Content, html } from "../dom/element.ts";
 import { recordText } from "../machine-events.ts";
 import { change, type Picture } from "../picture.ts";

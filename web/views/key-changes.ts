@@ -1,7 +1,7 @@
 /**
  * Edits and deletes the key that is shown. The node refuses both if another client has changed the key since it was shown.
  */
-import type { KeyValue } from "../../src/runtime/http/key-answers.ts";
+import type { KeyValue } from "../../src/servers/http/key-answers.ts";
 import { messageOf, node, Refused } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Edit, picture } from "../picture.ts";

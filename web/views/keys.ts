@@ -1,7 +1,7 @@
 /**
  * Looks for keys by a prefix or a pattern, and shows what they hold.
  */
-import type { ListedKey } from "../../src/runtime/http/key-answers.ts";
+import type { ListedKey } from "../../src/servers/http/key-answers.ts";
 import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture } from "../picture.ts";

@@ -1,7 +1,7 @@
 /**
  * The last hour of the whole fleet or of one machine, and the slowest commands.
  */
-import type { HistoryAnswer, HistorySeries } from "../../src/runtime/http/history-answer.ts";
+import type { HistoryAnswer, HistorySeries } from "../../src/servers/http/history-answer.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { namesIn } from "../remembered.ts";

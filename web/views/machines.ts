@@ -2,8 +2,8 @@
  * The machines by zone, and one of them closely.
  */
 
-import { memberState } from "../../src/fleet/status/health/status-problems.ts";
-import type { MachineStatus } from "../../src/fleet/status/machine-status.ts";
+import { memberState } from "../../src/control/status/health/status-problems.ts";
+import type { MachineStatus } from "../../src/control/status/machine-status.ts";
 import type { MemberStatus } from "../../src/index.ts";
 import { node } from "../ask.ts";
 import { type Content, type ElementData, html } from "../dom/element.ts";

@@ -1,7 +1,7 @@
 /**
  * Memory by key prefix. Selecting a prefix divides it further.
  */
-import type { MemoryUse } from "../../src/runtime/http/key-answers.ts";
+import type { MemoryUse } from "../../src/servers/http/key-answers.ts";
 import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture } from "../picture.ts";

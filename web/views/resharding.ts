@@ -1,8 +1,8 @@
 /** The number of shards and the replication factor: the progress of a change, and for users with the right, a form that previews and starts one. */
 
-import { rootCountOf } from "../../src/fleet/placement/shard-tree.ts";
 import { SHARDS_MAX } from "../../src/foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../src/foundation/base/limits.ts";
+import { rootCountOf } from "../../src/foundation/sharding/shard-tree.ts";
 import type {
   MergeStatus,
   ReplicaAmount,
@@ -16,7 +16,7 @@ import {
   reshardProgress,
   reshardText,
   splitText,
-} from "../../src/requests/contracts/reshard-progress.ts";
+} from "../../src/servers/admin/reshard-progress.ts";
 import { messageOf, node } from "../ask.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Picture, picture, type ReshardDraft } from "../picture.ts";

@@ -2,7 +2,7 @@
  * All shards as cells: the colour is that of the leading machine, the mark what is going on. One cell is told in words; arrow keys go to the others.
  */
 
-import { groupState } from "../../src/fleet/status/health/status-problems.ts";
+import { groupState } from "../../src/control/status/health/status-problems.ts";
 import type { ClusterStatus, ShardStatus } from "../../src/index.ts";
 import { type Attributes, type Content, type ElementData, html } from "../dom/element.ts";
 import { colourOf } from "../leader-colours.ts";

@@ -1,6 +1,6 @@
 /** The cluster's list of problems, in the words of `crema status`, each with its remedy. */
 
-import { isProblemKind, PROBLEM_KINDS, type Problem } from "../../src/requests/contracts/problems.ts";
+import { isProblemKind, PROBLEM_KINDS, type Problem } from "../../src/servers/admin/problems.ts";
 import { type Content, html } from "../dom/element.ts";
 import type { Picture } from "../picture.ts";
 import { troublesIn } from "../remembered.ts";

@@ -1,7 +1,7 @@
 /**
  * What one key holds: text as it is or in the lines of its JSON, and the members of a collection by what they are.
  */
-import type { KeyValue } from "../../src/runtime/http/key-answers.ts";
+import type { KeyValue } from "../../src/servers/http/key-answers.ts";
 import { type Content, html } from "../dom/element.ts";
 import { change, type Edit } from "../picture.ts";
 import { askToDelete, beginEdit, editor, openKey } from "./key-changes.ts";

@@ -4,8 +4,8 @@
  */
 
 import { assert } from "../../foundation/base/assert.ts";
-import { BatchBuilder } from "../../network/wire/batch-builder.ts";
-import type { ByteSlab } from "../../network/wire/byte-slab.ts";
+import type { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
+import { BatchBuilder } from "./batch-builder.ts";
 
 /** Of values that the commands of one entry write anew, beside what they carry: a few milliseconds. One command may have more. */
 const REWRITTEN_PER_ENTRY_MAX = 4 * 1024 * 1024;

@@ -7,21 +7,21 @@ import type { Address } from "../../foundation/base/address.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { Datagrams } from "../../foundation/ports/network.ts";
-import type { Rpc } from "../../network/transport/rpc.ts";
+import { isLiving, type Member, type MemberMeta } from "../../network/swim/member.ts";
+import type { StateExchange } from "../../network/swim/messages.ts";
+import type { SwimOptions } from "../../network/swim/options.ts";
+import type { SwimEvent } from "../../network/swim/output.ts";
+import { Swim } from "../../network/swim/swim.ts";
 import {
   decodePacket,
   decodeStateExchange,
   encodePacket,
   encodeStateExchange,
-} from "../../network/wire/swim-codec.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
-import { isLiving, type Member, type MemberMeta } from "../swim/member.ts";
-import type { StateExchange } from "../swim/messages.ts";
-import type { SwimOptions } from "../swim/options.ts";
-import type { SwimEvent } from "../swim/output.ts";
-import { Swim } from "../swim/swim.ts";
+} from "../../network/swim-codec/swim-codec.ts";
+import type { Datagrams } from "../../network/transport/network.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
 
 /** A state exchange or stream ping that takes longer has failed. */
 const CALL_TIMEOUT_MS = 3_000;

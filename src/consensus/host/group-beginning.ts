@@ -2,7 +2,7 @@
  * Where a replica begins: founding its group, empty until a leader fills it, or where a former life of this node left it.
  */
 import { logIndex, type NodeId, term } from "../../foundation/base/ids.ts";
-import type { LogBase } from "../../foundation/ports/log-store.ts";
+import type { LogBase } from "../log-store/log-store.ts";
 import { type Configuration, EMPTY_CONFIGURATION } from "../raft/configuration.ts";
 import type { HardState } from "../raft/ready.ts";
 import type { Tombstone } from "../raft/tombstone.ts";

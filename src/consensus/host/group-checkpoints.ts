@@ -8,8 +8,8 @@
  */
 import type { GroupId, LogIndex } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { CheckpointWriter, LogBase, LogStore } from "../../foundation/ports/log-store.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
+import type { CheckpointWriter, LogBase, LogStore } from "../log-store/log-store.ts";
 import type { CheckpointQueue } from "./checkpoint-queue.ts";
 import type { HostOptions } from "./options.ts";
 import { SliceSizes } from "./slice-sizes.ts";

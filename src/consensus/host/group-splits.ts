@@ -12,10 +12,10 @@
 
 import { termInGeneration } from "../../foundation/base/generations.ts";
 import { type GroupId, groupId, type LogIndex } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { DamagedGroup, StoredGroup } from "../../foundation/ports/log-store.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { DamagedGroup, StoredGroup } from "../log-store/log-store.ts";
 import { withoutLeases } from "../raft/configuration.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 import type { Beginning } from "./group-beginning.ts";

@@ -4,8 +4,8 @@
  */
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { GroupWrite, LogStore } from "../../foundation/ports/log-store.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import type { GroupWrite, LogStore } from "../log-store/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { entryBytes } from "../raft/log.ts";
 import type { HostProbe } from "./multi-raft-events.ts";

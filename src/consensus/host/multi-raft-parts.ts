@@ -2,9 +2,9 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { LogStore } from "../../foundation/ports/log-store.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import type { LogStore } from "../log-store/log-store.ts";
 import type { RaftOptions } from "../raft/options.ts";
 import type { FrameFlush } from "./group-turns.ts";
 import type { LeasePolicy } from "./lease-policy.ts";

@@ -17,7 +17,12 @@ import {
   term,
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
+import { readGroupId } from "../../foundation/encoding/id-codec.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { Background } from "../../foundation/scheduler/background.ts";
+import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
 import type {
   CheckpointWriter,
   DamagedGroup,
@@ -25,13 +30,7 @@ import type {
   LogStore,
   StoredGroup,
   StoredTombstone,
-} from "../../foundation/ports/log-store.ts";
-import type { Background } from "../../foundation/scheduler/background.ts";
-import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteSlab } from "../../network/wire/byte-slab.ts";
-import { readGroupId } from "../../network/wire/id-codec.ts";
-import { readRaftMessage } from "../../network/wire/raft-codec.ts";
+} from "../log-store/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import { wasForced } from "../raft/forced.ts";
 import { entryBytes } from "../raft/log.ts";
@@ -40,6 +39,7 @@ import type { RaftOptions } from "../raft/options.ts";
 import { OverruledError } from "../raft/overruled.ts";
 import { Raft } from "../raft/raft.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
+import { readRaftMessage } from "../raft-codec/raft-codec.ts";
 import { CheckpointQueue } from "./checkpoint-queue.ts";
 import {
   type Beginning,

@@ -8,9 +8,9 @@
 import type { GroupId, LogIndex, NodeId } from "../../foundation/base/ids.ts";
 import { logIndex, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { LateResult } from "../../foundation/base/late-result.ts";
+import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { KeptCheckpoint } from "../../foundation/ports/log-store.ts";
-import { ByteSlab } from "../../network/wire/byte-slab.ts";
+import type { KeptCheckpoint } from "../log-store/log-store.ts";
 import type { Entry } from "../raft/entry.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Raft } from "../raft/raft.ts";

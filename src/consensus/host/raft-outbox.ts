@@ -4,10 +4,10 @@
  * group) goes ahead of the entries of large values that wait, and is taken when those are not any more.
  */
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { FrameManner } from "../../network/transport/frame-stream.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { encodeRaftMessage } from "../../network/wire/raft-codec.ts";
 import type { RaftMessage } from "../raft/messages.ts";
+import { encodeRaftMessage } from "../raft-codec/raft-codec.ts";
 
 export interface RaftFrames {
   /** Starts a raft frame to `node`; null when the link is down or congested: for one that is not `usual` much later. */

@@ -4,8 +4,8 @@
  * its length, cut wherever a piece ends, and is put together again before the machine sees it.
  */
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { BULK_CHUNK_BYTES_MAX, type BulkSource } from "../../network/transport/bulk-stream.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
 import { SliceSizes } from "./slice-sizes.ts";
 import type { SnapshotSource } from "./state-machine.ts";
 

@@ -9,12 +9,12 @@
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type GroupId, groupId, logIndex, type NodeId, nodeId, term } from "../../foundation/base/ids.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { CheckpointWriter, KeptCheckpoint } from "../../foundation/ports/log-store.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
 import type { Bulk } from "../../network/transport/bulk.ts";
 import type { BulkSink, BulkSource } from "../../network/transport/bulk-stream.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import type { CheckpointWriter, KeptCheckpoint } from "../log-store/log-store.ts";
 import { type Configuration, isMember } from "../raft/configuration.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { MultiRaft } from "./multi-raft.ts";

@@ -5,7 +5,7 @@
 
 import type { LogIndex } from "../../foundation/base/ids.ts";
 import type { LateResult } from "../../foundation/base/late-result.ts";
-import type { KeptCheckpoint } from "../../foundation/ports/log-store.ts";
+import type { KeptCheckpoint } from "../log-store/log-store.ts";
 
 /** A state at one log index as bytes, taken a slice at a time while later entries go on being applied. */
 export interface SnapshotSource {

@@ -12,7 +12,7 @@ import type {
   NodeRecord,
   StoreDone,
   StoredPast,
-} from "../../foundation/ports/log-store.ts";
+} from "../log-store/log-store.ts";
 import type { Tombstone } from "../raft/tombstone.ts";
 
 export class VolatileLogStore implements LogStore {

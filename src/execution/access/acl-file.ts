@@ -2,7 +2,7 @@
  * Users as Redis keeps them in a file: `user app on >secret ~app:* +@read`, one a line. Beside what Redis takes, comments are allowed.
  */
 
-import { type CredentialLine, credentialLines } from "../../network/wire/credential-lines.ts";
+import { type CredentialLine, credentialLines } from "../../foundation/encoding/credential-lines.ts";
 import type { Rights } from "./rights.ts";
 import { RULE_ERRORS } from "./rule-error.ts";
 import { isQuotable } from "./rule-text.ts";

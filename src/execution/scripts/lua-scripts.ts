@@ -2,7 +2,6 @@
  * Runs scripts and functions of Redis clients on a shard. All replicas run the same one at the same index of the log, and have the same result.
  */
 
-import { type HashModulo, ShardMapCache } from "../../fleet/placement/shard-map.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
 import {
@@ -10,6 +9,7 @@ import {
   SCRIPT_MEMORY_BYTES_MAX,
   SCRIPT_TOKENS_MAX,
 } from "../../foundation/base/limits.ts";
+import { type HashModulo, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import type { EntryMeter } from "../../storage/shard/metering/entry-meter.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
 import { compileSteps } from "../../storage/shard/metering/prices.ts";

@@ -1,10 +1,10 @@
 /** The door that the commands of a script find: to the shard that it runs on, which answers at once. */
 
-import type { ShardLayout, ShardMap, ShardMapCache } from "../../fleet/placement/shard-map.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { ANY_SHARD, type ShardId, shardId } from "../../foundation/base/ids.ts";
 import { ARGUMENTS_MAX, COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { Random } from "../../foundation/base/random.ts";
+import type { ShardLayout, ShardMap, ShardMapCache } from "../../foundation/sharding/shard-map.ts";
 import { refusalInScript } from "../../storage/shard/execution/effort.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";

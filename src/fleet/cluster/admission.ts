@@ -7,14 +7,14 @@ import { isBytes } from "../../foundation/base/arguments.ts";
 import { type ClusterVersion, firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import { tooOld } from "../../network/transport/handshake.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
-import type { Identity } from "../../network/wire/handshake-codec.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
 import {
   decodeMap,
   encodeMap,

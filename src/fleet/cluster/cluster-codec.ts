@@ -24,13 +24,13 @@ import {
   SYSTEM_VOTERS_MAX,
   WORKERS_MAX,
 } from "../../foundation/base/limits.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { readTimeline, writeTimeline } from "../../network/wire/handshake-codec.ts";
-import { decodeWeight, encodeWeight } from "../../network/wire/weight-codec.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
-import { HALVINGS_MAX, isLayoutVersion } from "../placement/layout-version.ts";
-import { isDoubled } from "../placement/shard-tree.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { HALVINGS_MAX, isLayoutVersion } from "../../foundation/sharding/layout-version.ts";
+import { isDoubled } from "../../foundation/sharding/shard-tree.ts";
+import { decodeWeight, encodeWeight } from "../../network/swim-codec/weight-codec.ts";
+import { readTimeline, writeTimeline } from "../../network/transport/format/handshake-codec.ts";
 import type {
   ClusterMap,
   MapMember,

@@ -5,7 +5,7 @@
  */
 import type { Address } from "../../foundation/base/address.ts";
 import type { BootNonce, ClusterId, NodeId, ShardId } from "../../foundation/base/ids.ts";
-import type { Timeline } from "../../network/wire/handshake-codec.ts";
+import type { Timeline } from "../../network/transport/format/handshake-codec.ts";
 import type { PlacementMember } from "../placement/placement-member.ts";
 import type { SharedSettings } from "./settings/shared-settings.ts";
 

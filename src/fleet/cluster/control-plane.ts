@@ -8,6 +8,7 @@
 import type { Gossip } from "../../consensus/host/gossip.ts";
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { StateMachine } from "../../consensus/host/state-machine.ts";
+import type { StoredPast } from "../../consensus/log-store/log-store.ts";
 import type { Configuration } from "../../consensus/raft/configuration.ts";
 import type { RaftMessage } from "../../consensus/raft/messages.ts";
 import type { Address } from "../../foundation/base/address.ts";
@@ -22,7 +23,6 @@ import {
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
-import type { StoredPast } from "../../foundation/ports/log-store.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { Admission } from "./admission.ts";

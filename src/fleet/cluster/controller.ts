@@ -1,5 +1,5 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
-import { shardsOf } from "../placement/shard-map.ts";
+import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import { isWantedAnywhere } from "./cluster-map.ts";
 import type { ControlOptions, ControlSituation } from "./control-situation.ts";
 import type { MapCommand, RemoveMember } from "./map-command.ts";

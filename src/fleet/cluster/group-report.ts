@@ -13,7 +13,7 @@ import {
   nodeId,
   SHARDS_MAX,
 } from "../../foundation/base/ids.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 
 export interface GroupReport {
   readonly group: GroupId;

@@ -4,9 +4,10 @@
  *
  * The store keeps its order, so whatever is written after a call here never outlives what the call said.
  */
+
+import type { LogStore, NodeRecord } from "../../consensus/log-store/log-store.ts";
 import type { BootNonce, ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import { FORMER_BOOTS_MAX } from "../../foundation/base/limits.ts";
-import type { LogStore, NodeRecord } from "../../foundation/ports/log-store.ts";
 import { decodeMap, encodeMap } from "./cluster-codec.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
 import type { AcceptorState } from "./founding/acceptor.ts";

@@ -4,6 +4,7 @@
 
 import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
 import type { StateMachine } from "../../consensus/host/state-machine.ts";
+import type { DamagedGroup, StoredGroup } from "../../consensus/log-store/log-store.ts";
 import type { RaftMessage } from "../../consensus/raft/messages.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { generationOf } from "../../foundation/base/generations.ts";
@@ -15,9 +16,8 @@ import {
   shardOfGroup,
 } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { DamagedGroup, StoredGroup } from "../../foundation/ports/log-store.ts";
-import { shardsOf } from "../placement/shard-map.ts";
-import { countAtBirth, parentOf } from "../placement/shard-tree.ts";
+import { shardsOf } from "../../foundation/sharding/shard-map.ts";
+import { countAtBirth, parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import { holdersIn } from "./holders.ts";
 import { workersWith } from "./machine-members.ts";

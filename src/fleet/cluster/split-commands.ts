@@ -6,9 +6,14 @@
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
-import { HALVINGS_MAX, halvingsIn, layoutVersionOf, shardCountIn } from "../placement/layout-version.ts";
-import type { ShardLayout } from "../placement/shard-map.ts";
-import { isDoubled, rootCountOf } from "../placement/shard-tree.ts";
+import {
+  HALVINGS_MAX,
+  halvingsIn,
+  layoutVersionOf,
+  shardCountIn,
+} from "../../foundation/sharding/layout-version.ts";
+import type { ShardLayout } from "../../foundation/sharding/shard-map.ts";
+import { isDoubled, rootCountOf } from "../../foundation/sharding/shard-tree.ts";
 import type { ClusterMap, SplitProgress } from "./cluster-map.ts";
 import type {
   AdvanceMerge,

@@ -2,8 +2,9 @@
  * What this node's store says of itself: the cluster version that somebody has to speak who opens it. Raised before the node
  * writes what older programs cannot read, so that they refuse the whole store with a clear word instead of stumbling over a record.
  */
+
+import type { StoreFormat } from "../../consensus/log-store/log-store.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
-import type { StoreFormat } from "../../foundation/ports/log-store.ts";
 
 /** A full disk has no space for it either: it is tried again for ever. */
 const RETRY_MS = 1_000;

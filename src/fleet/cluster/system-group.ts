@@ -8,10 +8,10 @@ import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type NodeId, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
 import { decodeMapCommand, encodeMapCommand, versionOf } from "./cluster-codec.ts";
 import type { MapCommand, MapResult } from "./map-command.ts";
 

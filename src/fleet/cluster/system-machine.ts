@@ -5,8 +5,8 @@
 
 import type { SnapshotSink, SnapshotSource, StateMachine } from "../../consensus/host/state-machine.ts";
 import type { LogIndex } from "../../foundation/base/ids.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { decodeMap, decodeMapCommand, encodeMap, encodeMapCommand } from "./cluster-codec.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { MapCommand } from "./map-command.ts";

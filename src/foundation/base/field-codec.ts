@@ -1,5 +1,5 @@
 /**
- * The part of `wire/byte-writer` and `wire/byte-reader` that commands and queries need for their fields. So
+ * The part of `encoding/byte-writer` and `encoding/byte-reader` that commands and queries need for their fields. So
  * each can declare its encoding here, in the pure room.
  */
 

@@ -3,9 +3,9 @@
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
 import { TIME_ZERO } from "../crdt/hybrid-clock.ts";
 import { branchOf, type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";

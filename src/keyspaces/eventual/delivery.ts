@@ -1,7 +1,7 @@
 /** Sends the records of one branch to one peer, and reports what the peer has confirmed. Nothing is removed here. */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import { ANSWER_TIMEOUT_MS } from "./exchanges.ts";

@@ -3,12 +3,12 @@
  * asked may be asked again.
  */
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
+import { FRAME_EVENTUAL } from "../../network/transport/format/frame-types.ts";
 import type { LinkWaiter } from "../../network/transport/peer-link.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { FRAME_EVENTUAL } from "../../network/wire/frame-types.ts";
 import type { EventualMember } from "./owners.ts";
 
 const ANSWER = 0;

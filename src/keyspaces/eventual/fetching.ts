@@ -1,7 +1,7 @@
 /** One comparison of this replica with another: finds by digests what the other one has and this one lacks, and takes it. */
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { changedMs } from "../crdt/lww-map.ts";
 import { type Digest, FANOUT, recordDigest, TWIGS } from "../crdt/range-digests.ts";
 import { type Collection, KINDS, SETTINGS_ID } from "./collection.ts";

@@ -4,9 +4,9 @@
  * written stay queued, and are tried again.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import { type Collection, isStored, SETTINGS_ID } from "./collection.ts";
 import { RecordReader, RecordWriter } from "./record-codec.ts";

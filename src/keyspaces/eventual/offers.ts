@@ -1,7 +1,7 @@
 /** The messages of a hand-off. The sender first offers digests, then the records that the receiver lacks; each offer gets a receipt. */
 
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Digest } from "../crdt/range-digests.ts";
 import { ASK_TAKE, readBranch, readDigestList, writeDigestList } from "./questions.ts";
 import { ID_BYTES_MAX, RecordReader, RecordWriter } from "./record-codec.ts";

@@ -1,6 +1,6 @@
 /** Walks through a collection, also through those parts of it that other members hold. */
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { type Digest, FANOUT, LEAVES, recordDigest } from "../crdt/range-digests.ts";
 import type { Collection } from "./collection.ts";
 import { TooFewAnswersError } from "./consistency.ts";

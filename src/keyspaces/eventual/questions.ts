@@ -3,8 +3,8 @@
  * records: only what differs travels.
  */
 
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { HybridTime } from "../crdt/hybrid-clock.ts";
 import { type Digest, FANOUT, LEAVES, RangeDigests, TWIGS, twigOf } from "../crdt/range-digests.ts";
 import type { Stamp } from "../crdt/stamp.ts";

@@ -3,9 +3,9 @@
  * only after the records are as durable as the keyspace demands, and never by a node that is about to end.
  */
 
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
 import { isNewer } from "../crdt/lww-map.ts";
 import { type Digest, recordDigest } from "../crdt/range-digests.ts";
 import { type Collection, isStored } from "./collection.ts";

@@ -1,8 +1,8 @@
 /** Records of eventual keyspaces as bytes: one after the other, where most say that they are of the same collection and writer as the one before. */
 import type { BootNonce } from "../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { LwwRecord } from "../crdt/lww-map.ts";
 import type { KeyedRecord } from "./replica.ts";
 

@@ -3,7 +3,7 @@
  * that. Who misses them fetches them later.
  */
 import type { NodeId } from "../../foundation/base/ids.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { type Demand, TooFewAnswersError } from "./consistency.ts";
 import { ANSWER_TIMEOUT_MS, type EventualPeers, type Exchanges } from "./exchanges.ts";
 import { needsOf } from "./needs.ts";

@@ -1,7 +1,7 @@
 /**
  * Counters that begin again after a while, for limits on requests. The first to count opens the window, and nobody moves its end.
  */
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 
 /** A counter and the remaining time of its window. */
 export interface Count {

@@ -2,8 +2,8 @@
  * A store for express-rate-limit, backed by a node or client.
  */
 
-import type { CremaCache } from "../../crema-cache.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import { type Count, CountedWindows } from "./counted-windows.ts";
 
 /** Options of {@link CremaRateLimitStore}. */

@@ -2,7 +2,7 @@
  * A session store for express-session, backed by a node or client.
  */
 import { type SessionData, Store } from "express-session";
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import { type Callback, SessionRecords, type SessionStoreOptions, tell } from "./session-records.ts";
 
 export type { SessionStoreOptions } from "./session-records.ts";

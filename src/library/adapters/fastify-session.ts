@@ -1,7 +1,7 @@
 /**
  * A session store for `@fastify/session`, backed by a node or client.
  */
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import {
   type Callback,
   SessionRecords,

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { types } from "node:util";
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
 import { type Connect, type NextCacheOptions, NextSite, type SiteConnection } from "./next-site.ts";
 import type { Durations, Stamp } from "./next-tags.ts";

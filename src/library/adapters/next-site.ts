@@ -2,8 +2,8 @@
  * What the two handlers for Next.js share: their options, and a connection that is opened at the first use.
  */
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { CremaCache } from "../../crema-cache.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import { type Durations, NextTags } from "./next-tags.ts";
 
 /** Options of the Next.js cache handlers. */

@@ -7,9 +7,9 @@
  * placed on it too.
  */
 import { createHash, randomInt } from "node:crypto";
-import type { CremaCache } from "../../crema-cache.ts";
 import { isOutOfSpace } from "../../foundation/base/errors.ts";
 import type { SortedSet } from "../api/collections/sorted-set.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 
 /** `stale`: an entry may be served while a new one is rendered. `expired`: it may not be served. */
 export type TagState = "fresh" | "stale" | "expired";

@@ -2,7 +2,7 @@
  * A handler for `cacheHandlers` of Next.js: the results of functions and components with `"use cache"`, shared by all servers of a site.
  */
 import { buffer } from "node:stream/consumers";
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
 import { type Connect, type NextCacheOptions, NextSite } from "./next-site.ts";
 import { type Durations, type Stamp, WALL_MARGIN_MS } from "./next-tags.ts";

@@ -7,7 +7,7 @@ import {
   RateLimiterRes,
   type RateLimiterStoreAbstract,
 } from "rate-limiter-flexible";
-import type { CremaCache } from "../../crema-cache.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import { type Count, CountedWindows } from "./counted-windows.ts";
 
 /** The base class of the store-backed limiters, which rate-limiter-flexible exports only as a type. */

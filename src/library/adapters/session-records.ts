@@ -2,9 +2,9 @@
  * Sessions of web servers as keys: JSON, so that programs in other languages read them, too, and for as long as their cookies last.
  */
 
-import type { CremaCache } from "../../crema-cache.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 import type { Namespace } from "../api/namespace.ts";
 
 /** Options of the session stores. */

@@ -3,8 +3,8 @@
  */
 
 import { types } from "node:util";
-import type { CremaCache } from "../../crema-cache.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
+import type { CremaCache } from "../api/crema-cache.ts";
 
 /** Options of {@link cremaDriver}. */
 export interface CremaDriverOptions {

@@ -5,8 +5,7 @@
 
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { allWrites, mayHaveChanged } from "../../foundation/base/partial-writes.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
-import { packValue, unpackValue } from "../../network/wire/packed-values.ts";
+import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
 import {
   CALL_OPTIONS,
   CAS_OPTIONS,
@@ -21,16 +20,16 @@ import {
   TRANSACTION_OPTIONS,
   type TransactionOptions,
 } from "../../requests/contracts/call-options.ts";
-import type { Connecting } from "../../requests/contracts/connecting.ts";
 import { askEveryShard } from "../../requests/contracts/every-shard.ts";
 import { faultError, promisedReply, promisedResult } from "../../requests/contracts/promised-reply.ts";
 import type { EmbeddedApi, RequestApi } from "../../requests/contracts/request-api.ts";
-import { keyError } from "../../storage/replica/request-limits.ts";
+import { keyError } from "../../requests/replica/request-limits.ts";
 import { clearing, KEEP_TTL, type LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { Consistency, TransactionStep } from "../../storage/shard/shard-api.ts";
 import { readUnordered } from "../../storage/shard/shard-api.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import {
   asSum,
   bytesOrNull,
@@ -48,6 +47,7 @@ import {
   versionOrNull,
 } from "./cache-values.ts";
 import { CollectionCommands } from "./collections/collection-commands.ts";
+import type { Connecting } from "./connecting.ts";
 import { guardRemovals, removesGuards, writeWithGuard } from "./legacy/guard-removal.ts";
 import { conditionsOf, type Operation, type ResultsOf, resultsOf, stepOf } from "./transaction-operations.ts";
 

@@ -5,18 +5,18 @@
 import { isBytes, numberArgument } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { STRING_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { PUT_OPTIONS, type PutOptions, readOptions } from "../../requests/contracts/call-options.ts";
+import { faultError } from "../../requests/contracts/promised-reply.ts";
+import type { SetOp } from "../../storage/shard/ops/set.ts";
+import { FAULTS, type Reply } from "../../storage/shard/reply.ts";
+import { KEEP_TTL, NO_TTL } from "../../storage/shard/time-to-live.ts";
 import {
   binaryFromBytes,
   binaryFromText,
   bytesFromBinary,
   textFromBinary,
   valueFromBytes,
-} from "../../network/wire/binary-text.ts";
-import { PUT_OPTIONS, type PutOptions, readOptions } from "../../requests/contracts/call-options.ts";
-import { faultError } from "../../requests/contracts/promised-reply.ts";
-import type { SetOp } from "../../storage/shard/ops/set.ts";
-import { FAULTS, type Reply } from "../../storage/shard/reply.ts";
-import { KEEP_TTL, NO_TTL } from "../../storage/shard/time-to-live.ts";
+} from "../../storage/shard-codec/binary-text.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import type { StringValue } from "../../storage/store/value-table.ts";
 

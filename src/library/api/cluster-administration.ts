@@ -1,6 +1,5 @@
 /** The cluster's users and configuration, as a program that embeds a node manages them. */
 
-import { binaryFromText, textFromBinary } from "../../network/wire/binary-text.ts";
 import type { PlacementApi } from "../../requests/contracts/placement-api.ts";
 import type {
   ClusterUser,
@@ -10,6 +9,7 @@ import type {
   UserDeletion,
 } from "../../requests/contracts/settings-api.ts";
 import { BY_PROGRAM } from "../../requests/contracts/settings-api.ts";
+import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 
 /**
  * The users that belong to the cluster. Every member has them, and they hide local users of the same name. Changes reject with

@@ -3,8 +3,8 @@
  */
 import { GUARD_GLOB, guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { binaryFromText, textFromBinary } from "../../network/wire/binary-text.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
+import { binaryFromText, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
 
 /** Keys that a shard looks at for one answer. */

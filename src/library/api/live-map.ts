@@ -10,8 +10,8 @@ import { type AbortSignalLike, addAbortListener } from "../../foundation/base/ab
 import { Backoff } from "../../foundation/base/backoff.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
-import { binaryFromBytes } from "../../network/wire/binary-text.ts";
 import { CALL_OPTIONS, checkOptions } from "../../requests/contracts/call-options.ts";
+import { binaryFromBytes } from "../../storage/shard-codec/binary-text.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 import { gaveUp, LoadWait, loadTermsOf } from "./computed/load-wait.ts";

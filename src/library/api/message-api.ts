@@ -4,11 +4,11 @@ import { firstRelease, SINCE, type VersionGate } from "../../foundation/base/clu
 import { CremaError } from "../../foundation/base/errors.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import type { Message } from "../../requests/pubsub/listeners.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { WatchPace } from "../../streams/changes/watch-pace.ts";
 import { binaryOf, type CacheValue } from "./cache-values.ts";
 import { type SubscribeOptions, type Subscription, SubscriptionReader } from "./subscription.ts";

@@ -4,7 +4,6 @@
 
 import { nameArgument, objectArgument } from "../../foundation/base/arguments.ts";
 import { afterWrites, allWrites } from "../../foundation/base/partial-writes.ts";
-import { bytesFromBinary } from "../../network/wire/binary-text.ts";
 import {
   type CallOptions,
   checkOptions,
@@ -12,6 +11,7 @@ import {
   type PutOptions,
   readOptions,
 } from "../../requests/contracts/call-options.ts";
+import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
 import { binaryOf, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";

@@ -5,7 +5,6 @@
 import { nameArgument } from "../../foundation/base/arguments.ts";
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -13,6 +12,7 @@ import {
   readOptions,
 } from "../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "./data-source.ts";
 
 /** Options of {@link CremaCache.rateLimit}. */

@@ -7,8 +7,8 @@ import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
 import { rejectionForCaller, withCallerStack } from "../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { bytesFromBinary, textFromBinary } from "../../network/wire/binary-text.ts";
 import type { Listener, Message } from "../../requests/pubsub/listeners.ts";
+import { bytesFromBinary, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { PacedReader, WatchPace } from "../../streams/changes/watch-pace.ts";
 
 /** Messages that a program may leave unread. */

@@ -4,13 +4,13 @@
 import { recordEntries } from "../../foundation/base/arguments.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
 import type { PutOptions } from "../../requests/contracts/call-options.ts";
 import { faultError } from "../../requests/contracts/promised-reply.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { TransactionCondition, TransactionStep } from "../../storage/shard/shard-api.ts";
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import {
   asSum,
   bytesOrNull,

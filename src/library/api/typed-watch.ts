@@ -1,7 +1,7 @@
 /** The watch of a namespace: changes with keys relative to the namespace, and with decoded values. */
 
 import { CremaError } from "../../foundation/base/errors.ts";
-import { binaryFromBytes, textFromBinary } from "../../network/wire/binary-text.ts";
+import { binaryFromBytes, textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { WatchChange } from "../../streams/changes/watch-feed.ts";
 import type { Watch } from "../../streams/changes/watch-reader.ts";
 

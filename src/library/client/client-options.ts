@@ -2,12 +2,12 @@
  * What a client is told. Options that nodes have, too, mean the same and are checked in the same way.
  */
 
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
-import { PASSWORD_BYTES_MAX, USER_BYTES_MAX } from "../../network/wire/login-codec.ts";
-import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../../runtime/config/options.ts";
+import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import { PASSWORD_BYTES_MAX, USER_BYTES_MAX } from "../../network/transport/format/login-codec.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 
 /** The options that clients share with nodes. */
 const SHARED = [

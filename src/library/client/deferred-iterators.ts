@@ -5,8 +5,8 @@ import {
   removeAbortListener,
 } from "../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { ChangeBatch, ChangeFeed } from "../../requests/contracts/change-feed.ts";
-import type { Connecting, StartedIterator } from "../../requests/contracts/connecting.ts";
+import type { ChangeBatch, ChangeFeed } from "../../streams/changes/change-feed.ts";
+import type { Connecting, StartedIterator } from "../api/connecting.ts";
 
 const DONE = Object.freeze({ done: true, value: undefined });
 

@@ -10,7 +10,6 @@ import { holdersIn, isWithoutData } from "../../fleet/cluster/holders.ts";
 import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
 import { descendsFrom, isLater, timelineOf } from "../../fleet/cluster/recovery/timeline.ts";
 import { SeedPoller } from "../../fleet/cluster/seeds/seed-poller.ts";
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { isBytes } from "../../foundation/base/arguments.ts";
@@ -18,11 +17,12 @@ import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { DEFAULT_CLUSTER_PORT } from "../../foundation/config/options.ts";
 import { type Clock, sleep, type Timer } from "../../foundation/ports/clock.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import type { Identity } from "../../network/wire/handshake-codec.ts";
-import { DEFAULT_CLUSTER_PORT } from "../../runtime/config/options.ts";
 import { findSuccessor, PROBED_MEMBERS_MAX } from "./successor.ts";
 
 /** How often a member is asked whether there is a newer map. */

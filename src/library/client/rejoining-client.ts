@@ -12,12 +12,12 @@ import {
 } from "../../foundation/base/abort-signal.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
 import type { ClusterId } from "../../foundation/base/ids.ts";
-import { EventualKeyspace } from "../../keyspaces/eventual-api/eventual-keyspace.ts";
-import type { KeyspaceApi, Wait } from "../../keyspaces/eventual-api/keyspace-api.ts";
-import type { BinaryChange } from "../../keyspaces/eventual-api/keyspace-watch.ts";
-import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
 import type { CacheValue } from "../api/cache-values.ts";
 import type { SubscribeOptions, Subscription } from "../api/subscription.ts";
+import { EventualKeyspace } from "../eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi, Wait } from "../eventual-api/keyspace-api.ts";
+import type { BinaryChange } from "../eventual-api/keyspace-watch.ts";
+import { Keyspaces } from "../eventual-api/keyspaces.ts";
 import { type ClientPorts, type ClientSettings, ClusterClient } from "./cluster-client.ts";
 
 /** The client's cluster was replaced by a new one, which has none of the old data unless a backup was restored. The ids are equal if a later recovery has superseded the client's side of the cluster. */

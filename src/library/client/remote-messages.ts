@@ -7,13 +7,13 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
+import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
+import { readCremaError } from "../../network/transport/format/rpc-codec.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { FRAME_MESSAGES } from "../../network/wire/frame-types.ts";
-import { readCremaError } from "../../network/wire/rpc-codec.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
 import { Listeners, type Message } from "../../requests/pubsub/listeners.ts";
 import {
   CLIENT_TOPIC_BYTES_MAX,

@@ -9,15 +9,10 @@ import { rejectionForCaller } from "../../foundation/base/caller-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
-import type { ChangeFeed } from "../../requests/contracts/change-feed.ts";
-import type {
-  Connecting,
-  DisposableIterator,
-  StartedIterator,
-  WaitLimits,
-} from "../../requests/contracts/connecting.ts";
 import { overloadError } from "../../requests/routing/pending-request.ts";
 import { OUTSTANDING_MAX } from "../../requests/routing/router.ts";
+import type { ChangeFeed } from "../../streams/changes/change-feed.ts";
+import type { Connecting, DisposableIterator, StartedIterator, WaitLimits } from "../api/connecting.ts";
 import { DeferredFeed, DeferredIterator } from "./deferred-iterators.ts";
 
 /** The longest delay that a timer of Node.js supports. */

@@ -1,6 +1,6 @@
 /** The codecs of the cluster's API, for typed values and collections. */
 
-import { packValue, unpackValue } from "../../network/wire/packed-values.ts";
+import { packValue, unpackValue } from "../../foundation/encoding/packed-values.ts";
 import { checkOptions } from "../../requests/contracts/call-options.ts";
 import { type CodecChoice, ValueCodec } from "../api/value-codec.ts";
 

@@ -1,5 +1,5 @@
 /** A store for Keyv 5 and 6 over an embedded store. The handling of Keyv's namespaces is that of {@link KeyvCrema}. */
-import { type KeyvBackend, KeyvCrema, type KeyvCremaOptions, type KeyvEntries } from "../../keyv.ts";
+import { type KeyvBackend, KeyvCrema, type KeyvCremaOptions, type KeyvEntries } from "../adapters/keyv.ts";
 import type { EmbeddedStore } from "./embedded-store.ts";
 
 /** Use as `new Keyv({ store: new KeyvLocal(store) })`. The adapter does not close the store. */

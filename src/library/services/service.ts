@@ -1,16 +1,16 @@
 /** A service as a program calls it, wherever it is served. */
 
+import type { Member } from "../../fleet/member/member.ts";
 import { addAbortListener, removeAbortListener } from "../../foundation/base/abort-signal.ts";
 import { withCallerStack } from "../../foundation/base/caller-stack.ts";
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId } from "../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../foundation/base/partial-writes.ts";
+import { decodeValue, encodeValue } from "../../foundation/encoding/value-codec.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
-import { decodeValue, encodeValue } from "../../network/wire/value-codec.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
-import type { Member } from "../../requests/contracts/member.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import type { ServiceAnswer, ServiceRegistry, ServiceRequest } from "./service-registry.ts";
 import {
   type GivenTo,

@@ -1,6 +1,6 @@
 /** Loads a package that only one feature needs, in a way that the bundlers of programs neither follow nor complain about. */
 import { createRequire } from "node:module";
-import { UnusableSetting } from "../../runtime/config/unusable-setting.ts";
+import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
 
 /** Throws a `TypeError` that says what to install. */
 export function loadPackage<Package>(name: string, users: string): Package {

@@ -10,7 +10,6 @@ import { isIPv4, isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import type { MulticastDNS, QueryPacket, ResponsePacket } from "multicast-dns";
-import type { SeedProvider, SeedRequest } from "../../fleet/cluster/seeds/seed-provider.ts";
 import {
   type Address,
   formatAddress,
@@ -18,6 +17,7 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../../foundation/base/address.ts";
+import type { SeedProvider, SeedRequest } from "../../foundation/ports/seed-provider.ts";
 import { loadPackage } from "./load-package.ts";
 
 const SERVICE = "_crema._tcp.local";

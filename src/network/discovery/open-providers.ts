@@ -1,11 +1,11 @@
 /** Turns the seeds of a node or client into providers. Each kind is loaded when a seed names it, and contacts nothing before `list`. */
 
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
-import { isSeedProvider } from "../../runtime/config/options.ts";
-import { isProviderSeed, parseSeedSource } from "../../runtime/config/seed-source.ts";
+import { isSeedProvider } from "../../foundation/config/options.ts";
+import { isProviderSeed, parseSeedSource } from "../../foundation/config/seed-source.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 
 /** The providers among `seeds`, registered in `resources`. Rejects with `TypeError` if one cannot work in this process. */
 export async function openProviders(

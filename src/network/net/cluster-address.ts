@@ -3,7 +3,7 @@
  */
 import { isLoopbackHost } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Datagrams } from "../../foundation/ports/network.ts";
+import type { Datagrams } from "../transport/network.ts";
 import { openDatagrams } from "./datagrams.ts";
 import { HostNames } from "./host-names.ts";
 import type { ClusterSecurity } from "./secret/cluster-security.ts";

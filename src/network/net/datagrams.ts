@@ -6,7 +6,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { isIP, isIPv4, isIPv6 } from "node:net";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Datagrams } from "../../foundation/ports/network.ts";
+import type { Datagrams } from "../transport/network.ts";
 import { HostNames } from "./host-names.ts";
 
 /** Totals of one socket; they only grow. */

@@ -7,7 +7,7 @@ import { resolveSrv } from "node:dns/promises";
 import { isIP } from "node:net";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { errorCode } from "../../foundation/base/system-error.ts";
-import type { Resolver } from "../../foundation/ports/network.ts";
+import type { Resolver } from "../transport/network.ts";
 import { SYSTEM_LOOKUPS } from "./name-lookups.ts";
 
 export interface SrvRecord {

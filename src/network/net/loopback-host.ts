@@ -11,7 +11,7 @@ import {
   parseAddress,
 } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Resolver } from "../../foundation/ports/network.ts";
+import type { Resolver } from "../transport/network.ts";
 import { type Interfaces, ownInterfaces } from "./own-interfaces.ts";
 
 /** A start does not wait longer for names; what is not known by then is left to the members, which refuse such a node, too. */

@@ -4,7 +4,7 @@
 import { createServer, isIP, type Server } from "node:net";
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Connection, Streams } from "../../foundation/ports/network.ts";
+import type { Connection, Streams } from "../transport/network.ts";
 import { Accepting } from "./accepting.ts";
 import { type ConnectionsOptions, KEEP_ALIVE_DELAY_MS, TcpConnections } from "./tcp-connections.ts";
 

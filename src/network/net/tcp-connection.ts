@@ -4,7 +4,7 @@
 
 import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
-import type { Connection } from "../../foundation/ports/network.ts";
+import type { Connection } from "../transport/network.ts";
 import { handshakeFailure } from "./secret/handshake-failure.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import type { SharedInput } from "./shared-input.ts";

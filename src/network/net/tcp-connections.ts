@@ -5,7 +5,7 @@
 
 import { connect as netConnect, type Socket, type TcpSocketConnectOpts } from "node:net";
 import type { Address } from "../../foundation/base/address.ts";
-import type { Connection, Streams } from "../../foundation/ports/network.ts";
+import type { Connection, Streams } from "../transport/network.ts";
 import { HostNames } from "./host-names.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import { SharedInput } from "./shared-input.ts";

@@ -4,10 +4,11 @@
  */
 
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import type { Connection } from "../../foundation/ports/network.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
-import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "../wire/frame-types.ts";
+import { Channel } from "./channel.ts";
+import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "./format/frame-types.ts";
 import {
   HANDSHAKE_FRAME_BYTES_MAX,
   type Hello,
@@ -17,12 +18,11 @@ import {
   readHello,
   writeRefusal,
   writeWelcome,
-} from "../wire/handshake-codec.ts";
-import { WireError } from "../wire/wire-error.ts";
-import { Channel } from "./channel.ts";
+} from "./format/handshake-codec.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
 import { isForeign, judgeHello, type Objection, objectionToLoopback } from "./handshake.ts";
 import type { Login, Logins } from "./logins.ts";
+import type { Connection } from "./network.ts";
 
 const SECRET_WANTED: Objection = Object.freeze({
   code: "CREMA_SECRET_MISMATCH",

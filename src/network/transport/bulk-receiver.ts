@@ -5,15 +5,8 @@
  * has it or the grace period is over.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import {
-  FRAME_BULK_ABORT,
-  FRAME_BULK_CREDIT,
-  FRAME_BULK_DATA,
-  FRAME_BULK_FINISH,
-  FRAME_BULK_RESULT,
-} from "../wire/frame-types.ts";
-import { WireError } from "../wire/wire-error.ts";
 import type { BulkShared } from "./bulk-sender.ts";
 import {
   abortChannel,
@@ -27,6 +20,13 @@ import {
   sendValueFrame,
 } from "./bulk-stream.ts";
 import type { Channel } from "./channel.ts";
+import {
+  FRAME_BULK_ABORT,
+  FRAME_BULK_CREDIT,
+  FRAME_BULK_DATA,
+  FRAME_BULK_FINISH,
+  FRAME_BULK_RESULT,
+} from "./format/frame-types.ts";
 
 /** Each credit costs a socket write, so credits are merged while the sink has enough to do. */
 const CREDIT_INTERVAL_MS = 50;

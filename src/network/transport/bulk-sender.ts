@@ -7,16 +7,8 @@ import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import {
-  FRAME_BULK_ABORT,
-  FRAME_BULK_ACCEPTED,
-  FRAME_BULK_CREDIT,
-  FRAME_BULK_DATA,
-  FRAME_BULK_FINISH,
-  FRAME_BULK_RESULT,
-} from "../wire/frame-types.ts";
-import { WireError } from "../wire/wire-error.ts";
 import type { BandwidthLimit, SendTurn } from "./bandwidth-limit.ts";
 import type { BulkCounters } from "./bulk-stream.ts";
 import {
@@ -36,6 +28,14 @@ import {
 } from "./bulk-stream.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial } from "./dialler.ts";
+import {
+  FRAME_BULK_ABORT,
+  FRAME_BULK_ACCEPTED,
+  FRAME_BULK_CREDIT,
+  FRAME_BULK_DATA,
+  FRAME_BULK_FINISH,
+  FRAME_BULK_RESULT,
+} from "./format/frame-types.ts";
 import type { PeerLinks } from "./peer-links.ts";
 import { SentWindow } from "./sent-window.ts";
 

@@ -9,18 +9,18 @@
  * nothing is digested before it is taken. Hence the invariant: the sink gets every byte once, in order, and `finish` once.
  */
 import { CremaError } from "../../foundation/base/errors.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { decodeValue, UnsendableValueError, writeValue } from "../../foundation/encoding/value-codec.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { Channel } from "./channel.ts";
 import {
   FRAME_BULK_ABORT,
   FRAME_BULK_ACCEPTED,
   type FRAME_BULK_CREDIT,
   type FRAME_BULK_FINISH,
   FRAME_BULK_OPEN,
-} from "../wire/frame-types.ts";
-import { readCremaError, writeCremaError } from "../wire/rpc-codec.ts";
-import { decodeValue, UnsendableValueError, writeValue } from "../wire/value-codec.ts";
-import { WireError } from "../wire/wire-error.ts";
-import type { Channel } from "./channel.ts";
+} from "./format/frame-types.ts";
+import { readCremaError, writeCremaError } from "./format/rpc-codec.ts";
 
 /** Largest piece of a stream in one frame: to read or to take in one of a snapshot is a step of background work. */
 export const BULK_CHUNK_BYTES_MAX = 64 * 1024;

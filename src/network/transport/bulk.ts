@@ -7,10 +7,8 @@
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
-import { FRAME_BULK_OPEN } from "../wire/frame-types.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
-import { WireError } from "../wire/wire-error.ts";
 import { BandwidthLimit } from "./bandwidth-limit.ts";
 import { BulkReceiver } from "./bulk-receiver.ts";
 import { BulkSender, type BulkSendOptions, type BulkShared } from "./bulk-sender.ts";
@@ -23,6 +21,8 @@ import {
   readOpening,
 } from "./bulk-stream.ts";
 import type { Channel } from "./channel.ts";
+import { FRAME_BULK_OPEN } from "./format/frame-types.ts";
+import type { Identity } from "./format/handshake-codec.ts";
 import type { PeerLinks } from "./peer-links.ts";
 
 /** Decides about an incoming stream: where it goes, or why it does not. */

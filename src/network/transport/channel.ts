@@ -4,10 +4,10 @@
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
-import type { ByteWriter } from "../wire/byte-writer.ts";
-import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "../wire/frame-types.ts";
-import type { Identity, Purpose } from "../wire/handshake-codec.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "./format/frame-types.ts";
+import type { Identity, Purpose } from "./format/handshake-codec.ts";
 import type { FrameManner, FrameStream } from "./frame-stream.ts";
 import type { Login } from "./logins.ts";
 

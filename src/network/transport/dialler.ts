@@ -5,11 +5,12 @@
 import { type Address, formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import type { Connection, Streams } from "../../foundation/ports/network.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
-import { FrameLengthError } from "../wire/frame.ts";
-import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "../wire/frame-types.ts";
+import { Channel } from "./channel.ts";
+import { FrameLengthError } from "./format/frame.ts";
+import { FRAME_HELLO, FRAME_REFUSAL, FRAME_WELCOME } from "./format/frame-types.ts";
 import {
   HANDSHAKE_FRAME_BYTES_MAX,
   type Identity,
@@ -18,10 +19,8 @@ import {
   readRefusal,
   readWelcome,
   writeHello,
-} from "../wire/handshake-codec.ts";
-import { otherProtocol } from "../wire/other-protocol.ts";
-import { WireError } from "../wire/wire-error.ts";
-import { Channel } from "./channel.ts";
+} from "./format/handshake-codec.ts";
+import { otherProtocol } from "./format/other-protocol.ts";
 import { FrameStream, type LinkContext } from "./frame-stream.ts";
 import {
   errorOfObjection,
@@ -31,6 +30,7 @@ import {
   type Objection,
   sameIdentity,
 } from "./handshake.ts";
+import type { Connection, Streams } from "./network.ts";
 
 export interface DialTarget {
   readonly to: Address;

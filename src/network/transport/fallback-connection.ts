@@ -1,7 +1,7 @@
 /** A connection that is dialled at a second address if the first fails or is slow to open. Whichever opens first is used. */
 import type { Address } from "../../foundation/base/address.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { Connection } from "../../foundation/ports/network.ts";
+import type { Connection } from "./network.ts";
 
 /**
  * The second address is dialled after this time. A router without hairpin NAT often drops the packets, so the first attempt may

@@ -5,10 +5,11 @@
 import { assert } from "../../foundation/base/assert.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { Connection } from "../../foundation/ports/network.ts";
-import { ByteWriter } from "../wire/byte-writer.ts";
-import { beginFrame, endFrame, FrameReader } from "../wire/frame.ts";
+import type { FlushQueue } from "./flush-queue.ts";
+import { beginFrame, endFrame, FrameReader } from "./format/frame.ts";
 import {
   FRAME_CALL,
   FRAME_PING,
@@ -16,12 +17,11 @@ import {
   FRAME_RAFT,
   FRAME_REQUESTS,
   FRAME_WATCH,
-} from "../wire/frame-types.ts";
-import type { Proof } from "../wire/handshake-codec.ts";
-import { WireError } from "../wire/wire-error.ts";
-import type { FlushQueue } from "./flush-queue.ts";
+} from "./format/frame-types.ts";
+import type { Proof } from "./format/handshake-codec.ts";
 import type { LinkCounters } from "./link-counters.ts";
 import type { LinkOptions } from "./link-options.ts";
+import type { Connection } from "./network.ts";
 
 /** First allocation of the outgoing writer, and the size below which copying beats handing a buffer over. */
 const WRITER_BYTES = 4 * 1024;

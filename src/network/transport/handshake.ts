@@ -6,8 +6,8 @@ import { type Address, formatAddress, isLoopbackHost } from "../../foundation/ba
 import { type ClusterVersion, firstRelease } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode, isCremaErrorCode } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { Connection } from "../../foundation/ports/network.ts";
-import type { Hello, Identity, Purpose, Refusal, Welcome } from "../wire/handshake-codec.ts";
+import type { Hello, Identity, Purpose, Refusal, Welcome } from "./format/handshake-codec.ts";
+import type { Connection } from "./network.ts";
 
 /** Why two nodes do not talk. */
 export interface Objection {

@@ -2,7 +2,7 @@
 import type { Address } from "../../foundation/base/address.ts";
 import type { KeyAccess } from "../../foundation/base/categories.ts";
 import type { WithSelectors } from "../../foundation/base/selectors.ts";
-import type { Hello } from "../wire/handshake-codec.ts";
+import type { Hello } from "./format/handshake-codec.ts";
 
 /** The current ACL rules of a user. Keys are binary strings. */
 export interface UserRights extends AccessRules, WithSelectors<AccessRules> {

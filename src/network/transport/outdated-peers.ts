@@ -3,7 +3,7 @@
  * log of this node tells of each once.
  */
 import type { BootNonce } from "../../foundation/base/ids.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
+import type { Identity } from "./format/handshake-codec.ts";
 
 /** Processes remembered. With more, some are told of again. */
 const TOLD_MAX = 1_000;

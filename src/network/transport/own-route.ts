@@ -7,9 +7,9 @@
  */
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { Datagrams, Resolver, Streams } from "../../foundation/ports/network.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
 import { FallbackConnection } from "./fallback-connection.ts";
+import type { Datagrams, Resolver, Streams } from "./network.ts";
 
 const RESOLVE_EVERY_MS = 10_000;
 

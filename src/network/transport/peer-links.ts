@@ -11,17 +11,17 @@ import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import type { Connection, Streams } from "../../foundation/ports/network.ts";
-import type { Identity, Proof, Purpose } from "../wire/handshake-codec.ts";
 import { Acceptor } from "./acceptor.ts";
 import type { Channel } from "./channel.ts";
 import { type Dial, type DialDone, Dialler, type DialTarget } from "./dialler.ts";
 import { FlushQueue } from "./flush-queue.ts";
+import type { Identity, Proof, Purpose } from "./format/handshake-codec.ts";
 import type { LinkContext } from "./frame-stream.ts";
 import { type Objection, sameIdentity, tooOld } from "./handshake.ts";
 import { type LinkCounters, newLinkCounters } from "./link-counters.ts";
 import { type LinkOptions, resolveLinkOptions } from "./link-options.ts";
 import type { Logins } from "./logins.ts";
+import type { Connection, Streams } from "./network.ts";
 import { type LinkWaiter, PeerLink } from "./peer-link.ts";
 
 export interface PeerLinksConfig {

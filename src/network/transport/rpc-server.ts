@@ -3,12 +3,12 @@
  */
 import { assert } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
-import { FRAME_CALL_RESULT } from "../wire/frame-types.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
-import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "../wire/rpc-codec.ts";
-import { UnsendableValueError } from "../wire/value-codec.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import type { Channel } from "./channel.ts";
+import { FRAME_CALL_RESULT } from "./format/frame-types.ts";
+import type { Identity } from "./format/handshake-codec.ts";
+import { type CallFrame, type CallResultFrame, readCall, writeCallResult } from "./format/rpc-codec.ts";
 import type { Login } from "./logins.ts";
 
 /**

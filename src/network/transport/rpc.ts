@@ -6,14 +6,14 @@ import { addAbortListener, removeAbortListener } from "../../foundation/base/abo
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { UnsendableValueError } from "../../foundation/encoding/value-codec.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import { ByteReader } from "../wire/byte-reader.ts";
-import { FRAME_CALL, FRAME_CALL_RESULT } from "../wire/frame-types.ts";
-import type { Identity } from "../wire/handshake-codec.ts";
-import { readCallResult, writeCall } from "../wire/rpc-codec.ts";
-import { UnsendableValueError } from "../wire/value-codec.ts";
 import type { Channel } from "./channel.ts";
 import type { Dial, DialTarget } from "./dialler.ts";
+import { FRAME_CALL, FRAME_CALL_RESULT } from "./format/frame-types.ts";
+import type { Identity } from "./format/handshake-codec.ts";
+import { readCallResult, writeCall } from "./format/rpc-codec.ts";
 import type { PeerLinks } from "./peer-links.ts";
 import { type CallScreen, type RpcHandler, RpcServer } from "./rpc-server.ts";
 

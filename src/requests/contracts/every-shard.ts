@@ -1,7 +1,7 @@
 /** Sends the same request to every shard. */
 
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 
 /**
  * Returns the responses in the order of the shards. If shards have merged meanwhile, it repeats all requests, because a parent's

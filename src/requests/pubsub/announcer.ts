@@ -5,8 +5,8 @@
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
+import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import type { LinkWaiter } from "../../network/transport/peer-link.ts";
-import { FRAME_MESSAGES } from "../../network/wire/frame-types.ts";
 import type { Listeners } from "./listeners.ts";
 import { OP_LISTENERS, writeTopic } from "./message-frames.ts";
 import { TOPIC_KINDS, type Topic, type TopicKind } from "./topic-table.ts";

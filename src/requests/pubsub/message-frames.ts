@@ -2,9 +2,9 @@
  * What two nodes say to each other about messages: the bodies of MESSAGES frames. A node tells over its own link what its clients listen to, and is
  * sent the messages back on that link: a link that breaks ends both, and the next one begins with nothing.
  */
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Message } from "./listeners.ts";
 import { type ChannelKind, TOPIC_KINDS, type Topic } from "./topic-table.ts";
 

@@ -4,9 +4,9 @@
  */
 
 import { BoundedQueue } from "../../foundation/base/bounded-queue.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { FRAME_MESSAGES } from "../../network/wire/frame-types.ts";
+import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import type { Message } from "./listeners.ts";
 import { OP_MESSAGE, writeMessage } from "./message-frames.ts";
 

@@ -5,11 +5,11 @@
 
 import { Glob } from "../../foundation/base/glob.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { FRAME_MESSAGES } from "../../network/wire/frame-types.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import { FRAME_MESSAGES } from "../../network/transport/format/frame-types.ts";
 import { Announcer, type MessagePeers } from "./announcer.ts";
 import { Audience } from "./audience.ts";
 import { type Listener, Listeners, type Message } from "./listeners.ts";

@@ -4,11 +4,11 @@
  * @see src/consensus/raft/follower-commit.ts
  */
 import { LateResult } from "../../foundation/base/late-result.ts";
-import { KEYED_OPS } from "../../storage/replica/leases/written-keys.ts";
-import type { AppliedEntry } from "../../storage/replica/shard-machine.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
+import { KEYED_OPS } from "../replica/leases/written-keys.ts";
+import type { AppliedEntry } from "../replica/shard-machine.ts";
 import type { BatchQueue } from "./batches/batch-queue.ts";
 
 /**

@@ -3,9 +3,9 @@
  * Misra and Gries, so a count is a lower bound, and halves all counts every ten minutes.
  */
 
-import { KeyRules, PATTERN_BYTES_MAX, patternProblem } from "../../fleet/placement/key-rules.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import { KeyRules, PATTERN_BYTES_MAX, patternProblem } from "../../foundation/sharding/key-rules.ts";
 
 const PATTERNS_MAX = 64;
 const HALF_LIFE_MS = 600_000;

@@ -3,8 +3,8 @@
  * cluster and comes back under a new id.
  */
 
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";

@@ -5,8 +5,8 @@
 
 import { isMember } from "../../consensus/raft/configuration.ts";
 import { isPair } from "../../fleet/cluster/rebalancing/electorate.ts";
+import type { Member } from "../../fleet/member/member.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
-import type { Member } from "../contracts/member.ts";
 
 /**
  * A suspicion counts when it has lasted so long: most that are wrong are refuted sooner, and a node that was cut off itself suspects

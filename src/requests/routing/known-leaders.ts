@@ -4,13 +4,13 @@
 
 import { isVoter } from "../../consensus/raft/configuration.ts";
 import type { Leadership } from "../../consensus/raft/ready.ts";
-import { pushPullIntervalMs } from "../../consensus/swim/exchange-schedule.ts";
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
-import { shardsOf } from "../../fleet/placement/shard-map.ts";
+import type { Member, PresumedState } from "../../fleet/member/member.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { GroupId, NodeId, ShardId } from "../../foundation/base/ids.ts";
-import type { ShardService } from "../../storage/replica/shard-service.ts";
-import type { Member, PresumedState } from "../contracts/member.ts";
+import { shardsOf } from "../../foundation/sharding/shard-map.ts";
+import { pushPullIntervalMs } from "../../network/swim/exchange-schedule.ts";
+import type { ShardService } from "../replica/shard-service.ts";
 import { type QuorumView, quorumLoss } from "./group-quorum.ts";
 import { LeaderGossip } from "./leader-gossip.ts";
 

@@ -5,10 +5,10 @@
 
 import type { Gossip } from "../../consensus/host/gossip.ts";
 import type { GroupId, NodeId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { readGroupId } from "../../foundation/encoding/id-codec.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { readGroupId } from "../../network/wire/id-codec.ts";
 
 const DEBOUNCE_MS = 200;
 const KEY_PREFIX = "leader/";

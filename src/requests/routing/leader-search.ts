@@ -1,7 +1,7 @@
 /** How a lane finds the leader of its shard: from what this node knows, or by asking the shard's replicas in turn. */
 import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
-import { commandBytes } from "../../storage/replica/request-limits.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
+import { commandBytes } from "../replica/request-limits.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 
 /** Routes tried at once one after the other; then the lane waits for news or the next sweep. */

@@ -1,7 +1,7 @@
 /** An attempt of a request at the replica on this node. */
 import type { ShardId } from "../../foundation/base/ids.ts";
-import { ByteWriter } from "../../network/wire/byte-writer.ts";
-import type { Replicas } from "../../storage/replica/shard-service.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { PendingRequest } from "./pending-request.ts";
 

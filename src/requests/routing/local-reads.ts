@@ -3,7 +3,7 @@
  * node were told. One that holds what it has still to apply needs a moment, and less than asking anybody takes.
  */
 
-import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import type { BatchQueue } from "./batches/batch-queue.ts";
 import type { PendingRequest } from "./pending-request.ts";
 import { ReadFloor } from "./read-floor.ts";

@@ -6,14 +6,14 @@
 import { firstRelease, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
-import { textFromBinary } from "../../network/wire/binary-text.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { decodeSessionOp, encodeSessionOp } from "../../network/wire/log-op-codec.ts";
-import { encodeQuery, readQuery } from "../../network/wire/query-codec.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import type { Reply } from "../../storage/shard/reply.ts";
 import type { CommandNumber, ReplySink } from "../../storage/shard/shard-api.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../storage/shard-codec/log-op-codec.ts";
+import { encodeQuery, readQuery } from "../../storage/shard-codec/query-codec.ts";
 import type { AttemptFailure, AttemptSink } from "../contracts/attempt.ts";
 import type { RequestSpan } from "../contracts/tracing.ts";
 import type { QuorumLoss } from "./group-quorum.ts";

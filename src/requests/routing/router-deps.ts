@@ -1,5 +1,5 @@
-import type { HashModulo } from "../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import type { KnownLayout } from "./splits/routing-layout.ts";

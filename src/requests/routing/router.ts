@@ -3,7 +3,6 @@
  * the router checks limits, and chooses how a request travels.
  */
 
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import type { ArgumentBytes, SpanWriter } from "../../foundation/base/argument-bytes.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
@@ -17,8 +16,7 @@ import {
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { type Clock, sleep } from "../../foundation/ports/clock.ts";
-import { limitError, queryLimitError } from "../../storage/replica/request-limits.ts";
-import type { AppliedEntry } from "../../storage/replica/shard-machine.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";
 import type { CommandInvocation } from "../../storage/shard/execution/shard-context.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
@@ -38,6 +36,8 @@ import type {
 import type { SingleOp, Step } from "../../storage/shard/transactions/step.ts";
 import type { ByteRequests, EmbeddedApi } from "../contracts/request-api.ts";
 import type { RequestSpan, Tracer } from "../contracts/tracing.ts";
+import { limitError, queryLimitError } from "../replica/request-limits.ts";
+import type { AppliedEntry } from "../replica/shard-machine.ts";
 import type { OpenBatches } from "./batches/open-batches.ts";
 import { BlockingCalls } from "./blocking/blocking-calls.ts";
 import { CrossShardPrefixes } from "./cross-shard-prefixes.ts";

@@ -1,7 +1,7 @@
 /** The replica's side of a read that stays in its zone. @see zone-reads.ts */
 import { logIndex, type ShardId } from "../../foundation/base/ids.ts";
-import type { Replicas } from "../../storage/replica/shard-service.ts";
 import type { AttemptSink } from "../contracts/attempt.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 
 /**
  * Calls `answer` once the entry at `floor` is applied, or else refuses through `sink`. A replica without a leader

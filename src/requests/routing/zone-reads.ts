@@ -6,8 +6,8 @@
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
 import { ErrorReply, isMisplaced, isShardSplit, type Reply } from "../../storage/shard/reply.ts";
 import type { ReplySink } from "../../storage/shard/shard-api.ts";
 import type { LaneDeps } from "./lane-deps.ts";

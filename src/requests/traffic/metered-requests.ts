@@ -1,10 +1,10 @@
 /** Wraps a router for the typed API, and records each request in the request meter without changing it. */
 
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../storage/shard/log-op-table.ts";
 import type { Query } from "../../storage/shard/query.ts";

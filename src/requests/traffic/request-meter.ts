@@ -9,7 +9,7 @@ import type { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import { NO_REQUEST_NOTES, type RequestNotes } from "../../foundation/logging/request-log.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { ActiveClient } from "../contracts/activity.ts";
+import type { ActiveClient } from "./activity.ts";
 import { HotKeys, KeySampler } from "./hot-keys.ts";
 import { LatencyBuckets } from "./latency-buckets.ts";
 import { RecentRate } from "./recent-rate.ts";

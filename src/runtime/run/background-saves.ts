@@ -1,7 +1,7 @@
 /** What `BGSAVE` does: a checkpoint of every replica on this node, which holds all that the replica had applied when the save began. */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
-import type { Saves } from "../../requests/contracts/admin-api.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
+import type { Saves } from "../../servers/admin/admin-api.ts";
 
 const POLL_MS = 20;
 

@@ -1,14 +1,14 @@
 /** The parts of backup and restore that the HTTP routes cannot do with data requests. */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
-import type { BackupApi } from "../../requests/contracts/backup-api.ts";
-import type { Feed, FeedOptions } from "../../requests/contracts/feed.ts";
-import { FEEDS_MAX } from "../../requests/contracts/feed.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { BackupApi } from "../../streams/backup/backup-api.ts";
 import { readCut } from "../../streams/backup/cut.ts";
 import { restoreEventual } from "../../streams/backup/eventual-restore.ts";
 import { decodeItem, encodeItem } from "../../streams/backup/history/history-item.ts";
+import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts";
+import { FEEDS_MAX } from "../../streams/changes/redis-feed/feed.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
 import { CutFeed } from "./cut-feed.ts";
 

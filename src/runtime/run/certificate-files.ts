@@ -3,8 +3,8 @@ import { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { assert } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { RespServer } from "../server/resp-server.ts";
-import type { TlsCertificate } from "../server/resp-tls.ts";
+import type { RespServer } from "../../servers/redis/resp-server.ts";
+import type { TlsCertificate } from "../../servers/redis/resp-tls.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { NodeLog } from "./node-log.ts";
 

@@ -9,8 +9,8 @@ import {
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
-import { currentName } from "../server/encoding-settings.ts";
-import type { ServerSettings } from "../server/server-settings.ts";
+import { currentName } from "../../servers/redis/encoding-settings.ts";
+import type { ServerSettings } from "../../servers/redis/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
 

@@ -3,6 +3,8 @@
  * They are applied in the turn in which the map arrives, so a node never serves data without them.
  */
 
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
+import type { OwnSettings } from "../../control/status/setting-differences.ts";
 import { changedRules, hasAdministrator, readUser } from "../../execution/access/cluster-users.ts";
 import { hashPassword } from "../../execution/access/passwords.ts";
 import { needsUtf8Rules } from "../../execution/access/stored-rules.ts";
@@ -16,14 +18,9 @@ import {
   type SettingChange,
   type SharedSettings,
 } from "../../fleet/cluster/settings/shared-settings.ts";
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
-import type { OwnSettings } from "../../fleet/status/setting-differences.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
-import { textFromBinary } from "../../network/wire/binary-text.ts";
-import type { RuntimeConfig } from "../../requests/contracts/admin-api.ts";
-import type { RestoredSettings, SettingsRestoreOptions } from "../../requests/contracts/backup-api.ts";
 import {
   BY_PROGRAM,
   type ClusterUser,
@@ -32,8 +29,11 @@ import {
   type SettingsChange,
   type UserDeletion,
 } from "../../requests/contracts/settings-api.ts";
-import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
-import { ServerSettings, type SettingOwners, unusedOwners } from "../server/server-settings.ts";
+import type { RuntimeConfig } from "../../servers/admin/admin-api.ts";
+import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
+import { ServerSettings, type SettingOwners, unusedOwners } from "../../servers/redis/server-settings.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/backup/backup-api.ts";
 import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";

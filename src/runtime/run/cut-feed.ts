@@ -1,11 +1,11 @@
 /** The feed of `redis-cli --rdb`. No changes follow its file, so the file itself has to be one consistent cut. */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../foundation/base/assert.ts";
-import type { Feed, FeedOptions } from "../../requests/contracts/feed.ts";
 import { type BackupNode, HEARTBEAT_MS, readUntilConsistent } from "../../streams/backup/cut.ts";
 import { encodeItem } from "../../streams/backup/history/history-item.ts";
 import { rdbState } from "../../streams/backup/history/rdb-state.ts";
 import { findRestorePoint } from "../../streams/backup/history/restore-point.ts";
+import type { Feed, FeedOptions } from "../../streams/changes/redis-feed/feed.ts";
 
 export class CutFeed implements Feed {
   readonly isResumable = false;

@@ -3,14 +3,14 @@
  * so the history outlives the machines that saw it. Beyond that, members exchange events only when somebody asks for them.
  */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
-import { EventLog } from "../../fleet/status/events/event-log.ts";
-import { isWorkerDetail } from "../../fleet/status/events/event-subject.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
+import { EventLog } from "../../control/status/events/event-log.ts";
+import { isWorkerDetail } from "../../control/status/events/event-subject.ts";
+import type { NodeEvent } from "../../fleet/member/node-events.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../../foundation/base/ids.ts";
-import type { NodeEvent } from "../../requests/contracts/node-events.ts";
-import type { RecentEvents, RecordedEvent } from "../../requests/contracts/recorded-event.ts";
+import type { RecentEvents, RecordedEvent } from "../../servers/admin/recorded-event.ts";
 
 /** Argument: null for the whole history, or a time for the member's own events since then. Result: an array of records as JSON. */
 const METHOD_EVENTS = "node.events";

@@ -4,11 +4,11 @@
  */
 
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
+import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
+import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
-import { keyspaceFlags } from "../config/keyspace-flags.ts";
-import { NODE_OPTIONS } from "../config/option-table.ts";
-import type { NodeOptions } from "../config/options.ts";
-import { POLICY_NAMES } from "../server/server-settings.ts";
+import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
 
 /** An option that a node was started with, and that a parameter of `CONFIG SET` can replace. */
 export interface GivenFlag {

@@ -3,10 +3,10 @@
  */
 import { assert } from "../../foundation/base/assert.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { LinkCertificate } from "../../network/net/secret/certified-links.ts";
 import { ClusterSecurity } from "../../network/net/secret/cluster-security.ts";
 import { requirePreSharedKeys } from "../../network/net/secret/psk-support.ts";
-import type { NodeOptions } from "../config/options.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import { FollowedFiles, warnIfOthersRead } from "./followed-files.ts";
 import type { NodeLog } from "./node-log.ts";

@@ -1,9 +1,9 @@
 /** Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set. */
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
-import type { BackupStores } from "../../foundation/ports/object-store.ts";
-import { checkRestoreTime } from "../config/backup-options.ts";
-import type { NodeOptions } from "../config/options.ts";
-import { UnusableSetting } from "../config/unusable-setting.ts";
+import { checkRestoreTime } from "../../foundation/config/backup-options.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
+import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
+import type { BackupStores } from "../../streams/backup/object-store.ts";
 import { loadAtStart } from "./accepted-files.ts";
 import type { NodeLog } from "./node-log.ts";
 

@@ -3,10 +3,10 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { loadKeyHash } from "../../fleet/placement/key-hash.ts";
 import { CloseStack, openOrClose } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { Random } from "../../foundation/base/random.ts";
+import { loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import {
   type ClientOptions,
   type GivenClientOptions,

@@ -5,14 +5,15 @@
 import { randomBytes } from "node:crypto";
 import { performance } from "node:perf_hooks";
 import { VolatileLogStore } from "../../consensus/host/volatile-log-store.ts";
-import { type ClusterNode, createClusterNode } from "../../fleet/node/cluster-node.ts";
-import { optionsAfterDamage, optionsWithoutCluster } from "../../fleet/node/lifecycle/node-supervisor.ts";
-import { advertisedAddress } from "../../fleet/node/membership/own-address.ts";
+import type { JournalFile, LogStore, StoredPast } from "../../consensus/log-store/log-store.ts";
+import { type ClusterNode, createClusterNode } from "../../control/node/cluster-node.ts";
+import { optionsAfterDamage, optionsWithoutCluster } from "../../control/node/lifecycle/node-supervisor.ts";
+import { advertisedAddress } from "../../control/node/membership/own-address.ts";
 import { type Address, isWildcardHost } from "../../foundation/base/address.ts";
 import { type CloseStack, openOrClose } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { Random } from "../../foundation/base/random.ts";
-import type { JournalFile, LogStore, StoredPast } from "../../foundation/ports/log-store.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import { bindClusterAddress } from "../../network/net/cluster-address.ts";
 import { HostNames } from "../../network/net/host-names.ts";
 import { CONNECTION_LIMIT_DEFAULT } from "../../network/net/streams.ts";
@@ -20,7 +21,6 @@ import { UNCORRECTED_CLOCK } from "../../network/net/system-clock.ts";
 import { SYSTEM_MACHINE } from "../../network/net/system-machine.ts";
 import type { UserTlsAcceptor } from "../../network/net/user-tls.ts";
 import { OwnRoute } from "../../network/transport/own-route.ts";
-import type { NodeOptions } from "../config/options.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
 import type { Promotion } from "./promotion.ts";
 import { VERSION } from "./version.ts";
@@ -151,7 +151,7 @@ async function openUserTls({ serverCertificate }: World): Promise<UserTlsAccepto
 }
 
 async function openJournal(logPath: string, log: World["log"]): Promise<JournalFile> {
-  const { DiskJournalFile } = await import("../../storage/disk/journal-file.ts");
+  const { DiskJournalFile } = await import("../../consensus/disk/journal-file.ts");
   return new DiskJournalFile(logPath, VERSION, (message) => log("warn", message));
 }
 
@@ -162,7 +162,7 @@ async function openMemory(world: World, options: NodeOptions): Promise<Memory> {
     const store = new VolatileLogStore();
     return { options, store, past: await store.load() };
   }
-  const { openStore } = await import("../../storage/disk/open-store.ts");
+  const { openStore } = await import("../../consensus/disk/open-store.ts");
   const { checkpointsKept, minFreeDiskBytes } = options;
   const fsync = fsyncPolicy(options.fsync);
   const disk = { fsync, checkpointsKept, minFreeDiskBytes };

@@ -3,13 +3,13 @@
  * where that came from.
  */
 
+import type { LogLevel } from "../../fleet/member/node-events.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { formatAddress } from "../../foundation/base/address.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
-import type { LogLevel } from "../../requests/contracts/node-events.ts";
 import type { SkipOrder } from "../../requests/contracts/quarantine.ts";
-import type { ReshardTarget } from "../../requests/contracts/reshard-api.ts";
-import { reshardText } from "../../requests/contracts/reshard-progress.ts";
+import type { ReshardTarget } from "../../servers/admin/reshard-api.ts";
+import { reshardText } from "../../servers/admin/reshard-progress.ts";
 
 /** Orders, in the words of the log. */
 export const ORDERS = Object.freeze({

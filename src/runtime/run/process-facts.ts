@@ -3,10 +3,10 @@
  */
 import { availableParallelism, release, totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import type { OptionDescription } from "../config/option-kinds.ts";
-import { NODE_OPTIONS } from "../config/option-table.ts";
-import type { NodeOptions } from "../config/options.ts";
-import { withoutArguments } from "../config/seed-source.ts";
+import type { OptionDescription } from "../../foundation/config/option-kinds.ts";
+import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
+import { withoutArguments } from "../../foundation/config/seed-source.ts";
 import type { RecentPast } from "./recent-past.ts";
 import { VERSION } from "./version.ts";
 

@@ -3,18 +3,18 @@
  * entry on top of the copy. Only then does the directory become a member's, in one rename: a crash before that leaves a replica.
  */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
-import type { InitialShard } from "../../fleet/node/node-ports.ts";
-import { shardsOf } from "../../fleet/placement/shard-map.ts";
+import type { DataDirectory } from "../../consensus/disk/data-directory.ts";
+import type { KeptCheckpoint, LogStore } from "../../consensus/log-store/log-store.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
+import type { InitialShard } from "../../control/node/node-ports.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ClusterId, groupOfShard, type ShardId } from "../../foundation/base/ids.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { KeptCheckpoint, LogStore } from "../../foundation/ports/log-store.ts";
+import { shardsOf } from "../../foundation/sharding/shard-map.ts";
+import { foundingSnapshot, revisionFloor } from "../../library/read-replica/promotion.ts";
+import type { ReplicaCopy } from "../../library/read-replica/replica-copy.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
-import type { DataDirectory } from "../../storage/disk/data-directory.ts";
-import { foundingSnapshot, revisionFloor } from "../../streams/read-replica/promotion.ts";
-import type { ReplicaCopy } from "../../streams/read-replica/replica-copy.ts";
 
 const COMMIT_TIMEOUT_MS = 60_000;
 

@@ -2,7 +2,7 @@
  * What a node has logged and reported lately, kept for whoever looks for a cause afterwards. It has neither keys nor values, because the log
  * and the events have none.
  */
-import type { LogLevel, NodeEvent } from "../../requests/contracts/node-events.ts";
+import type { LogLevel, NodeEvent } from "../../fleet/member/node-events.ts";
 
 /** Lines of each level, and events of each type: what comes often does not push out what is rare. */
 const KEPT_MAX = 200;

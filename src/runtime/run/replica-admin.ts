@@ -1,20 +1,20 @@
 /** The interfaces of a node, as a read replica offers them to the Redis and HTTP servers. What only a member can do is refused. */
 
-import type { CacheSource } from "../../crema-cache.ts";
-import { patternsOf } from "../../fleet/placement/key-rules.ts";
-import { CounterProblems, requestCounts } from "../../fleet/status/problems/counter-problems.ts";
-import { listOwnProblems } from "../../fleet/status/problems/problem-list.ts";
+import { CounterProblems, requestCounts } from "../../control/status/problems/counter-problems.ts";
+import { listOwnProblems } from "../../control/status/problems/problem-list.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import { patternsOf } from "../../foundation/sharding/key-rules.ts";
 import { CacheApi } from "../../library/api/cache-api.ts";
-import type { AdminApi, RuntimeConfig } from "../../requests/contracts/admin-api.ts";
-import { type Finding, findings } from "../../requests/contracts/problems.ts";
+import type { CacheSource } from "../../library/api/crema-cache.ts";
+import { membersOnly, type ReadReplica } from "../../library/read-replica/read-replica.ts";
 import type { ReplicaAdmin } from "../../requests/contracts/replica-api.ts";
-import type { ClusterStatus, NodeMetrics } from "../../requests/contracts/status.ts";
 import { MeteredRequests } from "../../requests/traffic/metered-requests.ts";
 import { OWN_PROGRAM, type RequestMeter } from "../../requests/traffic/request-meter.ts";
-import { membersOnly, type ReadReplica } from "../../streams/read-replica/read-replica.ts";
-import type { NodeOptions } from "../config/options.ts";
+import type { AdminApi, RuntimeConfig } from "../../servers/admin/admin-api.ts";
+import { type Finding, findings } from "../../servers/admin/problems.ts";
+import type { ClusterStatus, NodeMetrics } from "../../servers/admin/status.ts";
 import type { Servers, ServersDeps } from "./servers.ts";
 import type { World } from "./world.ts";
 

@@ -1,24 +1,28 @@
 /** A read replica that runs on this machine, with its sockets, files and servers: what `CremaReplica` asks. */
 
-import type { CacheSource } from "../../crema-cache.ts";
+import type { DataDirectory } from "../../consensus/disk/data-directory.ts";
 import type { Users } from "../../execution/access/users.ts";
 import { formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import { CloseStack, openOrClose } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { randomNodeId } from "../../foundation/base/ids.ts";
-import type { Files } from "../../foundation/ports/files.ts";
-import { resolveClientOptions } from "../../library/client/client-options.ts";
-import type { Promoted, PromoteOptions } from "../../requests/contracts/replica-api.ts";
-import type { NodeMetrics } from "../../requests/contracts/status.ts";
-import type { DataDirectory } from "../../storage/disk/data-directory.ts";
-import { checkPromotion, promotedShardCount, refused } from "../../streams/read-replica/promotion.ts";
-import { ReadReplica } from "../../streams/read-replica/read-replica.ts";
-import { type GivenNodeOptions, type NodeOptions, resolveNodeOptions } from "../config/options.ts";
+import {
+  type GivenNodeOptions,
+  type NodeOptions,
+  resolveNodeOptions,
+} from "../../foundation/config/options.ts";
 import {
   type GivenReplicaOptions,
   resolveReplicaOptions,
   SHARED_WITH_REPLICAS,
-} from "../config/replica-options.ts";
+} from "../../foundation/config/replica-options.ts";
+import type { CacheSource } from "../../library/api/crema-cache.ts";
+import { resolveClientOptions } from "../../library/client/client-options.ts";
+import type { Files } from "../../library/read-replica/files.ts";
+import { checkPromotion, promotedShardCount, refused } from "../../library/read-replica/promotion.ts";
+import { ReadReplica } from "../../library/read-replica/read-replica.ts";
+import type { Promoted, PromoteOptions } from "../../requests/contracts/replica-api.ts";
+import type { NodeMetrics } from "../../servers/admin/status.ts";
 import { openClientPorts } from "./open-client.ts";
 import { promotionOf } from "./promotion.ts";
 import { metricsOf, ReplicaProblems, replicaInterfaces, replicaSource } from "./replica-admin.ts";
@@ -225,8 +229,8 @@ async function openStorage(
   resources: CloseStack,
 ): Promise<{ directory: DataDirectory | null; files: Files | null }> {
   if (path === null) return { directory: null, files: null };
-  const { DataDirectory } = await import("../../storage/disk/data-directory.ts");
-  const { openFolderFiles } = await import("../../storage/disk/folder-files.ts");
+  const { DataDirectory } = await import("../../consensus/disk/data-directory.ts");
+  const { openFolderFiles } = await import("./folder-files.ts");
   const directory = await DataDirectory.open(path, "replica");
   // After a promotion the node closes it.
   resources.defer(() => (directory.role === "replica" ? directory.close() : undefined));

@@ -1,8 +1,8 @@
 /** What CONFIG SET has changed of a node. It holds for whatever life the node has. */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { asVolatile } from "../../foundation/base/eviction-policy.ts";
-import type { RuntimeConfig } from "../../requests/contracts/admin-api.ts";
+import type { RuntimeConfig } from "../../servers/admin/admin-api.ts";
 
 type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">;
 

@@ -6,23 +6,23 @@ import { randomBytes } from "node:crypto";
 import { hostname } from "node:os";
 import { type Address, parseAddress } from "../../foundation/base/address.ts";
 import { CloseStack } from "../../foundation/base/close-stack.ts";
-import { BoundKeys, bindingOf } from "../../keyspaces/eventual-api/bound-keys.ts";
-import type { KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
-import type { AdminApi, RuntimeConfig } from "../../requests/contracts/admin-api.ts";
-import type { ServedClientsApi } from "../../requests/contracts/member-clients-api.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
+import { BoundKeys, bindingOf } from "../../library/eventual-api/bound-keys.ts";
+import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
-import type { SentinelApi } from "../../requests/contracts/sentinel-api.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
+import type { AdminApi, RuntimeConfig } from "../../servers/admin/admin-api.ts";
+import type { ServedClientsApi } from "../../servers/admin/member-clients-api.ts";
+import type { SentinelApi } from "../../servers/admin/sentinel-api.ts";
+import type { History } from "../../servers/http/history.ts";
+import type { HttpServer } from "../../servers/http/http-server.ts";
+import type { ClientLogins } from "../../servers/redis/client-logins.ts";
+import { lineLogger } from "../../servers/redis/logger.ts";
+import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
+import type { RespServer } from "../../servers/redis/resp-server.ts";
+import type { SentinelServer } from "../../servers/redis/sentinel/sentinel-server.ts";
 import type { ChangeApi } from "../../streams/changes/change-tap.ts";
 import type { KeyspaceEvents } from "../../streams/changes/keyspace-events.ts";
-import type { NodeOptions } from "../config/options.ts";
-import type { History } from "../http/history.ts";
-import type { HttpServer } from "../http/http-server.ts";
-import type { ClientLogins } from "../server/client-logins.ts";
-import { lineLogger } from "../server/logger.ts";
-import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
-import type { RespServer } from "../server/resp-server.ts";
-import type { SentinelServer } from "../server/sentinel/sentinel-server.ts";
 import { CertificateFiles } from "./certificate-files.ts";
 import type { ChangeExportDeps } from "./change-export.ts";
 import type { ClusterSettings } from "./cluster-settings.ts";
@@ -106,7 +106,7 @@ export class Servers {
     const { connections, turns, meter, log, serverCertificate } = world;
     const exportsChanges = options.changesPort !== null || options.changesTo !== "";
     if (httpPort === null && admin.replica === undefined) {
-      const { History } = await import("../http/history.ts");
+      const { History } = await import("../../servers/http/history.ts");
       this.#history = this.#resources.add(new History(admin, () => this.#resp?.stats ?? null, meter));
     }
     if (respPort === null && httpPort === null && serverCertificate === null && !exportsChanges) return;
@@ -114,7 +114,7 @@ export class Servers {
     const access = this.#resources.add(await Access.open(options, world));
     const requests = meter.notes;
     if (serverCertificate !== null) {
-      const { ClientLogins } = await import("../server/client-logins.ts");
+      const { ClientLogins } = await import("../../servers/redis/client-logins.ts");
       this.logins = new ClientLogins(access.users, requests);
     }
     const shared = {
@@ -131,7 +131,7 @@ export class Servers {
     };
     if (respPort !== null) {
       const { pipelineOrder, fsync, sentinelPort, sentinelName } = options;
-      const { openRespServer } = await import("../server/resp-server.ts");
+      const { openRespServer } = await import("../../servers/redis/resp-server.ts");
       const certificate = await CertificateFiles.open(
         { cert: options.respTlsCert, key: options.respTlsKey, ca: options.respTlsCa },
         log,
@@ -165,7 +165,7 @@ export class Servers {
       });
       certificate?.follow(this.#resp);
       if (sentinelPort !== null && sentinels !== undefined) {
-        const { SentinelServer } = await import("../server/sentinel/sentinel-server.ts");
+        const { SentinelServer } = await import("../../servers/redis/sentinel/sentinel-server.ts");
         this.#sentinel = this.#resources.add(
           await SentinelServer.open(
             { ...common, ...clientLimits(forSentinel), port: sentinelPort },
@@ -178,7 +178,7 @@ export class Servers {
     settings.attach(access.users, this.#resp?.settings ?? null);
     await this.copySettings();
     if (httpPort !== null) {
-      const { openHttpServer } = await import("../http/http-server.ts");
+      const { openHttpServer } = await import("../../servers/http/http-server.ts");
       this.#http = await openHttpServer({
         ...shared,
         keyspaces,

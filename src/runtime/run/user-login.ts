@@ -6,7 +6,7 @@ import type { LoginOptions } from "../../library/client/client-options.ts";
 import type { ClientPorts } from "../../library/client/cluster-client.ts";
 import type { ConnectionsOptions } from "../../network/net/tcp-connections.ts";
 import { dialAsUser } from "../../network/net/user-tls.ts";
-import { encodeLogin, LOGIN_TOKEN_BYTES } from "../../network/wire/login-codec.ts";
+import { encodeLogin, LOGIN_TOKEN_BYTES } from "../../network/transport/format/login-codec.ts";
 import { FollowedFiles } from "./followed-files.ts";
 
 export interface UserLogin {

@@ -2,24 +2,32 @@
  * What a machine gives to a node, and what stays when the node comes back under a new id: clocks, names, listeners, the data directory.
  */
 
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
-import { type KeyHash, loadKeyHash } from "../../fleet/placement/key-hash.ts";
-import { describeEvent } from "../../fleet/status/events/event-text.ts";
+import type { DataDirectory } from "../../consensus/disk/data-directory.ts";
+import { describeEvent } from "../../control/status/events/event-text.ts";
 import {
   type LabelledMember,
   mentionsId,
   type NamedText,
   NodeLabels,
-} from "../../fleet/status/node-labels.ts";
+} from "../../control/status/node-labels.ts";
+import type { Member } from "../../fleet/member/member.ts";
+import { type LogEntry, type LogLevel, type NodeEvent, NodeEvents } from "../../fleet/member/node-events.ts";
 import { formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import {
+  DEFAULT_CLUSTER_PORT,
+  fixedSeeds,
+  type GivenNodeOptions,
+  type NodeOptions,
+} from "../../foundation/config/options.ts";
 import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../foundation/logging/request-log.ts";
 import type { DataBounds } from "../../foundation/ports/machine.ts";
 import { type NoteFile, VolatileNoteFile } from "../../foundation/ports/note-file.ts";
-import type { BackupStores } from "../../foundation/ports/object-store.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
+import { type KeyHash, loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { Replica } from "../../keyspaces/eventual/replica.ts";
 import type { EventualStorage } from "../../keyspaces/eventual/storage.ts";
 import { ServiceRegistry } from "../../library/services/service-registry.ts";
@@ -33,23 +41,10 @@ import { GarbagePauses } from "../../network/net/garbage-pauses.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
 import { MachineWhereabouts } from "../../network/net/machine-whereabouts.ts";
 import { SystemClock } from "../../network/net/system-clock.ts";
-import type { Member } from "../../requests/contracts/member.ts";
-import {
-  type LogEntry,
-  type LogLevel,
-  type NodeEvent,
-  NodeEvents,
-} from "../../requests/contracts/node-events.ts";
 import { Listeners } from "../../requests/pubsub/listeners.ts";
 import { RequestMeter } from "../../requests/traffic/request-meter.ts";
-import type { DataDirectory } from "../../storage/disk/data-directory.ts";
-import {
-  DEFAULT_CLUSTER_PORT,
-  fixedSeeds,
-  type GivenNodeOptions,
-  type NodeOptions,
-} from "../config/options.ts";
-import { DEFAULT_RESP_LIMITS } from "../server/resp-options.ts";
+import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
+import type { BackupStores } from "../../streams/backup/object-store.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";
@@ -230,13 +225,13 @@ async function openServerCertificate(
 /** LevelDB is loaded where there is a disk: a bundled program in memory mode has no use for it. */
 async function openDirectory(path: string | null): Promise<DataDirectory | null> {
   if (path === null) return null;
-  const { DataDirectory } = await import("../../storage/disk/data-directory.ts");
+  const { DataDirectory } = await import("../../consensus/disk/data-directory.ts");
   return DataDirectory.open(path);
 }
 
 /** Without the further workers, a part of the machine's replicas would be missing. */
 async function refuseStoredWorkers(path: string): Promise<void> {
-  const { storedWorkers } = await import("../../storage/disk/worker-folders.ts");
+  const { storedWorkers } = await import("../../consensus/disk/worker-folders.ts");
   if ((await storedWorkers(path)).length === 0) return;
   throw new CremaError(
     "CREMA_STORE_FORMAT",

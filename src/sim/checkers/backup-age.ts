@@ -3,7 +3,7 @@
  * bucket, which is asynchronous, so its scenario calls it rather than the judge.
  */
 
-import type { HashModulo } from "../../fleet/placement/shard-map.ts";
+import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import { findArchivedState } from "../../streams/backup/archive/archive-reader.ts";
 import { HistoryDamage } from "../../streams/backup/history/restore-point.ts";
 import { restoredState } from "../../streams/backup/history/restored-state.ts";

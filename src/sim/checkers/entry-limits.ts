@@ -6,10 +6,10 @@
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
-import { decodeBatch } from "../../network/wire/log-op-codec.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { isSingle } from "../../storage/shard/log-op.ts";
 import { amplifies } from "../../storage/shard/metering/amplifiers.ts";
+import { decodeBatch } from "../../storage/shard-codec/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { PerReplica } from "./per-replica.ts";

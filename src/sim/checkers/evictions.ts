@@ -11,10 +11,10 @@
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import type { Ready } from "../../consensus/raft/ready.ts";
-import { decodeBatch } from "../../network/wire/log-op-codec.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import type { EvictOp } from "../../storage/shard/ops/evict.ts";
+import { decodeBatch } from "../../storage/shard-codec/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

@@ -7,7 +7,7 @@
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { InvariantError } from "../../foundation/base/assert.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 

@@ -3,7 +3,7 @@
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { guardedKeyOf } from "../../foundation/base/computed-keys.ts";
 import { shardOfGroup } from "../../foundation/base/ids.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { UNTOLD } from "../../storage/shard/change.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";

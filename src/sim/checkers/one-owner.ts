@@ -9,7 +9,7 @@
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Life } from "../life.ts";
 import { contentsOf } from "../shard-contents.ts";

@@ -9,7 +9,7 @@ import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { Entry } from "../../consensus/raft/entry.ts";
 import { SystemMachine } from "../../fleet/cluster/system-machine.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { textChecksum } from "../checksum.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

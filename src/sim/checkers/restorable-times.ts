@@ -3,12 +3,12 @@
  * refused. Like `backup-age.ts`, this checker is asynchronous, so its scenario calls it.
  */
 
-import type { HashModulo } from "../../fleet/placement/shard-map.ts";
-import type { ObjectStore } from "../../foundation/ports/object-store.ts";
+import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import { findArchivedState, TimeNotRecorded } from "../../streams/backup/archive/archive-reader.ts";
 import { takeInventory } from "../../streams/backup/archive/inventory.ts";
 import { restoredState } from "../../streams/backup/history/restored-state.ts";
 import type { Span } from "../../streams/backup/history/timeline.ts";
+import type { ObjectStore } from "../../streams/backup/object-store.ts";
 import type { VirtualBucket } from "../virtual-bucket.ts";
 
 /** The wall clocks of the nodes differ by less than this. */

@@ -7,14 +7,14 @@
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
 import type { DataEntry, Entry } from "../../consensus/raft/entry.ts";
-import { parentOf } from "../../fleet/placement/shard-tree.ts";
 import { groupOfShard, shardOfGroup } from "../../foundation/base/ids.ts";
-import { decodeBatch } from "../../network/wire/log-op-codec.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { parentOf } from "../../foundation/sharding/shard-tree.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { CacheMachine, type CacheStatistics } from "../../storage/shard/cache-machine.ts";
 import type { SessionOp } from "../../storage/shard/log-op.ts";
 import { DEFAULT_CACHE_OPTIONS } from "../../storage/shard/options.ts";
 import type { DecideOp } from "../../storage/shard/transactions/two-phase-ops.ts";
+import { decodeBatch } from "../../storage/shard-codec/log-op-codec.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";
 import { IndexTail } from "./index-tail.ts";

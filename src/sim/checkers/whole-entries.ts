@@ -5,8 +5,8 @@
  */
 import type { Halt } from "../../consensus/host/quarantine/entry-guard.ts";
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
-import { commandsIn } from "../../storage/replica/quarantine/failed-entry.ts";
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { commandsIn } from "../../requests/replica/quarantine/failed-entry.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { FAILING_KEY, HALF_WRITTEN, isFailing } from "../failing-script.ts";
 import type { Life } from "../life.ts";
 import type { Checker, CheckerContext } from "./checker.ts";

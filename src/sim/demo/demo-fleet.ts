@@ -2,10 +2,10 @@
  * Three machines with one shard, as the story needs them: start them, cut one off, look at all of them.
  */
 
-import type { KeyHash } from "../../fleet/placement/key-hash.ts";
 import { assert } from "../../foundation/base/assert.ts";
 import { type NodeId, shardId } from "../../foundation/base/ids.ts";
-import { textFromBinary } from "../../network/wire/binary-text.ts";
+import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import type { NodeState } from "./story.ts";

@@ -2,7 +2,7 @@
  * The story of one shard on three machines: it elects a leader, replicates, loses its leader to a cut cable, gets it back,
  * and is judged. Nothing of it is staged: the nodes are those of production, and the story tells what they do.
  */
-import { loadKeyHash } from "../../fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { FleetLife } from "../machine.ts";
 import { Clients } from "./clients.ts";
 import { DemoFleet, STORY_KEY } from "./demo-fleet.ts";

@@ -6,10 +6,10 @@
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
 import { REPAIR_INTERVAL_MS } from "../../keyspaces/eventual/repair.ts";
-import { EventualKeyspace } from "../../keyspaces/eventual-api/eventual-keyspace.ts";
-import type { KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
-import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
+import { EventualKeyspace } from "../../library/eventual-api/eventual-keyspace.ts";
+import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../library/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../library/eventual-api/local-keyspaces.ts";
 import type { FleetLife } from "../machine.ts";
 import { clientProgram } from "../program.ts";
 import type { Scenario } from "../scenarios/scenario.ts";

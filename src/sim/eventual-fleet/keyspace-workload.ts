@@ -1,15 +1,15 @@
 /** Members and clients use three eventual keyspaces through the public API, and change their settings meanwhile. */
 
-import type { ClusterNode } from "../../fleet/node/cluster-node.ts";
+import type { ClusterNode } from "../../control/node/cluster-node.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Consistency } from "../../keyspaces/eventual/consistency.ts";
 import type { KeyspaceSettings } from "../../keyspaces/eventual/settings.ts";
-import { EventualKeyspace } from "../../keyspaces/eventual-api/eventual-keyspace.ts";
-import type { EventualOptions, KeyspaceApi } from "../../keyspaces/eventual-api/keyspace-api.ts";
-import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
 import { ClusterClient } from "../../library/client/cluster-client.ts";
+import { EventualKeyspace } from "../../library/eventual-api/eventual-keyspace.ts";
+import type { EventualOptions, KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
+import { Keyspaces } from "../../library/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../library/eventual-api/local-keyspaces.ts";
 import type { ProgramStep, ProgramWorkload } from "../faults/program-faults.ts";
 import type { ClientProgram, Program } from "../program.ts";
 import type { ScenarioWorld } from "../scenarios/scenario-world.ts";

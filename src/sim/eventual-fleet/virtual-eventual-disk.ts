@@ -1,10 +1,10 @@
 /** A disk for eventual keyspaces in virtual time. It outlives processes, can be slow, and can fail after storing a part of a batch. */
 import type { Random } from "../../foundation/base/random.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { RecordReader } from "../../keyspaces/eventual/record-codec.ts";
 import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
 import type { EventualStorage, StoredChange } from "../../keyspaces/eventual/storage.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
 
 /** The first byte of a stored record. */
 const RECORD_FORMAT = 1;

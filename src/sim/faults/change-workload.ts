@@ -6,10 +6,10 @@
 
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
 import { LuaScripts } from "../../execution/scripts/lua-scripts.ts";
-import type { HashModulo } from "../../fleet/placement/shard-map.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { shardId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import type { HashModulo } from "../../foundation/sharding/shard-map.ts";
 import { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { ChangeStream } from "../../streams/changes/stream/change-stream.ts";
 import { Mirror } from "../../streams/changes/stream/mirror.ts";

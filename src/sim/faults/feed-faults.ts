@@ -3,11 +3,11 @@
  * its file and of the effects must have each number once, and none without all that were acknowledged before it.
  */
 
+import { RespRequestParser } from "../../execution/resp/resp-request-parser.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import { RespRequestParser } from "../../network/wire/resp/resp-request-parser.ts";
-import type { Feed } from "../../requests/contracts/feed.ts";
 import { stringText } from "../../storage/rdb/rdb-encoding.ts";
 import { RdbReader } from "../../storage/rdb/rdb-reader.ts";
+import type { Feed } from "../../streams/changes/redis-feed/feed.ts";
 import type { FleetLife } from "../machine.ts";
 import { ENTRY } from "../virtual-process.ts";
 import { answered } from "./asking-clients.ts";

@@ -3,7 +3,7 @@
  * command. None of it is an accident, so none of it may cost anything.
  */
 
-import { drainOther } from "../../fleet/node/lifecycle/shutdown-requests.ts";
+import { drainOther } from "../../control/node/lifecycle/shutdown-requests.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";

@@ -3,9 +3,9 @@
  * keys must be at the end of the run exactly as they were before the call.
  */
 
-import type { CremaCache } from "../../crema-cache.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import type { CremaCache } from "../../library/api/crema-cache.ts";
 import type { CallOptions } from "../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
 import type { Program } from "../program.ts";

@@ -5,8 +5,8 @@
  */
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import { ReadReplica } from "../../library/read-replica/read-replica.ts";
 import { INHERITED } from "../../streams/changes/stream/position.ts";
-import { ReadReplica } from "../../streams/read-replica/read-replica.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Program } from "../program.ts";
 import { differenceOf } from "../shard-contents.ts";

@@ -9,7 +9,7 @@ import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sha1 } from "../../foundation/base/sha1.ts";
 import { promisedReply } from "../../requests/contracts/promised-reply.ts";
-import { atReadBarrier } from "../../storage/replica/read-barrier.ts";
+import { atReadBarrier } from "../../requests/replica/read-barrier.ts";
 import { MEMBERS_AT_ONCE_MAX } from "../../storage/shard/execution/arguments.ts";
 import type { RunScriptOp } from "../../storage/shard/ops/scripts.ts";
 import type { TransactionStep } from "../../storage/shard/shard-api.ts";

@@ -2,8 +2,8 @@
 
 import { shardModeChange, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
 import { fewestShardsOf } from "../../fleet/cluster/split-commands.ts";
+import type { Member } from "../../fleet/member/member.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { Member } from "../../requests/contracts/member.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 import { drawLife, type Fault, type FaultTools, isUp } from "./fault.ts";

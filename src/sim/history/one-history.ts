@@ -14,14 +14,14 @@ import {
   renumbered,
   shardsIn,
 } from "../../fleet/cluster/settings/discard-reports.ts";
-import { holdersOf } from "../../fleet/placement/shard-tree.ts";
+import type { NodeEvent } from "../../fleet/member/node-events.ts";
 import { formatAddress } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import type { Timeline } from "../../network/wire/handshake-codec.ts";
-import type { NodeEvent } from "../../requests/contracts/node-events.ts";
+import { holdersOf } from "../../foundation/sharding/shard-tree.ts";
+import type { Timeline } from "../../network/transport/format/handshake-codec.ts";
 import type { Fleet } from "../fleet.ts";
 import type { Judge } from "../judge.ts";
 import { becomesWhole } from "../liveness.ts";

@@ -4,8 +4,8 @@
  * return.
  */
 
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";

@@ -3,7 +3,7 @@
  * tags. Machines then join, stop and crash. The data would always fit, so the checker `room` requires that no machine exceeds its
  * limit and no write is refused.
  */
-import { ShardMachine } from "../../storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { whatIsMissing } from "../calm.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";

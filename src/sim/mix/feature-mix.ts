@@ -6,12 +6,12 @@
 
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
 import { servingVersion } from "../../fleet/cluster/split-commands.ts";
+import type { NodeEvent } from "../../fleet/member/node-events.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type GroupId, nodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
-import type { NodeEvent } from "../../requests/contracts/node-events.ts";
-import type { NodeOptions } from "../../runtime/config/options.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import type { CheckedWorkload } from "../faults/checked-workload.ts";
 import { drawMember, type Fault } from "../faults/fault.ts";

@@ -1,19 +1,19 @@
 /** The production Redis server on a simulated node, with the cluster's users and settings, and client connections to it. */
 import { Users } from "../../execution/access/users.ts";
 import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
+import { requestText } from "../../execution/resp/request-text.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import { requestText } from "../../network/wire/resp/request-text.ts";
-import type { AdminApi } from "../../requests/contracts/admin-api.ts";
 import { Listeners } from "../../requests/pubsub/listeners.ts";
 import { ClusterSettings } from "../../runtime/run/cluster-settings.ts";
 import { OrderLog } from "../../runtime/run/order-log.ts";
 import { NodeRuntimeConfig } from "../../runtime/run/runtime-config.ts";
-import { rightsOf } from "../../runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../runtime/server/command-specs.ts";
-import { lineLogger } from "../../runtime/server/logger.ts";
-import type { RespLimits } from "../../runtime/server/resp-options.ts";
-import { createUnboundRespServer, type UnboundRespServer } from "../../runtime/server/resp-server.ts";
+import type { AdminApi } from "../../servers/admin/admin-api.ts";
+import { rightsOf } from "../../servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../servers/redis/command-specs.ts";
+import { lineLogger } from "../../servers/redis/logger.ts";
+import type { RespLimits } from "../../servers/redis/resp-options.ts";
+import { createUnboundRespServer, type UnboundRespServer } from "../../servers/redis/resp-server.ts";
 import { ChangeTap } from "../../streams/changes/change-tap.ts";
 import { KeyspaceEvents } from "../../streams/changes/keyspace-events.ts";
 import { type Reply, ReplyParser } from "../../streams/import/resp/reply-parser.ts";

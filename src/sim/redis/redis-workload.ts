@@ -8,7 +8,7 @@ import { DATABASES } from "../../foundation/base/databases.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import { BY_PROGRAM } from "../../requests/contracts/settings-api.ts";
-import type { RespLimits } from "../../runtime/server/resp-options.ts";
+import type { RespLimits } from "../../servers/redis/resp-options.ts";
 import type { Reply } from "../../streams/import/resp/reply-parser.ts";
 import type { FaultKind } from "../fault-kind.ts";
 import { outcomeOf } from "../faults/checked-workload.ts";

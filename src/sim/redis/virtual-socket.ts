@@ -5,7 +5,7 @@
 import { Buffer } from "node:buffer";
 import type { Random } from "../../foundation/base/random.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { ClientSocket } from "../../runtime/server/client-socket.ts";
+import type { ClientSocket } from "../../servers/redis/client-socket.ts";
 import { ENTRY, type VirtualProcess } from "../virtual-process.ts";
 
 const DELAY_MS_MAX = 0.5;

@@ -6,8 +6,8 @@
 import { KINDS } from "../../keyspaces/eventual/collection.ts";
 import { REPAIR_INTERVAL_MS } from "../../keyspaces/eventual/repair.ts";
 import { TOMBSTONES_KEPT_MS } from "../../keyspaces/eventual/replica.ts";
-import { Keyspaces } from "../../keyspaces/eventual-api/keyspaces.ts";
-import { LocalKeyspaces } from "../../keyspaces/eventual-api/local-keyspaces.ts";
+import { Keyspaces } from "../../library/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../library/eventual-api/local-keyspaces.ts";
 import { FleetReplicas } from "../eventual-fleet/fleet-replicas.ts";
 import type { Contents } from "../eventual-fleet/keyspace-books.ts";
 import {

@@ -2,8 +2,9 @@
  * Everything the nodes of a scenario said, with the time: what a script asks when it wants to know whether something
  * happened, or that it did not.
  */
+
+import type { NodeEvent } from "../../fleet/member/node-events.ts";
 import type { ClusterId, GroupId, NodeId } from "../../foundation/base/ids.ts";
-import type { NodeEvent } from "../../requests/contracts/node-events.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 

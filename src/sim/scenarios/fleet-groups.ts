@@ -3,8 +3,8 @@
  */
 
 import type { RaftGroup } from "../../consensus/host/raft-group.ts";
-import { shardsOf } from "../../fleet/placement/shard-map.ts";
 import { type GroupId, type NodeId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { shardsOf } from "../../foundation/sharding/shard-map.ts";
 import type { Fleet } from "../fleet.ts";
 import type { FleetLife } from "../machine.ts";
 

@@ -3,8 +3,8 @@
  * of one of the two conditions in docs/decisions/0006-cluster-founding.md, and the checker `one-cluster` demands a single cluster.
  */
 
-import type { SeedProvider } from "../../fleet/cluster/seeds/seed-provider.ts";
 import type { Address } from "../../foundation/base/address.ts";
+import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import type { Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -4,7 +4,7 @@
  * Whatever the script demands, every run also demands what a storm does: all checkers silent after every event, then a
  * whole fleet that answers every shard through every node, equal replicas, and a linearizable history of every key.
  */
-import { loadKeyHash } from "../../fleet/placement/key-hash.ts";
+import { loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import { describeThrown } from "../judge.ts";
 import { becomesWhole, servesEverywhere } from "../liveness.ts";
 import type { TraceListener } from "../trace.ts";

@@ -3,13 +3,13 @@
  * lose, wait until, demand. Whatever is demanded and does not hold ends the run.
  */
 
-import type { DrainOptions } from "../../fleet/node/lifecycle/shutdown.ts";
-import type { KeyHash } from "../../fleet/placement/key-hash.ts";
+import type { DrainOptions } from "../../control/node/lifecycle/shutdown.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { type FsyncPolicy, parseFsync } from "../../foundation/base/fsync-policy.ts";
 import type { GroupId } from "../../foundation/base/ids.ts";
 import { Random } from "../../foundation/base/random.ts";
-import type { Resolver } from "../../foundation/ports/network.ts";
+import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
+import type { Resolver } from "../../network/transport/network.ts";
 import { whatIsMissing } from "../calm.ts";
 import { drawHost, drawWays } from "../drawn-surroundings.ts";
 import { Fleet } from "../fleet.ts";

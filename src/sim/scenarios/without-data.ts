@@ -3,7 +3,7 @@
  * has gone.
  */
 
-import { keyspacesOf } from "../../fleet/node/node-keyspaces.ts";
+import { keyspacesOf } from "../../control/node/node-keyspaces.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { FleetLife, Machine } from "../machine.ts";

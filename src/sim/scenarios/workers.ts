@@ -4,9 +4,9 @@
  * between workers: every group must have a leader again within an election timeout (1 .. 2 s) and a few rounds of votes.
  */
 
+import { handOverReplicas } from "../../control/node/lifecycle/retirement.ts";
 import { findMember } from "../../fleet/cluster/cluster-map.ts";
 import { placementPlan } from "../../fleet/cluster/rebalancing/placement-plan.ts";
-import { handOverReplicas } from "../../fleet/node/lifecycle/retirement.ts";
 import { type NodeId, randomNodeId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
 import type { BootOptions } from "../fleet-options.ts";
 import type { FleetLife } from "../machine.ts";

@@ -1,9 +1,9 @@
 /** How commands reach shards. Results go to sinks, so a request allocates no promise. */
 
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
 import type { VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { CommandInvocation } from "./execution/shard-context.ts";
 import type { LocalStringSink } from "./key-lookup.ts";
 import type { LogOp } from "./log-op.ts";

@@ -1,9 +1,9 @@
-import { layoutVersionOf } from "../../fleet/placement/layout-version.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
 import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { versionFloor } from "../../foundation/base/version-floor.ts";
+import { layoutVersionOf } from "../../foundation/sharding/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
 import { Hash } from "../store/collections/hash.ts";
 import { DeterministicRandom } from "../store/deterministic-random.ts";

@@ -9,13 +9,13 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { SYSTEM_GROUP } from "../../foundation/base/ids.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
-import type { BackupStores } from "../../foundation/ports/object-store.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import type { BackupStatus } from "../../requests/contracts/status.ts";
 import { quorumLoss } from "../../requests/routing/group-quorum.ts";
 import { Archiver } from "./archive/archiver.ts";
 import type { BackupHealth } from "./archive/backup-health.ts";
+import type { BackupStatus } from "./backup-api.ts";
 import { type FoundingNode, FoundingRestore } from "./founding-restore.ts";
+import type { BackupStores } from "./object-store.ts";
 import { WriterCalls, type WriterRequest, type WriterResponse } from "./writer-calls.ts";
 
 const TICK_MS = 100;

@@ -1,13 +1,13 @@
 /** Reads all eventual keyspaces for a backup. A member without data knows neither their names nor their owners, so it reads through a member with data. */
 
 import { holdersIn } from "../../fleet/cluster/holders.ts";
+import type { Member } from "../../fleet/member/member.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
 import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
-import type { Member } from "../../requests/contracts/member.ts";
 import { decodeItem, encodeItem, eventualItems, type HistoryItem } from "./history/history-item.ts";
 
 const METHOD_IDS = "node.eventual-ids";

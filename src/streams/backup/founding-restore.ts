@@ -4,12 +4,12 @@ import { repairChange, repairStateOf } from "../../fleet/cluster/settings/repair
 import { PENDING, RESTORED_AT, restoreSetting } from "../../fleet/cluster/settings/restore-state.ts";
 import { entriesOf, type SettingChange } from "../../fleet/cluster/settings/shared-settings.ts";
 import { isSplitting, mayDouble } from "../../fleet/cluster/split-commands.ts";
-import type { ObjectStore } from "../../foundation/ports/object-store.ts";
 import type { KeyedRecord } from "../../keyspaces/eventual/replica.ts";
 import type { ArchivedState } from "./archive/archive-reader.ts";
 import { findChosenState } from "./archive/chosen-state.ts";
 import { hasEndedSince, isSameLocation } from "./archive/predecessor.ts";
 import { type RestoringNode, restoreEventual } from "./eventual-restore.ts";
+import type { ObjectStore } from "./object-store.ts";
 import { Attempt, COMPLETED } from "./restore/attempt.ts";
 import { FencedShards, nextLimit } from "./restore/fenced-shards.ts";
 import { ShardsChanged, type SplitFor, StateLoad } from "./restore/state-load.ts";

@@ -4,11 +4,11 @@
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import { isNewer } from "../../keyspaces/crdt/lww-map.ts";
 import { LEAVES } from "../../keyspaces/crdt/range-digests.ts";
 import type { KeyedRecord, Replica } from "../../keyspaces/eventual/replica.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
 import { decodeItem, encodeItem, eventualItems } from "./history/history-item.ts";
 
 /** The result lists the id and the root digest of each collection. */

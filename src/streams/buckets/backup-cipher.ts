@@ -10,7 +10,7 @@
  * file without its last one was cut. @see docs/decisions/0013-backups.md
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes, timingSafeEqual } from "node:crypto";
-import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../../network/wire/backup/backup-codec.ts";
+import { ENCRYPTED_BACKUP_FORMAT, encodeHeaderOf } from "../backup/format/backup-codec.ts";
 
 const ALGORITHM = "aes-256-gcm";
 const PURPOSE = "crema backup file";

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { link, mkdir, open, readdir, readFile, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isIncidentalFile } from "../../foundation/base/incidental-files.ts";
-import type { ObjectInfo, ObjectStore } from "../../foundation/ports/object-store.ts";
+import type { ObjectInfo, ObjectStore } from "../backup/object-store.ts";
 
 export function directoryStore(root: string): ObjectStore {
   const requireRoot = async (): Promise<void> => {

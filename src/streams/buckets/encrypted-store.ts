@@ -1,17 +1,17 @@
 /** Encrypts whole objects in the format of encrypted backup files. */
 
-import type { ObjectStore } from "../../foundation/ports/object-store.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { KeyMismatch } from "../backup/archive/key-mismatch.ts";
+import { CLAIMS } from "../backup/archive/layout.ts";
 import {
   BACKUP_MAGIC,
   CRC_BYTES,
   checkedBackupFormat,
   HEADER_START_BYTES,
-} from "../../network/wire/backup/backup-codec.ts";
-import { FrameSplitter, openFrame } from "../../network/wire/changes/change-frame.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
-import { KeyMismatch } from "../backup/archive/key-mismatch.ts";
-import { CLAIMS } from "../backup/archive/layout.ts";
+} from "../backup/format/backup-codec.ts";
 import { HistoryDamage } from "../backup/history/restore-point.ts";
+import type { ObjectStore } from "../backup/object-store.ts";
+import { FrameSplitter, openFrame } from "../changes/format/change-frame.ts";
 import {
   CHUNK_BYTES_MAX,
   CHUNK_HEAD_BYTES,

@@ -4,8 +4,8 @@ import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Spool } from "../../foundation/ports/object-store.ts";
 import { decodeItem, type HistoryItem } from "../backup/history/history-item.ts";
+import type { Spool } from "../backup/object-store.ts";
 import { decryptObject, encryptObject } from "./encrypted-store.ts";
 
 const MEMORY_BYTES_MAX = 32 * 1024 * 1024;

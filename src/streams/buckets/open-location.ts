@@ -1,7 +1,7 @@
 /** Opens `s3://bucket/prefix` or a directory. Nothing is contacted yet. */
 import { resolve } from "node:path";
-import type { ObjectStore } from "../../foundation/ports/object-store.ts";
-import { parseBackupLocation } from "../../runtime/config/backup-location.ts";
+import { parseBackupLocation } from "../../foundation/config/backup-location.ts";
+import type { ObjectStore } from "../backup/object-store.ts";
 import { directoryStore } from "./directory-store.ts";
 import { encryptedStore } from "./encrypted-store.ts";
 import { s3Store } from "./s3-store.ts";

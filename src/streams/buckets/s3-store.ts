@@ -1,10 +1,10 @@
 /** Objects in an S3 bucket. */
 import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
-import type { ObjectInfo, ObjectStore } from "../../foundation/ports/object-store.ts";
 import { AwsConnection, statusOf } from "../../network/discovery/aws-connection.ts";
 import { loadPackage } from "../../network/discovery/load-package.ts";
 import { ObjectArchived } from "../backup/archive/object-archived.ts";
+import type { ObjectInfo, ObjectStore } from "../backup/object-store.ts";
 import { openS3Clients, type S3Clients, type S3Sdk } from "./s3-clients.ts";
 
 /** A request fails when its connection carries nothing for this long. A slow transfer may take any time. */

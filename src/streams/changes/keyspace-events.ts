@@ -5,9 +5,9 @@
 
 import { assert } from "../../foundation/base/assert.ts";
 import { databaseOf, keyOf } from "../../foundation/base/databases.ts";
+import { EVENT_CLASSES } from "../../foundation/config/keyspace-flags.ts";
 import type { Listeners } from "../../requests/pubsub/listeners.ts";
 import type { Topic } from "../../requests/pubsub/topic-table.ts";
-import { EVENT_CLASSES } from "../../runtime/config/keyspace-flags.ts";
 import { type Change, FIELDS_EXPIRED } from "../../storage/shard/change.ts";
 import { COMMON_EVENTS } from "../../storage/shard/effects/key-events.ts";
 import type { ShardCommands } from "../../storage/shard/execution/command-table.ts";

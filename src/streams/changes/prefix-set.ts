@@ -8,7 +8,7 @@
 import type { CremaError } from "../../foundation/base/errors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
+import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { OP_ADD_PREFIX, OP_CANCEL } from "./watch-frames.ts";
 

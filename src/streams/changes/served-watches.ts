@@ -7,13 +7,13 @@
  */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { readShardId } from "../../foundation/encoding/id-codec.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
-import { readShardId } from "../../network/wire/id-codec.ts";
-import type { Replicas } from "../../storage/replica/shard-service.ts";
+import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
+import type { Replicas } from "../../requests/replica/shard-service.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import {

@@ -3,9 +3,9 @@
  * that was sent before: so a watch that is ended at once is the question, which members of every release understand.
  */
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
+import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { OP_SUBSCRIBE } from "./watch-frames.ts";
 
 interface Question {

@@ -1,8 +1,8 @@
 /** The bodies of WATCH frames, which two nodes exchange about a watched shard. Each begins with its operation and the watcher's number. */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
-import type { ByteReader } from "../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../network/wire/byte-writer.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import type { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Change } from "../../storage/shard/change.ts";
 import {

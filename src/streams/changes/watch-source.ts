@@ -1,6 +1,6 @@
 /** Decides whether the replica on this node is a good source for a watch. Local and remote watchers use the same rules. */
 import type { ShardId } from "../../foundation/base/ids.ts";
-import type { Replicas } from "../../storage/replica/shard-service.ts";
+import type { Replicas } from "../../requests/replica/shard-service.ts";
 
 /**
  * Returns whether the replica has data and stays in its group. An outgoing voter soon receives no more entries, but is closed only

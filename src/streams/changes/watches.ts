@@ -7,24 +7,24 @@
  * the watch ends with CREMA_WATCH_LAGGED. The changes of a key keep their order over splits and merges.
  */
 
-import type { ShardMap } from "../../fleet/placement/shard-map.ts";
-import { parentOf } from "../../fleet/placement/shard-tree.ts";
 import { numberArgument, recordEntries } from "../../foundation/base/arguments.ts";
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
+import { parentOf } from "../../foundation/sharding/shard-tree.ts";
 import type { Channel } from "../../network/transport/channel.ts";
-import { binaryFromText } from "../../network/wire/binary-text.ts";
-import { ByteReader } from "../../network/wire/byte-reader.ts";
-import { FRAME_WATCH } from "../../network/wire/frame-types.ts";
-import { WireError } from "../../network/wire/wire-error.ts";
+import { FRAME_WATCH } from "../../network/transport/format/frame-types.ts";
 import { checkOptions, SHARED_OPTIONS } from "../../requests/contracts/call-options.ts";
+import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { barredError } from "../../requests/routing/pending-request.ts";
-import type { Replicas } from "../../storage/replica/shard-service.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Change, KeyNote } from "../../storage/shard/change.ts";
 import type { PastMerge } from "../../storage/shard/merge/merge-state.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { MergeGate } from "./merge-gate.ts";
 import { PrefixIndex } from "./prefix-index.ts";
 import { PrefixSet } from "./prefix-set.ts";

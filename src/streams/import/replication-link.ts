@@ -3,7 +3,7 @@
  * It stops reading while 1 MiB is unconsumed, so a slow target makes the source buffer and not this process.
  */
 import type { Socket } from "node:net";
-import { requestText } from "../../network/wire/resp/request-text.ts";
+import { requestText } from "../../execution/resp/request-text.ts";
 import { ImportFailed, quoted, Refused, Unavailable } from "./failures.ts";
 import type { Command } from "./resp/connection.ts";
 import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./resp/endpoint.ts";

@@ -1,8 +1,8 @@
 /** The requests of a load that lasts while the cluster is slow, or while its shards split or merge. */
 import { expect, test, vi } from "vitest";
-import { CremaCache } from "../../../src/crema-cache.ts";
 import { guardedKeyOf } from "../../../src/foundation/base/computed-keys.ts";
 import { GUARD_MS } from "../../../src/library/api/computed/load-guard.ts";
+import { CremaCache } from "../../../src/library/api/crema-cache.ts";
 import { fleet } from "../../reshard/split-fleet.ts";
 
 class Cache extends CremaCache {}

@@ -3,16 +3,16 @@
  * in the order that a test says.
  */
 import { beforeAll, describe, expect, test } from "vitest";
-import { ShardMap } from "../../../src/fleet/placement/shard-map.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
+import { ShardMap } from "../../../src/foundation/sharding/shard-map.ts";
 import type { StoredValue } from "../../../src/library/api/cache-values.ts";
 import type { WatchedSource } from "../../../src/library/api/data-source.ts";
 import type { Namespace } from "../../../src/library/api/namespace.ts";
 import { NearCache } from "../../../src/library/api/near/near-cache.ts";
 import { NEAR_STALE_MS_MAX } from "../../../src/library/api/near/near-feed.ts";
 import type { ClusterClient } from "../../../src/library/client/cluster-client.ts";
-import { binaryFromText } from "../../../src/network/wire/binary-text.ts";
 import type { Change } from "../../../src/storage/shard/change.ts";
+import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts";
 import type { ChangeSink } from "../../../src/streams/changes/watches.ts";
 import { connected } from "../../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";

@@ -1,10 +1,10 @@
 /** A virtual cluster with transfers between accounts, and consumers that check the total after every consistent event. */
 import { expect } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
-import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
+import type { NodeOptions } from "../../../src/foundation/config/options.ts";
+import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
 import type { Router } from "../../../src/requests/routing/router.ts";
-import type { NodeOptions } from "../../../src/runtime/config/options.ts";
 import { differenceOf } from "../../../src/sim/shard-contents.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";

@@ -1,20 +1,20 @@
 /** Generated Redis commands run on a recorded shard, and a copy applies the records. */
 import { expect, test } from "vitest";
+import { BatchBuilder } from "../../../src/consensus/host/batch-builder.ts";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { BatchBuilder } from "../../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { FrameSplitter } from "../../../src/network/wire/changes/change-frame.ts";
-import { readEntryFrame } from "../../../src/network/wire/changes/entry-frame.ts";
-import { encodeClockMarks } from "../../../src/network/wire/clock-marks-codec.ts";
-import { encodeRules, encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { NO_HOST, ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { differenceOf } from "../../../src/sim/shard-contents.ts";
-import { NO_HOST, ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { CacheMachine, ExpiredFirst } from "../../../src/storage/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import type { Query } from "../../../src/storage/shard/query.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { encodeClockMarks } from "../../../src/storage/shard-codec/clock-marks-codec.ts";
+import { encodeRules, encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
+import { FrameSplitter } from "../../../src/streams/changes/format/change-frame.ts";
+import { readEntryFrame } from "../../../src/streams/changes/format/entry-frame.ts";
 import { BacklogMemory } from "../../../src/streams/changes/stream/change-log.ts";
 import { ShardTap } from "../../../src/streams/changes/stream/shard-tap.ts";
 import { DiscardingClient } from "../../fuzz/commands/discarding-client.ts";

@@ -2,9 +2,9 @@
 import { expect, test } from "vitest";
 import { clusterId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { endFrame } from "../../../src/network/wire/changes/change-frame.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
+import { endFrame } from "../../../src/streams/changes/format/change-frame.ts";
 import { decodeBatch, encodeBatch } from "../../../src/streams/changes/stream/batch-codec.ts";
 import { Merger } from "../../../src/streams/changes/stream/merger.ts";
 

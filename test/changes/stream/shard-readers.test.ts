@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { FRAME_KINDS } from "../../../src/network/wire/changes/change-frame.ts";
-import { writeEntryFrame } from "../../../src/network/wire/changes/entry-frame.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { FRAME_KINDS } from "../../../src/streams/changes/format/change-frame.ts";
+import { writeEntryFrame } from "../../../src/streams/changes/format/entry-frame.ts";
 import { LargeEntry } from "../../../src/streams/changes/stream/large-entry.ts";
 import { ShardReaders } from "../../../src/streams/changes/stream/shard-readers.ts";
 

@@ -16,12 +16,12 @@ import { readCommandLine } from "../../../cli/operator/command-line.ts";
 import { PLAIN } from "../../../cli/terminal/colours.ts";
 import { UsageError } from "../../../cli/usage-error.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
+import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
 import {
   decodeBackupFrame,
   encodeBackupFailed,
   encodeBackupHeader,
-} from "../../../src/network/wire/backup/backup-codec.ts";
-import { crc32c } from "../../../src/network/wire/crc32c.ts";
+} from "../../../src/streams/backup/format/backup-codec.ts";
 import {
   CLUSTER,
   entry,

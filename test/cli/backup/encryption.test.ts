@@ -10,7 +10,7 @@ import type { BackupKeys } from "../../../cli/backup/key-file.ts";
 import { CommandFailed } from "../../../cli/command-failed.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { KeyRing } from "../../../src/network/net/secret/key-ring.ts";
-import { BackupFault } from "../../../src/network/wire/backup/backup-reader.ts";
+import { BackupFault } from "../../../src/streams/backup/format/backup-reader.ts";
 
 const CHUNK = 64 * 1024;
 const HEADER = 64;

@@ -12,7 +12,7 @@ import {
 } from "../../../src/fleet/cluster/founding/founding.ts";
 import { CLUSTER_VERSION_MAX } from "../../../src/foundation/base/cluster-version.ts";
 import { clusterId } from "../../../src/foundation/base/ids.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { identityOf } from "../example-map.ts";
 
 const { nodeId, boot } = identityOf(1);

@@ -11,7 +11,7 @@ import {
   removalOf,
 } from "../../../src/fleet/cluster/recovery/recovery-plan.ts";
 import { groupId, type NodeId, SYSTEM_GROUP, shardId } from "../../../src/foundation/base/ids.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { idOf, mapOf } from "../example-map.ts";
 
 /** Where a replica's log ends. */

@@ -24,7 +24,7 @@ import {
   rangesOf,
   shardsIn,
 } from "../../../src/fleet/cluster/settings/discard-reports.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { identityOf, idOf, mapOf } from "../example-map.ts";
 
 const ORIGINAL = mapOf(3, 2);

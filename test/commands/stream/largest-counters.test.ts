@@ -1,8 +1,8 @@
 /** A client sets the counters of a stream to their maximum, then increments them. Snapshots and DUMP must still hold them. */
 import { expect, it } from "vitest";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";
 import { CallDriver, linesOf } from "../call-driver.ts";
 

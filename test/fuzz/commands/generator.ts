@@ -1,7 +1,7 @@
 /** Generates Redis commands from the syntax that each command declares, so a new command is covered without a change here. */
 import type { Random } from "../../../src/foundation/base/random.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
-import { type Argument, parseSyntax } from "../../../src/runtime/server/syntax.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
+import { type Argument, parseSyntax } from "../../../src/servers/redis/syntax.ts";
 
 export interface Template {
   /** The name, and that of the subcommand. */

@@ -4,20 +4,20 @@
  */
 
 import { deepStrictEqual, equal, ok } from "node:assert/strict";
+import { BatchBuilder } from "../../../src/consensus/host/batch-builder.ts";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import { bootNonce, logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
 import { SCRIPT_MEMORY_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
-import { BatchBuilder } from "../../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { encodeClockMarks } from "../../../src/network/wire/clock-marks-codec.ts";
-import { encodeRules, encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { ExpiredFirst } from "../../../src/storage/shard/cache-machine.ts";
 import { type EntryRules, UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import type { Query } from "../../../src/storage/shard/query.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
+import { encodeClockMarks } from "../../../src/storage/shard-codec/clock-marks-codec.ts";
+import { encodeRules, encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import type { ShardUnderTest } from "../../server/fake-door.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */

@@ -2,7 +2,7 @@
 import { equal, ok } from "node:assert/strict";
 import { gzipSync } from "node:zlib";
 import { DATA_COMMANDS } from "../../../src/execution/commands/command-table.ts";
-import { requestText } from "../../../src/network/wire/resp/request-text.ts";
+import { requestText } from "../../../src/execution/resp/request-text.ts";
 import { UnreadableRdb } from "../../../src/storage/rdb/rdb-records.ts";
 import { Census } from "../../../src/streams/import/census.ts";
 import { ImportFailed, UnreadableInput } from "../../../src/streams/import/failures.ts";

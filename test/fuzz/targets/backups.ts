@@ -1,15 +1,15 @@
 /** Backup files with damage under valid checksums: in the framing, in the compressed block, and in the entries. */
 import { equal } from "node:assert";
 import { shardId } from "../../../src/foundation/base/ids.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
+import { lz4Compress, lz4Decompress } from "../../../src/foundation/encoding/lz4.ts";
 import {
   BackupEntriesWriter,
   type BackupEntry,
   encodeBackupBlock,
-} from "../../../src/network/wire/backup/backup-codec.ts";
-import { BackupFault, BackupReader } from "../../../src/network/wire/backup/backup-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { crc32c } from "../../../src/network/wire/crc32c.ts";
-import { lz4Compress, lz4Decompress } from "../../../src/network/wire/lz4.ts";
+} from "../../../src/streams/backup/format/backup-codec.ts";
+import { BackupFault, BackupReader } from "../../../src/streams/backup/format/backup-reader.ts";
 import { entry, fileParts } from "../../wire/backup-support.ts";
 import { collections } from "../../wire/command-arbitraries.ts";
 import { survives } from "../inputs/checks.ts";

@@ -1,13 +1,13 @@
 /** Payloads of RESTORE and FUNCTION RESTORE with valid checksums. What is accepted must survive DUMP, a snapshot and reads. */
 import { deepStrictEqual, equal, ok } from "node:assert";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { sealed, unsealed } from "../../../src/storage/rdb/dump-footer.ts";
 import { dumpOf, restoredFrom } from "../../../src/storage/rdb/dump-payload.ts";
 import { dumpOfLibraries, librariesFrom } from "../../../src/storage/rdb/libraries-dump.ts";
 import { bytesOfNumber } from "../../../src/storage/rdb/little-endian.ts";
 import { listpackOf } from "../../../src/storage/rdb/packed-lists.ts";
 import { lengthText, stringText } from "../../../src/storage/rdb/rdb-encoding.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { createRunner, ScriptReplica } from "../../support/script-replica.ts";
 import { shown, survives, timed } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";

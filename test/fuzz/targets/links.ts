@@ -1,11 +1,21 @@
 /** What nodes send each other: link frames with their codecs, gossip, and structured values. Only a `WireError` may be thrown. */
 import { deepStrictEqual, equal } from "node:assert";
 import fc from "fast-check";
+import { decodeRaftMessage, encodeRaftMessage } from "../../../src/consensus/raft-codec/raft-codec.ts";
 import { decodeMap, encodeMap } from "../../../src/fleet/cluster/cluster-codec.ts";
 import { bootNonce } from "../../../src/foundation/base/ids.ts";
-import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { beginFrame, endFrame, FrameReader } from "../../../src/network/wire/frame.ts";
+import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { lz4Compress, lz4Decompress } from "../../../src/foundation/encoding/lz4.ts";
+import { decodeValue, encodeValue } from "../../../src/foundation/encoding/value-codec.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
+import {
+  decodePacket,
+  decodeStateExchange,
+  encodePacket,
+  encodeStateExchange,
+} from "../../../src/network/swim-codec/swim-codec.ts";
+import { beginFrame, endFrame, FrameReader } from "../../../src/network/transport/format/frame.ts";
 import {
   type Hello,
   NO_PROOF,
@@ -13,19 +23,7 @@ import {
   readRefusal,
   readWelcome,
   writeHello,
-} from "../../../src/network/wire/handshake-codec.ts";
-import { decodeSessionOp, encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
-import { lz4Compress, lz4Decompress } from "../../../src/network/wire/lz4.ts";
-import { decodeQuery, encodeQuery } from "../../../src/network/wire/query-codec.ts";
-import { decodeRaftMessage, encodeRaftMessage } from "../../../src/network/wire/raft-codec.ts";
-import {
-  decodePacket,
-  decodeStateExchange,
-  encodePacket,
-  encodeStateExchange,
-} from "../../../src/network/wire/swim-codec.ts";
-import { decodeValue, encodeValue } from "../../../src/network/wire/value-codec.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+} from "../../../src/network/transport/format/handshake-codec.ts";
 import {
   readConfirmationResponse,
   requestConfirmation,
@@ -33,6 +31,8 @@ import {
 } from "../../../src/requests/routing/replica-reads/confirmation-frames.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { decodeReply, encodeReply } from "../../../src/storage/shard/reply-codec.ts";
+import { decodeSessionOp, encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
+import { decodeQuery, encodeQuery } from "../../../src/storage/shard-codec/query-codec.ts";
 import { CLUSTER, mapOf } from "../../cluster/example-map.ts";
 import { anyPacket, anyState } from "../../swim/arbitraries.ts";
 import { sessionCommand } from "../../wire/command-arbitraries.ts";

@@ -6,7 +6,7 @@
 import { deepStrictEqual } from "node:assert/strict";
 import { forEachKey } from "../../../src/execution/commands/command-facts.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
 import { arityAllows } from "../../../src/storage/shard/execution/command-metadata.ts";
 import type { RespTestClient, Value } from "../../server/resp-client.ts";

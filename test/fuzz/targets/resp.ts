@@ -1,9 +1,9 @@
 /** Requests of Redis clients: valid ones come back as they were, and the cuts between chunks never change a result. */
 
 import { deepStrictEqual } from "node:assert";
+import { argumentsAt } from "../../../src/execution/resp/request-scan.ts";
+import { RespRequestParser } from "../../../src/execution/resp/resp-request-parser.ts";
 import type { ArgumentBytes } from "../../../src/foundation/base/argument-bytes.ts";
-import { argumentsAt } from "../../../src/network/wire/resp/request-scan.ts";
-import { RespRequestParser } from "../../../src/network/wire/resp/resp-request-parser.ts";
 import { shown, survives } from "../inputs/checks.ts";
 import { bytesOf, Dice } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

@@ -1,10 +1,10 @@
 /** Damaged snapshots with valid checksums. One is refused with a clear error, or gives a shard that is consistent with itself. */
 import { deepStrictEqual, equal } from "node:assert";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { crc32 } from "../../../src/network/wire/crc32.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { crc32 } from "../../../src/foundation/encoding/crc32.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { loaded, slicesOf, variedShard } from "../../shard/snapshot/varied-shard.ts";
 import { survives } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";

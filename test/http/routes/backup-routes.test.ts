@@ -5,12 +5,12 @@ import { replyArray } from "../../../src/execution/commands/replies/reply-forms.
 import { SINCE } from "../../../src/foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../src/foundation/base/errors.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
-import { type BackupEntry, encodeBackupBlock } from "../../../src/network/wire/backup/backup-codec.ts";
-import { packLibraries } from "../../../src/network/wire/backup/backup-libraries.ts";
-import { BackupReader } from "../../../src/network/wire/backup/backup-reader.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
-import { RESTORE_BLOCKS_MAX } from "../../../src/runtime/http/routes/backup-routes.ts";
+import { RESTORE_BLOCKS_MAX } from "../../../src/servers/http/routes/backup-routes.ts";
 import { ErrorReply, FAULTS } from "../../../src/storage/shard/reply.ts";
+import { type BackupEntry, encodeBackupBlock } from "../../../src/streams/backup/format/backup-codec.ts";
+import { packLibraries } from "../../../src/streams/backup/format/backup-libraries.ts";
+import { BackupReader } from "../../../src/streams/backup/format/backup-reader.ts";
 import { clusterError } from "../../server/fake-door.ts";
 import { blockOf, CLUSTER, entry, OTHER_CLUSTER, sectionParts } from "../../wire/backup-support.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";

@@ -3,8 +3,8 @@
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
-import type { MemberStatus } from "../../../src/requests/contracts/status.ts";
-import { contentPolicy } from "../../../src/runtime/http/routes/dashboard-routes.ts";
+import type { MemberStatus } from "../../../src/servers/admin/status.ts";
+import { contentPolicy } from "../../../src/servers/http/routes/dashboard-routes.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
 const CLUSTER = clusterId("00000000000000cc");

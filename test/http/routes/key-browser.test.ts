@@ -3,13 +3,13 @@
  */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Users } from "../../../src/execution/access/users.ts";
-import { binaryFromText } from "../../../src/network/wire/binary-text.ts";
-import { packValue } from "../../../src/network/wire/packed-values.ts";
+import { packValue } from "../../../src/foundation/encoding/packed-values.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
-import type { KeyList, KeyValue } from "../../../src/runtime/http/key-answers.ts";
-import { rightsOf } from "../../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import type { KeyList, KeyValue } from "../../../src/servers/http/key-answers.ts";
+import { rightsOf } from "../../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { type LogOp, NO_TTL } from "../../../src/storage/shard/log-op.ts";
+import { binaryFromText } from "../../../src/storage/shard-codec/binary-text.ts";
 import { type HttpDoorFixture, openHttpDoor } from "../http-fixture.ts";
 
 let fixture: HttpDoorFixture;

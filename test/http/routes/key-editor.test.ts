@@ -6,10 +6,10 @@ import { Users } from "../../../src/execution/access/users.ts";
 import { nameIn } from "../../../src/foundation/base/databases.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
-import type { KeyValue, MemoryUse } from "../../../src/runtime/http/key-answers.ts";
-import { SAMPLED_KEYS_MAX } from "../../../src/runtime/http/routes/memory-routes.ts";
-import { rightsOf } from "../../../src/runtime/server/command-rights.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import type { KeyValue, MemoryUse } from "../../../src/servers/http/key-answers.ts";
+import { SAMPLED_KEYS_MAX } from "../../../src/servers/http/routes/memory-routes.ts";
+import { rightsOf } from "../../../src/servers/redis/command-rights.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { openHttpDoor } from "../http-fixture.ts";
 

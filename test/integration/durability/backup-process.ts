@@ -10,7 +10,7 @@ import { text } from "node:stream/consumers";
 import { Redis } from "ioredis";
 import { onTestFinished } from "vitest";
 import { readBackupFile } from "../../../cli/backup/backup-file.ts";
-import { decodeBackupEntries } from "../../../src/network/wire/backup/backup-codec.ts";
+import { decodeBackupEntries } from "../../../src/streams/backup/format/backup-codec.ts";
 import { ROOT } from "../../architecture/imports.ts";
 import { SHORT_LIFE } from "../../support/short-life.ts";
 import { temporaryFolders } from "../../support/temporary-folders.ts";

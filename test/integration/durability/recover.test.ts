@@ -2,8 +2,8 @@
  * Machines that are lost for good, majorities with them, and the one command that is meant for that: real processes.
  */
 import { expect, it } from "vitest";
-import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
 import { groupOfShard } from "../../../src/foundation/base/ids.ts";
+import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
 import { TestCluster } from "../harness.ts";
 import type { NodeProcess } from "../node-process.ts";
 import { RespClient } from "../resp-client.ts";

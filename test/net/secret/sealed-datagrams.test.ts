@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { PACKET_BODY_BYTES_MAX, PACKET_BYTES_MAX } from "../../../src/consensus/swim/message-size.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import { clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
-import type { Datagrams } from "../../../src/foundation/ports/network.ts";
 import { ClusterSecret } from "../../../src/network/net/secret/cluster-secret.ts";
 import { SealedDatagrams } from "../../../src/network/net/secret/sealed-datagrams.ts";
-import { encodePacket } from "../../../src/network/wire/swim-codec.ts";
+import { PACKET_BODY_BYTES_MAX, PACKET_BYTES_MAX } from "../../../src/network/swim/message-size.ts";
+import { encodePacket } from "../../../src/network/swim-codec/swim-codec.ts";
+import type { Datagrams } from "../../../src/network/transport/network.ts";
 
 /** A network of one cable: whatever is sent is kept, and delivered by hand. */
 class Cable implements Datagrams {

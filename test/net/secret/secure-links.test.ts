@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { describe, expect, it, onTestFinished } from "vitest";
-import type { Connection } from "../../../src/foundation/ports/network.ts";
 import { ClusterSecret } from "../../../src/network/net/secret/cluster-secret.ts";
 import { KeyedLinks } from "../../../src/network/net/secret/keyed-links.ts";
 import { openStreams } from "../../../src/network/net/streams.ts";
+import type { Connection } from "../../../src/network/transport/network.ts";
 
 const newKey = (): string => randomBytes(32).toString("base64url");
 

@@ -2,7 +2,7 @@
  * An order to remove a member that is dead, and whose disk might come back: on whole nodes, in virtual time.
  */
 import { describe, expect, test } from "vitest";
-import { drainOther } from "../../../src/fleet/node/lifecycle/shutdown-requests.ts";
+import { drainOther } from "../../../src/control/node/lifecycle/shutdown-requests.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 1_500 };

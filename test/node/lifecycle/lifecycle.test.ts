@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
-import { ListenerSlot } from "../../../src/fleet/node/assembly/listener-slot.ts";
-import { Lifecycle } from "../../../src/fleet/node/lifecycle/lifecycle.ts";
+import { ListenerSlot } from "../../../src/control/node/assembly/listener-slot.ts";
+import { Lifecycle } from "../../../src/control/node/lifecycle/lifecycle.ts";
 import { CloseStack } from "../../../src/foundation/base/close-stack.ts";
 import { Listeners } from "../../../src/requests/pubsub/listeners.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";

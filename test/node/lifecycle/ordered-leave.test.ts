@@ -3,11 +3,11 @@
  * to leave, by itself or through another. No order that is not forced takes the last copy of an acknowledged key with it.
  */
 import { describe, expect, test } from "vitest";
-import { refuseLoss } from "../../../src/fleet/node/lifecycle/leave-check.ts";
-import { drainOther } from "../../../src/fleet/node/lifecycle/shutdown-requests.ts";
+import { refuseLoss } from "../../../src/control/node/lifecycle/leave-check.ts";
+import { drainOther } from "../../../src/control/node/lifecycle/shutdown-requests.ts";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const KEYS = 120;

@@ -3,11 +3,11 @@
  * founds anything, and no more often when a thousand ask.
  */
 import { describe, expect, test } from "vitest";
-import type { Member, MemberState } from "../../../src/consensus/swim/member.ts";
-import { ClusterProbe, listenMs } from "../../../src/fleet/node/joining/cluster-probe.ts";
+import { ClusterProbe, listenMs } from "../../../src/control/node/joining/cluster-probe.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import { bootNonce, clusterId, nodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
+import type { Member, MemberState } from "../../../src/network/swim/member.ts";
 import { VirtualClock } from "../../../src/sim/virtual-clock.ts";
 
 const OURS = clusterId("00000000000000aa");

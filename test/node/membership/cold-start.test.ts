@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
-import type { NodeEvent } from "../../../src/requests/contracts/node-events.ts";
-import { NodeEvents } from "../../../src/requests/contracts/node-events.ts";
+import type { NodeEvent } from "../../../src/fleet/member/node-events.ts";
+import { NodeEvents } from "../../../src/fleet/member/node-events.ts";
 import { VirtualCluster } from "../../support/virtual-cluster.ts";
 
 /** Events of one process, from the very first on. */

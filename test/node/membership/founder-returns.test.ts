@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import type { NodeOptions } from "../../../src/runtime/config/options.ts";
+import type { NodeOptions } from "../../../src/foundation/config/options.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };

@@ -1,7 +1,7 @@
 import { setImmediate as settle } from "node:timers/promises";
 import { expect, it, vi } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
-import { InvalidationRelay } from "../../../src/requests/client-access/redis/invalidation-relay.ts";
+import { InvalidationRelay } from "../../../src/servers/client-access/redis/invalidation-relay.ts";
 
 const BUSY = new CremaError("CREMA_BUSY", "the send queue is full");
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { MachineLog } from "../../../cli/workers/machine-log.ts";
-import { isWorkerDetail } from "../../../src/fleet/status/events/event-subject.ts";
-import { describeEvent } from "../../../src/fleet/status/events/event-text.ts";
-import { MemberEvents } from "../../../src/fleet/status/events/member-events.ts";
+import { isWorkerDetail } from "../../../src/control/status/events/event-subject.ts";
+import { describeEvent } from "../../../src/control/status/events/event-text.ts";
+import { MemberEvents } from "../../../src/control/status/events/member-events.ts";
 
 const WORKERS = [1, 2].map((number) => ({
   nodeId: `w${number}`,

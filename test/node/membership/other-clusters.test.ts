@@ -2,7 +2,7 @@
  * Two clusters that meet: which of them goes on answering, what the other one says, and that neither talks about it for ever.
  */
 import { describe, expect, test } from "vitest";
-import type { NodeOptions } from "../../../src/runtime/config/options.ts";
+import type { NodeOptions } from "../../../src/foundation/config/options.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const OPTIONS = { shards: 4, deadGraceMs: 2_000 };

@@ -3,8 +3,8 @@ import {
   DEFAULT_NODE_OPTIONS,
   type NodeOptions,
   resolveNodeOptions,
-} from "../../../src/runtime/config/options.ts";
-import { CapacityLimits } from "../../../src/storage/replica/capacity/capacity-limits.ts";
+} from "../../../src/foundation/config/options.ts";
+import { CapacityLimits } from "../../../src/requests/replica/capacity/capacity-limits.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { shardId } from "../../../src/foundation/base/ids.ts";
-import { decodeValue, encodeValue } from "../../../src/network/wire/value-codec.ts";
+import { decodeValue, encodeValue } from "../../../src/foundation/encoding/value-codec.ts";
 import {
   roomParams,
   roomRequestOf,
   usedKeysOf,
-} from "../../../src/storage/replica/capacity/capacity-messages.ts";
+} from "../../../src/requests/replica/capacity/capacity-messages.ts";
 
 const travelled = (value: unknown): unknown => decodeValue(encodeValue(value));
 

@@ -5,8 +5,8 @@ import { describe, expect, test } from "vitest";
 import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
 import type { CremaError } from "../../../src/foundation/base/errors.ts";
 import { groupId } from "../../../src/foundation/base/ids.ts";
-import type { NodeOptions } from "../../../src/runtime/config/options.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import type { NodeOptions } from "../../../src/foundation/config/options.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 const SHARDS = 4;

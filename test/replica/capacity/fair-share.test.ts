@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { fairShare } from "../../../src/storage/replica/capacity/fair-share.ts";
+import { fairShare } from "../../../src/requests/replica/capacity/fair-share.ts";
 
 describe("the water level", () => {
   it.each([

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from "vitest";
 import { logIndex, nodeId, shardId } from "../../../src/foundation/base/ids.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/foundation/config/options.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import type { AttemptSink } from "../../../src/requests/contracts/attempt.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../src/runtime/config/options.ts";
-import { CapacityLimits } from "../../../src/storage/replica/capacity/capacity-limits.ts";
-import { GrowthGate } from "../../../src/storage/replica/capacity/growth-gate.ts";
-import { MemoryHeadroom } from "../../../src/storage/replica/capacity/memory-headroom.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { CapacityLimits } from "../../../src/requests/replica/capacity/capacity-limits.ts";
+import { GrowthGate } from "../../../src/requests/replica/capacity/growth-gate.ts";
+import { MemoryHeadroom } from "../../../src/requests/replica/capacity/memory-headroom.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
+import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import { BOOT, NODE, outside, setCommand } from "../../shard/shard-driver.ts";
 
 const SHARD = shardId(2);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { shardModeChange } from "../../../src/fleet/cluster/settings/shard-mode.ts";
-import { GrowthPace, splitRelief } from "../../../src/storage/replica/capacity/growth-pace.ts";
+import { GrowthPace, splitRelief } from "../../../src/requests/replica/capacity/growth-pace.ts";
 
 const HELD = { bytes: 0, entries: 0 };
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { MemoryHeadroom } from "../../../src/storage/replica/capacity/memory-headroom.ts";
+import { MemoryHeadroom } from "../../../src/requests/replica/capacity/memory-headroom.ts";
 
 const BOUNDS = { heapBytes: 1_000, allBytes: 3_000 };
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from "vitest";
-import { ShardEvictions } from "../../../src/storage/replica/capacity/shard-evictions.ts";
+import { ShardEvictions } from "../../../src/requests/replica/capacity/shard-evictions.ts";
 
 it("an interrupted search for victims continues once in the next turn, without another request", () => {
   const items = [{ key: "cold", version: 1 }];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
-import { HINT_KEYS_MAX, UseHints } from "../../../src/storage/replica/capacity/use-hints.ts";
+import { HINT_KEYS_MAX, UseHints } from "../../../src/requests/replica/capacity/use-hints.ts";
 
 const SHARD = shardId(3);
 

@@ -4,7 +4,7 @@ import {
   type ClockReading,
   marksFrom,
   provenTime,
-} from "../../../src/storage/replica/clocks/elapsed-time.ts";
+} from "../../../src/requests/replica/clocks/elapsed-time.ts";
 
 const HOUR = 3_600_000;
 const MARKED_AT = 50_000;

@@ -1,7 +1,7 @@
 /** Expiry times on whole clusters. The scenario `downtime` covers restarts with wrong wall clocks. */
 import { expect, test } from "vitest";
 import { promisedReply } from "../../../src/requests/contracts/promised-reply.ts";
-import { reloadReplicas } from "../../../src/storage/replica/reload.ts";
+import { reloadReplicas } from "../../../src/requests/replica/reload.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { setCommand } from "../../shard/shard-driver.ts";

@@ -1,9 +1,9 @@
 /** A client that follows the key specifications finds the same keys as the server. */
 import { expect, it } from "vitest";
 import { forEachKey, hasKeys } from "../../../src/execution/commands/command-facts.ts";
-import { keySpecsOf, subcommandKeySpecs } from "../../../src/runtime/server/cluster/key-specs.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
-import { parseSyntax } from "../../../src/runtime/server/syntax.ts";
+import { keySpecsOf, subcommandKeySpecs } from "../../../src/servers/redis/cluster/key-specs.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
+import { parseSyntax } from "../../../src/servers/redis/syntax.ts";
 
 /** The algorithm of Redis' documentation. */
 function positionsBy(specs, args: readonly string[]): number[] {

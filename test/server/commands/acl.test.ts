@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { ErrorReply, encodeRequest, OK, Status } from "../resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { keyFlagsOf } from "../../../src/execution/commands/command-facts.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { Status, type Value } from "../resp-client.ts";
 import { useDoor as doorOfTests } from "./use-door.ts";
 

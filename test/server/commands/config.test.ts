@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ServerSettings } from "../../../src/runtime/server/server-settings.ts";
+import { ServerSettings } from "../../../src/servers/redis/server-settings.ts";
 import { OK } from "../resp-client.ts";
 import { refusal, useDoor } from "./use-door.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { conflicts } from "../../../src/runtime/server/pipeline/footprint.ts";
-import { RunningFootprints } from "../../../src/runtime/server/pipeline/running-footprints.ts";
+import { conflicts } from "../../../src/servers/redis/pipeline/footprint.ts";
+import { RunningFootprints } from "../../../src/servers/redis/pipeline/running-footprints.ts";
 
 /** Rows are the earlier request, and columns the later one, in the same order. `-` never waits, `k` waits for a common key, `!` always waits. */
 const TABLE = {

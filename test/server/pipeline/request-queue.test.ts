@@ -2,16 +2,16 @@
 import fc from "fast-check";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
-import type { Client } from "../../../src/runtime/server/client.ts";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
-import { CommandTable } from "../../../src/runtime/server/command-table.ts";
+import type { Client } from "../../../src/servers/redis/client.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
+import { CommandTable } from "../../../src/servers/redis/command-table.ts";
 import {
   type RequestHandler,
   RequestQueue,
   type RequestQueueLimits,
-} from "../../../src/runtime/server/pipeline/request-queue.ts";
-import { Request } from "../../../src/runtime/server/request.ts";
-import { TurnAllowance } from "../../../src/runtime/server/turn-allowance.ts";
+} from "../../../src/servers/redis/pipeline/request-queue.ts";
+import { Request } from "../../../src/servers/redis/request.ts";
+import { TurnAllowance } from "../../../src/servers/redis/turn-allowance.ts";
 
 const table = new CommandTable(COMMAND_SPECS);
 

@@ -1,6 +1,6 @@
 /** Requests that share one connection take about as long as they do on a connection each, in virtual time. */
 import { expect, test } from "vitest";
-import { COMMAND_SPECS } from "../../../src/runtime/server/command-specs.ts";
+import { COMMAND_SPECS } from "../../../src/servers/redis/command-specs.ts";
 import { fleet } from "../../reshard/split-fleet.ts";
 import { redisOf, serve } from "../../support/virtual-redis.ts";
 import { ErrorReply } from "../resp-client.ts";

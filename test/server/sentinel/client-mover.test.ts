@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
-import { ClientMover } from "../../../src/runtime/server/sentinel/client-mover.ts";
-import { choosePrimary } from "../../../src/runtime/server/sentinel/primary-choice.ts";
+import { ClientMover } from "../../../src/servers/redis/sentinel/client-mover.ts";
+import { choosePrimary } from "../../../src/servers/redis/sentinel/primary-choice.ts";
 
 /** This node is `a`. */
 const nodes = (ids: string) =>

@@ -2,8 +2,8 @@ import { Queue, Worker } from "bullmq";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
 import { expect, it, onTestFinished } from "vitest";
+import { resolveNodeOptions } from "../../../src/foundation/config/options.ts";
 import { CremaNode } from "../../../src/index.ts";
-import { resolveNodeOptions } from "../../../src/runtime/config/options.ts";
 import { ConnectionLost, RespClient } from "../../integration/resp-client.ts";
 import { waitUntil } from "../../integration/wait-until.ts";
 

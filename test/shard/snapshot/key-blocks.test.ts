@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
+import { readCheckpoint } from "../../../src/consensus/disk/checkpoint-file.ts";
 import { COPIED_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
-import { decodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
-import { readCheckpoint } from "../../../src/storage/disk/checkpoint-file.ts";
-import { NO_HOST, ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { NO_HOST, ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
+import { decodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { BLOCK_VALUE_BYTES_MAX } from "../../../src/storage/store/engine/key-block.ts";
 import { SegmentKeyspace } from "../../../src/storage/store/engine/segment-keyspace.ts";
 import { ENGINE_COSTS } from "../../../src/storage/store/memory-cost.ts";

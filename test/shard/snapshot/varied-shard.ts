@@ -2,10 +2,10 @@
 
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { nameIn } from "../../../src/foundation/base/databases.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { NO_RUNNER } from "../../../src/storage/shard/scripts/script-runner.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { ShardDriver } from "../shard-driver.ts";
 
 export function variedShard(members = 3, options = {}): ShardDriver {

@@ -6,8 +6,7 @@ import { LuaScripts } from "../../../src/execution/scripts/lua-scripts.ts";
 import { logIndex, shardId } from "../../../src/foundation/base/ids.ts";
 import { LateResult } from "../../../src/foundation/base/late-result.ts";
 import { sha1 } from "../../../src/foundation/base/sha1.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import {
   type EntryRules,
@@ -18,6 +17,7 @@ import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import { FAULTS, type Reply } from "../../../src/storage/shard/reply.ts";
 import type { SingleOp } from "../../../src/storage/shard/transactions/step.ts";
 import { VOTE } from "../../../src/storage/shard/transactions/two-phase-ops.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, drained, NODE, setCommand } from "../shard-driver.ts";

@@ -7,8 +7,7 @@ import { describe, expect, it } from "vitest";
 import { SHARD_COMMANDS } from "../../../src/execution/commands/command-table.ts";
 import { logIndex, shardId } from "../../../src/foundation/base/ids.ts";
 import { LateResult } from "../../../src/foundation/base/late-result.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import type { LogOp } from "../../../src/storage/shard/log-op.ts";
 import type { CacheOptions } from "../../../src/storage/shard/options.ts";
@@ -18,6 +17,7 @@ import type { Step } from "../../../src/storage/shard/transactions/step.ts";
 import type { Condition } from "../../../src/storage/shard/transactions/transaction.ts";
 import type { TransactionId } from "../../../src/storage/shard/transactions/transaction-id.ts";
 import { VOTE } from "../../../src/storage/shard/transactions/two-phase-ops.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import { SCRIPT_ORDER } from "../../support/script-order.ts";
 import { BOOT, drained, NODE, outside, setCommand } from "../shard-driver.ts";
 

@@ -2,14 +2,14 @@
  * Entries as a leader makes them, from commands in the open.
  */
 
+import { BatchBuilder } from "../../../src/consensus/host/batch-builder.ts";
 import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
 import { bootNonce, logIndex } from "../../../src/foundation/base/ids.ts";
-import { BatchBuilder } from "../../../src/network/wire/batch-builder.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { encodeSessionOp } from "../../../src/network/wire/log-op-codec.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import type { LogOp, SessionOp } from "../../../src/storage/shard/log-op.ts";
 import type { SetOp } from "../../../src/storage/shard/ops/set.ts";
+import { encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
 import { data, node } from "./support.ts";
 
 /** An entry of term 2 at `index`. */

@@ -4,8 +4,8 @@
 import { expect, test } from "vitest";
 import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
 import { logIndex } from "../../../src/foundation/base/ids.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { type Eviction, Evictions, type EvictionsOptions } from "../../../src/sim/checkers/evictions.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import type { SessionOp } from "../../../src/storage/shard/log-op.ts";
 import type { EvictOp } from "../../../src/storage/shard/ops/evict.ts";
 import { batch, inSession, open, set } from "./batches.ts";

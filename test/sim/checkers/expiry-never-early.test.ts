@@ -3,11 +3,11 @@
  */
 import { expect, test } from "vitest";
 import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import {
   ExpiryNeverEarly,
   type ExpiryNeverEarlyOptions,
 } from "../../../src/sim/checkers/expiry-never-early.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, removeExpired, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, noop, persist, ready } from "./support.ts";
 

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { InvariantError } from "../../../src/foundation/base/assert.ts";
 import { groupId } from "../../../src/foundation/base/ids.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { GroupAlive } from "../../../src/sim/checkers/group-alive.ts";
 import type { Life } from "../../../src/sim/life.ts";
 import { Findings, fakeGroup, fakeLife } from "./support.ts";

@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import type { ClusterMap } from "../../../src/fleet/cluster/cluster-map.ts";
 import { SystemMachine } from "../../../src/fleet/cluster/system-machine.ts";
 import { clusterId, logIndex } from "../../../src/foundation/base/ids.ts";
+import type { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { ReplicasEqual } from "../../../src/sim/checkers/replicas-equal.ts";
-import type { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, machineWith, open, set } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife, noop } from "./support.ts";
 

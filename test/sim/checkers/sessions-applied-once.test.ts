@@ -3,8 +3,8 @@
  */
 import { expect, test } from "vitest";
 import type { DataEntry } from "../../../src/consensus/raft/entry.ts";
+import { ShardMachine } from "../../../src/requests/replica/shard-machine.ts";
 import { SessionsAppliedOnce } from "../../../src/sim/checkers/sessions-applied-once.ts";
-import { ShardMachine } from "../../../src/storage/replica/shard-machine.ts";
 import { batch, inSession, machineWith, open, removeExpired } from "./batches.ts";
 import { Findings, fakeGroup, fakeLife } from "./support.ts";
 

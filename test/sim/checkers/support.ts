@@ -12,8 +12,7 @@ import {
 } from "../../../src/consensus/raft/configuration.ts";
 import type { DataEntry, MembershipEntry, NoopEntry } from "../../../src/consensus/raft/entry.ts";
 import type { PersistRequest, Ready, Role } from "../../../src/consensus/raft/ready.ts";
-import { createClusterNode } from "../../../src/fleet/node/cluster-node.ts";
-import { loadKeyHash } from "../../../src/fleet/placement/key-hash.ts";
+import { createClusterNode } from "../../../src/control/node/cluster-node.ts";
 import { formatAddress } from "../../../src/foundation/base/address.ts";
 import {
   type GroupId,
@@ -24,8 +23,9 @@ import {
   term,
 } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import type { Resolver } from "../../../src/foundation/ports/network.ts";
-import { type NodeOptions, resolveNodeOptions } from "../../../src/runtime/config/options.ts";
+import { type NodeOptions, resolveNodeOptions } from "../../../src/foundation/config/options.ts";
+import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
+import type { Resolver } from "../../../src/network/transport/network.ts";
 import type { CheckerContext } from "../../../src/sim/checkers/checker.ts";
 import type { Observer } from "../../../src/sim/checkers/observer.ts";
 import type { Life } from "../../../src/sim/life.ts";

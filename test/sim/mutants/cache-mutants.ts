@@ -132,7 +132,7 @@ export const CACHE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A leader forgets that the policy is a volatile one, and evicts keys without a time to live.",
     edits: [
       {
-        file: "src/storage/replica/capacity/shard-evictions.ts",
+        file: "src/requests/replica/capacity/shard-evictions.ts",
         find: "const { volatile } = target;",
         replace: "const volatile = null;",
       },

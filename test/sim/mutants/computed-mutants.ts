@@ -61,7 +61,7 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     replace: "isFull",
   }),
   mutant("sweep-ignores-guards", "The tag sweep removes a key that is being loaded from its records.", {
-    file: "src/storage/replica/tag-sweep.ts",
+    file: "src/requests/replica/tag-sweep.ts",
     find: "versions?.[2 * at] === 0 && versions[2 * at + 1] === 0",
     replace: "versions?.[2 * at] === 0",
   }),
@@ -69,7 +69,7 @@ export const COMPUTED_MUTANTS: readonly Mutant[] = Object.freeze([
     "tag-records-stay",
     "Tag records are never swept.",
     {
-      file: "src/storage/replica/tag-sweep.ts",
+      file: "src/requests/replica/tag-sweep.ts",
       find: "while (this.#budget > 0)",
       replace: "while (this.#budget < 0)",
     },

@@ -60,7 +60,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member stamps a client's put when it arrives, so that a retry is a second write.",
     edits: [
       {
-        file: "src/keyspaces/eventual-api/local-keyspaces.ts",
+        file: "src/library/eventual-api/local-keyspaces.ts",
         find: "const records = recordsOf(write);",
         replace:
           "const records = recordsOf({ ...write, stamp: source.eventual.replica.clock.next(source.clock.wallMs(), write.stamp) });",
@@ -74,7 +74,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A client reports the error of its last attempt, although an earlier one may have been applied.",
     edits: [
       {
-        file: "src/keyspaces/eventual-api/member-calls.ts",
+        file: "src/library/eventual-api/member-calls.ts",
         find: "mayHaveChanged ||= failure.ambiguous;",
         replace: 'mayHaveChanged = failure.code === "CREMA_TOO_FEW_ANSWERS" && failure.ambiguous;',
       },
@@ -100,7 +100,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node ends in order without copying what only it holds.",
     edits: [
       {
-        file: "src/fleet/node/lifecycle/eventual-hand-over.ts",
+        file: "src/control/node/lifecycle/eventual-hand-over.ts",
         find: "  node.eventual.seal();\n",
         replace: "  node.eventual.seal();\n  if (untilMs() > 0) return;\n",
       },
@@ -139,7 +139,7 @@ export const EVENTUAL_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A drop covers only the records that are older than the local clock.",
     edits: [
       {
-        file: "src/keyspaces/eventual-api/preparing.ts",
+        file: "src/library/eventual-api/preparing.ts",
         find: "Math.max(nowMs, latestMs) + 1",
         replace: "nowMs + 1",
       },

@@ -7,7 +7,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A new leader goes on from the last stamp, however long the fleet was down.",
     edits: [
       {
-        file: "src/storage/replica/clocks/shard-clocks.ts",
+        file: "src/requests/replica/clocks/shard-clocks.ts",
         find: "    lead.group.machineClock.step(byMs);\n",
         replace: "",
       },
@@ -20,7 +20,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "One wall clock that has jumped forward decides how long the fleet was down.",
     edits: [
       {
-        file: "src/storage/replica/clocks/elapsed-time.ts",
+        file: "src/requests/replica/clocks/elapsed-time.ts",
         find: "const machineMs = lowerMedian(plausible);",
         replace: "const machineMs = Math.max(...plausible);",
       },
@@ -46,7 +46,7 @@ export const EXPIRY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After a restart a replica serves keys that expired during the downtime, until a leader has stepped the clock.",
     edits: [
       {
-        file: "src/storage/replica/clocks/shard-clocks.ts",
+        file: "src/requests/replica/clocks/shard-clocks.ts",
         find: "mark.node === nodeId && mark.boot !== boot",
         replace: "mark.node === nodeId && mark.boot === boot",
       },

@@ -53,7 +53,7 @@ export const FOUND_BUGS: readonly Mutant[] = Object.freeze([
       "heard again, and count on it: it never gets away.",
     edits: [
       {
-        file: "src/fleet/node/lifecycle/drain.ts",
+        file: "src/control/node/lifecycle/drain.ts",
         find:
           "      await until(() => this.#isFree() || !isCountedOn(node), MAP_DELAY_MS);\n" +
           "      while (!(await until(() => this.#isFree() || isCountedOn(node), MAP_POLL_MS)))",

@@ -100,7 +100,7 @@ export const GUARANTEE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A backup begins before its shard has applied its part of an acknowledged transaction.",
     edits: [
       {
-        file: "src/storage/replica/read-barrier.ts",
+        file: "src/requests/replica/read-barrier.ts",
         find: "awaited ??= new Set(prepared);",
         replace: "awaited ??= new Set();",
       },

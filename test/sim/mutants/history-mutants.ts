@@ -1,7 +1,7 @@
 /** Bugs that split a cluster or lose writes when machines return, join or retire. */
 import type { Mutant } from "./mutant.ts";
 
-const TIMELINES = "src/fleet/node/recovery/timelines.ts";
+const TIMELINES = "src/control/node/recovery/timelines.ts";
 
 function mutant(
   name: string,
@@ -43,7 +43,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "node-votes-with-a-shortened-log",
     "A log that has lost its end passes for complete: its node helps to elect one that lags, and acknowledged writes are gone.",
     "turnover",
-    "src/network/wire/log-store/store-replay.ts",
+    "src/consensus/log-store/store-replay.ts",
     "if (to !== EVERY_RECORD && lastSequence < to)",
     "if (to !== EVERY_RECORD && lastSequence < 0)",
   ),
@@ -51,7 +51,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "replacement-is-ready-without-its-copies",
     "A new node is ready as soon as it can forward requests: a rolling replacement destroys the majority.",
     "turnover",
-    "src/fleet/status/health/start-gate.ts",
+    "src/control/status/health/start-gate.ts",
     '#reason: string | null = "this node is checking that its replicas are in place";',
     "#reason: string | null = null;",
   ),
@@ -59,7 +59,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "stop-keeps-needed-votes",
     "Nodes with disks that stop together keep their votes, although other machines stay.",
     "turnover",
-    "src/fleet/node/lifecycle/vote-hand-over.ts",
+    "src/control/node/lifecycle/vote-hand-over.ts",
     "  await drainVotes(node, untilMs);\n",
     "  await drainVotes(node, 0);\n",
   ),
@@ -67,7 +67,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "join-that-names-itself-does-nothing",
     "A join resolves at once if the list names the node itself: programs with one list stay separate clusters.",
     "joining-programs",
-    "src/fleet/node/joining/join.ts",
+    "src/control/node/joining/join.ts",
     "    const unsettled = silent.find(",
     "    if (others.length < named.length) return true;\n    const unsettled = silent.find(",
   ),
@@ -75,7 +75,7 @@ export const HISTORY_MUTANTS: readonly Mutant[] = Object.freeze([
     "leave-cuts-off-accepted-writes",
     "A node that leaves closes while its program's writes are in flight: they fail as ambiguous.",
     "joining-programs",
-    "src/fleet/node/lifecycle/shutdown.ts",
+    "src/control/node/lifecycle/shutdown.ts",
     "    await this.#lastWrites.finishRequests();\n",
     "",
   ),

@@ -122,7 +122,7 @@ export const HOST_MUTANTS: readonly Mutant[] = Object.freeze([
       "acknowledged.",
     edits: [
       {
-        file: "src/network/wire/log-store/store-replay.ts",
+        file: "src/consensus/log-store/store-replay.ts",
         find: "    const end = endOfLog(indexed);\n",
         replace: "    const end = { ...endOfLog(indexed), index: 0 as never };\n",
       },

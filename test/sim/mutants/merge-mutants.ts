@@ -7,7 +7,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A key that changes after the walk has passed it is not sent again: the parent takes over its old value.",
     edits: [
       {
-        file: "src/fleet/reshard/copy-batches.ts",
+        file: "src/control/reshard/copy-batches.ts",
         find: "entry.createdRevision > from.walkedTo && entry.createdRevision <= from.walkEnd",
         replace: "entry.createdRevision <= from.walkEnd",
       },
@@ -20,7 +20,7 @@ export const MERGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The parent takes over as soon as its copy is complete, while the child still accepts writes.",
     edits: [
       {
-        file: "src/fleet/reshard/child-sender.ts",
+        file: "src/control/reshard/child-sender.ts",
         find: "if (this.isCopied && isRetired) return true;",
         replace: "if (this.isCopied) return true;",
       },

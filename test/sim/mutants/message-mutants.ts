@@ -31,7 +31,7 @@ export const MESSAGE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The messages of a transaction are delivered although a limit has rolled it back.",
     edits: [
       {
-        file: "src/storage/replica/quarantine/held-changes.ts",
+        file: "src/requests/replica/quarantine/held-changes.ts",
         find: "this.messages.rollBack(messages);",
         replace: "void messages;",
       },

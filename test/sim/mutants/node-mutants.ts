@@ -8,7 +8,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     name: "address-read-once",
     what: "A node whose machine gets another address goes on naming the old one: a fleet that has moved is never whole again.",
     edits: [
-      { file: "src/fleet/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" },
+      { file: "src/control/node/membership/own-address.ts", find: "    onMoved(previous);\n", replace: "" },
     ],
     world: "partitions",
     options: { faults: ["address-change"] },
@@ -195,7 +195,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Members look for a seed that is gone every ten seconds only: a founder that is started again hears nobody, and founds anew.",
     edits: [
       {
-        file: "src/fleet/node/joining/cluster-probe.ts",
+        file: "src/control/node/joining/cluster-probe.ts",
         find: "    gossip.look(place.address, place.resident ?? self);\n",
         replace: "",
       },
@@ -208,7 +208,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A founder that was cut off when it was started again goes on answering when its old cluster reaches it.",
     edits: [
       {
-        file: "src/fleet/node/joining/other-clusters.ts",
+        file: "src/control/node/joining/other-clusters.ts",
         find: "if (seeks !== null && this.#owner === null && wasAlwaysOneMachine(this.#node))",
         replace: "if (seeks !== null && this.#owner !== null && wasAlwaysOneMachine(this.#node))",
       },
@@ -223,7 +223,7 @@ export const NODE_MUTANTS: readonly Mutant[] = Object.freeze([
       "with them.",
     edits: [
       {
-        file: "src/fleet/node/lifecycle/drain.ts",
+        file: "src/control/node/lifecycle/drain.ts",
         find: '    return !this.#node.control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));\n',
         replace: "    return true;\n",
       },

@@ -166,7 +166,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder treats an unapplied split as an entry that changes no key.",
     edits: [
       {
-        file: "src/storage/replica/leases/written-keys.ts",
+        file: "src/requests/replica/leases/written-keys.ts",
         find: "if (KEYLESS_OPS.has(command.type))",
         replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "split")',
       },
@@ -178,7 +178,7 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     what: "A holder treats the unapplied end of its shard as an entry that changes no key.",
     edits: [
       {
-        file: "src/storage/replica/leases/written-keys.ts",
+        file: "src/requests/replica/leases/written-keys.ts",
         find: "if (KEYLESS_OPS.has(command.type))",
         replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "merge")',
       },

@@ -75,7 +75,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A recovered shard answers reads while it is still empty.",
     edits: [
       {
-        file: "src/storage/replica/repair-gate.ts",
+        file: "src/requests/replica/repair-gate.ts",
         find: 'if (closed.has(shard)) return "closed";',
         replace: 'if (closed.has(shard)) return "tags";',
       },

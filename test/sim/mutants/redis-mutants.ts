@@ -11,7 +11,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A script waits only for earlier reads of its declared keys, so a pipelined GET sees what it writes to another key.",
     "redis",
     {
-      file: "src/runtime/server/pipeline/request-footprint.ts",
+      file: "src/servers/redis/pipeline/request-footprint.ts",
       find: "const keys = isDeclared ? declared : null;",
       replace: "const keys = declared;",
     },
@@ -41,7 +41,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "On the byte path, a write does not wait for an earlier read of its key.",
     "redis",
     {
-      file: "src/runtime/server/byte-path/byte-path.ts",
+      file: "src/servers/redis/byte-path/byte-path.ts",
       find: "keys: keyHashes }",
       replace: "keys: [] }",
     },
@@ -51,7 +51,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "On the byte path, the local replica answers a read although an earlier write of its key is unanswered.",
     "redis",
     {
-      file: "src/runtime/server/byte-path/byte-path.ts",
+      file: "src/servers/redis/byte-path/byte-path.ts",
       find: "ring.hasOrdered(keyHashes)",
       replace: "ring.hasOrdered([])",
     },
@@ -61,7 +61,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A transaction on several shards runs beside the later requests of its connection, which overtake it.",
     "redis",
     {
-      file: "src/runtime/server/pipeline/request-footprint.ts",
+      file: "src/servers/redis/pipeline/request-footprint.ts",
       find: '"unordered" : "multi-step";',
       replace: '"unordered" : "log";',
     },
@@ -71,7 +71,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     "A read counts as a command in the log without being one, so it sees the write behind it.",
     "redis",
     {
-      file: "src/runtime/server/admission.ts",
+      file: "src/servers/redis/admission.ts",
       find: 'request.footprint.path === "log") runLoggedRead',
       replace: 'request.footprint.path === "script") runLoggedRead',
     },
@@ -118,7 +118,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant("deleted-user-stays-connected", "The connections of a deleted user keep their rights.", "redis", {
-    file: "src/runtime/server/sign-out.ts",
+    file: "src/servers/redis/sign-out.ts",
     find: "const isSignedOut = signedOut.includes(client.user);",
     replace: "const isSignedOut = signedOut.length < 0;",
   }),

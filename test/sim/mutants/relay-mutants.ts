@@ -14,7 +14,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A node calls itself safe to stop while two others depend on it as their relay.",
     edits: [
       {
-        file: "src/fleet/status/health/health-reports.ts",
+        file: "src/control/status/health/health-reports.ts",
         find: "relays: relays.inUse,",
         replace: "relays: [],",
       },
@@ -27,7 +27,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member that does not respond counts as a replica until gossip suspects it.",
     edits: [
       {
-        file: "src/fleet/status/health/health-verdicts.ts",
+        file: "src/control/status/health/health-verdicts.ts",
         find: 'if (silent.has(member)) return "it does not respond";',
         replace: "",
       },
@@ -40,7 +40,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A stalled disk counts as working until a client's write waits for it.",
     edits: [
       {
-        file: "src/fleet/status/health/health-reports.ts",
+        file: "src/control/status/health/health-reports.ts",
         find: "() => resolve(STALLED)",
         replace: "() => resolve(standing.diskStalled ? STALLED : null)",
       },
@@ -53,7 +53,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Readiness and the gauges count voters whose disks take no writes.",
     edits: [
       {
-        file: "src/fleet/status/health/readiness.ts",
+        file: "src/control/status/health/readiness.ts",
         find: "health.unwritable.size > 0",
         replace: "health.unwritable.size < 0",
       },
@@ -66,7 +66,7 @@ export const RELAY_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "The status counts every voter that its leader has not missed.",
     edits: [
       {
-        file: "src/fleet/status/health/health-verdicts.ts",
+        file: "src/control/status/health/health-verdicts.ts",
         find: "{ ...report, lagging }",
         replace: "report",
       },

@@ -2,7 +2,7 @@
 import type { Mutant } from "./mutant.ts";
 
 function mutant(name: string, what: string, file: string, find: string, replace: string): Mutant {
-  const edits = [{ file: `src/streams/read-replica/${file}`, find, replace }];
+  const edits = [{ file: `src/library/read-replica/${file}`, find, replace }];
   return { name, what, edits, world: "read-replicas", caughtBy: ["read-replicas"] };
 }
 

@@ -46,12 +46,12 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A replica that has split neither tells its router nor checks the keys of a read, and reports those that have moved as absent.",
     edits: [
       {
-        file: "src/storage/replica/confirmed-reads.ts",
+        file: "src/requests/replica/confirmed-reads.ts",
         find: " || isMisplacedQuery(cache, query)) return undefined;",
         replace: ") return undefined;",
       },
       {
-        file: "src/fleet/node/assembly/shard-machines.ts",
+        file: "src/control/node/assembly/shard-machines.ts",
         find: "      node.router.noteLayout(layoutVersion);\n",
         replace: "",
       },
@@ -64,7 +64,7 @@ export const REPLICA_READ_MUTANTS: readonly Mutant[] = [
     what: "A replica answers for a key that a prepared transaction has locked, and so shows half of that transaction.",
     edits: [
       {
-        file: "src/storage/replica/confirmed-reads.ts",
+        file: "src/requests/replica/confirmed-reads.ts",
         find: "if (cache.hasToWait(query) || ",
         replace: "if (",
       },

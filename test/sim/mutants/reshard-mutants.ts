@@ -21,7 +21,7 @@ export const RESHARD_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "Writes are not paced while an automatic split brings in memory.",
     edits: [
       {
-        file: "src/storage/replica/capacity/capacity.ts",
+        file: "src/requests/replica/capacity/capacity.ts",
         find: "if (relief !== null) this.#paceGrowth(relief);",
         replace: "",
       },

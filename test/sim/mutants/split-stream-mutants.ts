@@ -33,7 +33,7 @@ export const SPLIT_STREAM_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "After the first shard has split, a replica looks for keys in children that have not split off yet.",
     edits: [
       {
-        file: "src/streams/read-replica/partial-shard-map.ts",
+        file: "src/library/read-replica/partial-shard-map.ts",
         find: "return this.holderOf(super.shardOf(key));",
         replace: "return super.shardOf(key);",
       },

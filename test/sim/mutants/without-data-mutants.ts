@@ -25,7 +25,7 @@ export const WITHOUT_DATA_MUTANTS: readonly Mutant[] = Object.freeze([
     what: "A member of weight 0 that is cut off gives up its cluster at once, so a node beside it founds a second one.",
     edits: [
       {
-        file: "src/fleet/node/joining/orphan-watch.ts",
+        file: "src/control/node/joining/orphan-watch.ts",
         find: "this.#connectedAtMs >= ORPHAN_SILENCE_MS",
         replace: "this.#connectedAtMs >= 0",
       },

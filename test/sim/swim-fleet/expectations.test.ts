@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { LAN_OPTIONS } from "../../../src/consensus/swim/options.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
+import { LAN_OPTIONS } from "../../../src/network/swim/options.ts";
 import { distributionOf } from "./distribution.ts";
 import {
   FIRST_PROBE_PERIODS_LIMIT,

@@ -3,9 +3,9 @@
  * measured. n is the number of members, m = n - 1 the number of those who probe one of them.
  */
 
-import { retransmitLimit } from "../../../src/consensus/swim/broadcast-queue.ts";
-import type { SwimOptions } from "../../../src/consensus/swim/options.ts";
-import { suspicionBounds } from "../../../src/consensus/swim/suspicion-timeout.ts";
+import { retransmitLimit } from "../../../src/network/swim/broadcast-queue.ts";
+import type { SwimOptions } from "../../../src/network/swim/options.ts";
+import { suspicionBounds } from "../../../src/network/swim/suspicion-timeout.ts";
 
 /** e / (e - 1) = 1.582: periods until somebody's probe picks the crashed member, n without bound. @see SWIM §3 */
 export const FIRST_PROBE_PERIODS_LIMIT = Math.E / (Math.E - 1);

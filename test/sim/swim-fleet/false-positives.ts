@@ -3,7 +3,7 @@
  * all at once, again and again; the rest of the fleet is well. Each part of Lifeguard can be left out, to see what it
  * is good for. @see Lifeguard §V, after which the experiment is shaped
  */
-import type { SwimOptions } from "../../../src/consensus/swim/options.ts";
+import type { SwimOptions } from "../../../src/network/swim/options.ts";
 import { formedFleet } from "./fleet-formation.ts";
 import type { FleetMember, Slowness } from "./fleet-member.ts";
 import type { SwimFleetOptions } from "./fleet-options.ts";

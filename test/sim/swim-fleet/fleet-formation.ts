@@ -4,8 +4,8 @@
  * What is left out: the news of the founding. Members know each other, have nothing to say, and probe in random phases.
  */
 
-import type { MemberRecord, SwimMessage } from "../../../src/consensus/swim/messages.ts";
 import { assert } from "../../../src/foundation/base/assert.ts";
+import type { MemberRecord, SwimMessage } from "../../../src/network/swim/messages.ts";
 import type { FleetMember } from "./fleet-member.ts";
 import type { SwimFleetOptions } from "./fleet-options.ts";
 import { SwimFleet } from "./swim-fleet.ts";

@@ -3,10 +3,10 @@
  * nothing here knows of time or chance.
  */
 
-import type { StateExchange, SwimPacket } from "../../../src/consensus/swim/messages.ts";
-import type { Swim } from "../../../src/consensus/swim/swim.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import type { NodeId } from "../../../src/foundation/base/ids.ts";
+import type { StateExchange, SwimPacket } from "../../../src/network/swim/messages.ts";
+import type { Swim } from "../../../src/network/swim/swim.ts";
 import type { ScheduledEvent } from "../../../src/sim/event-queue.ts";
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Every knob of a simulated fleet, with unit and default. None of them depends on the machine.
  */
-import type { SwimOptions } from "../../../src/consensus/swim/options.ts";
+import type { SwimOptions } from "../../../src/network/swim/options.ts";
 
 /** The seed, the cores' options, and how the network between them behaves. */
 export interface SwimFleetOptions {

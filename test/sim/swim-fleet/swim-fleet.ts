@@ -4,13 +4,13 @@
  * seeds give equal histories, which `traceHash` proves. No processor time passes: whatever is due happens at once.
  */
 
-import { resolveSwimOptions, type SwimOptions } from "../../../src/consensus/swim/options.ts";
-import type { SwimEvent } from "../../../src/consensus/swim/output.ts";
-import { Swim } from "../../../src/consensus/swim/swim.ts";
 import type { Address } from "../../../src/foundation/base/address.ts";
 import { assert, unreachable } from "../../../src/foundation/base/assert.ts";
 import { type NodeId, randomBootNonce, randomNodeId } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
+import { resolveSwimOptions, type SwimOptions } from "../../../src/network/swim/options.ts";
+import type { SwimEvent } from "../../../src/network/swim/output.ts";
+import { Swim } from "../../../src/network/swim/swim.ts";
 import { EventQueue } from "../../../src/sim/event-queue.ts";
 import { HistoryHash } from "../../../src/sim/trace.ts";
 import { type FleetMail, FleetMember, type Slowness } from "./fleet-member.ts";

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import type { SwimMessage } from "../../../src/consensus/swim/messages.ts";
+import type { SwimMessage } from "../../../src/network/swim/messages.ts";
 import { idOf } from "../../swim/virtual-network.ts";
 import { unwarned } from "./unwarned.ts";
 

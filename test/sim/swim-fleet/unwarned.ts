@@ -2,7 +2,7 @@
  * Lifeguard's buddy system, taken out on the way: the core has no switch for it, and experiments want to know what it
  * is good for.
  */
-import type { SwimMessage, SwimPacket } from "../../../src/consensus/swim/messages.ts";
+import type { SwimMessage, SwimPacket } from "../../../src/network/swim/messages.ts";
 
 /**
  * The packet without the buddy system: the core puts what it holds against the receiver in front of its ping or ack,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { EVENTS_PER_TYPE_MAX, EventLog } from "../../../src/fleet/status/events/event-log.ts";
+import { EVENTS_PER_TYPE_MAX, EventLog } from "../../../src/control/status/events/event-log.ts";
+import type { NodeEvent } from "../../../src/fleet/member/node-events.ts";
 import { nodeId } from "../../../src/foundation/base/ids.ts";
-import type { NodeEvent } from "../../../src/requests/contracts/node-events.ts";
 
 const DIED: NodeEvent = {
   type: "member-died",

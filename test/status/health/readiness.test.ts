@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ClusterNode } from "../../../src/fleet/node/cluster-node.ts";
-import { notReadyReason, ReadinessWatch } from "../../../src/fleet/status/health/readiness.ts";
+import type { ClusterNode } from "../../../src/control/node/cluster-node.ts";
+import { notReadyReason, ReadinessWatch } from "../../../src/control/status/health/readiness.ts";
 import type { NodeId } from "../../../src/foundation/base/ids.ts";
 
 const SOMEBODY = "00000000000000aa" as NodeId;

@@ -2,7 +2,7 @@
  * All nodes report the same health when shards lose their majority: old, new and restarted ones, with or without a replica.
  */
 import { expect, test } from "vitest";
-import { groupState } from "../../../src/fleet/status/health/status-problems.ts";
+import { groupState } from "../../../src/control/status/health/status-problems.ts";
 import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
 
 /** The cluster map keeps calling dead members active. */

@@ -1,8 +1,8 @@
 /** An ordered table against a sorted list: what is in it, in what order it is met, and what a copy or a snapshot keeps of it. */
 import { describe, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import type { Fields, OrderedMember } from "../../../src/storage/store/collections/ordered-page.ts";
 import { OrderedTable, type PageLimits } from "../../../src/storage/store/collections/ordered-table.ts";
 

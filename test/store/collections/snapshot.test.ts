@@ -2,9 +2,9 @@
 import { describe, expect, it } from "vitest";
 import { logIndex } from "../../../src/foundation/base/ids.ts";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
-import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/network/wire/snapshot-codec.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import type { SnapshotChunk } from "../../../src/storage/shard/snapshot/snapshot-record.ts";
+import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
 import type { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
 import { CallDriver } from "../../commands/call-driver.ts";
 import { drained, restored } from "../../shard/shard-driver.ts";

@@ -1,8 +1,8 @@
 /** Sorted sets of any size against a plain list of members: their ranks, their ranges, and what copies and parts keep of them. */
 import { describe, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { isScoreText, scoreOf, scoreText } from "../../../src/storage/store/collections/score-text.ts";
 import { SortedSet } from "../../../src/storage/store/collections/sorted-set.ts";
 import { TextHash } from "../../../src/storage/store/text-hash.ts";

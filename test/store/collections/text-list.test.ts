@@ -1,8 +1,8 @@
 /** A list of any length against a plain array, and what a copy or a snapshot keeps of it. */
 import { expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { TextList } from "../../../src/storage/store/collections/text-list.ts";
 import { TextHash } from "../../../src/storage/store/text-hash.ts";
 import { finish } from "../../../src/storage/store/work.ts";

@@ -2,8 +2,8 @@
 import { strictEqual } from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import { Random } from "../../../src/foundation/base/random.ts";
-import { ByteReader } from "../../../src/network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../src/network/wire/byte-writer.ts";
+import { ByteReader } from "../../../src/foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { type TableShape, TextTable } from "../../../src/storage/store/collections/text-table.ts";
 import { TextHash } from "../../../src/storage/store/text-hash.ts";
 import { finish } from "../../../src/storage/store/work.ts";

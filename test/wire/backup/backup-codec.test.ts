@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
 import { shardId } from "../../../src/foundation/base/ids.ts";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import {
   BACKUP_FRAME_BYTES_MAX,
   BackupEntriesWriter,
@@ -12,8 +13,7 @@ import {
   decodeBackupFrame,
   encodeBackupBlock,
   encodeBackupFailed,
-} from "../../../src/network/wire/backup/backup-codec.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+} from "../../../src/streams/backup/format/backup-codec.ts";
 import { generatedBytes } from "../../support/generated-bytes.ts";
 import { binaryString } from "../arbitrary-bytes.ts";
 import { blockOf, entry, fileParts, SMALL_FILE } from "../backup-support.ts";

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { CremaError } from "../../../src/foundation/base/errors.ts";
-import { encodeBackupFailed, encodeBackupHeader } from "../../../src/network/wire/backup/backup-codec.ts";
+import { crc32c } from "../../../src/foundation/encoding/crc32c.ts";
+import { encodeBackupFailed, encodeBackupHeader } from "../../../src/streams/backup/format/backup-codec.ts";
 import {
   BackupFault,
   type BackupPart,
   BackupReader,
-} from "../../../src/network/wire/backup/backup-reader.ts";
-import { crc32c } from "../../../src/network/wire/crc32c.ts";
+} from "../../../src/streams/backup/format/backup-reader.ts";
 import {
   blockOf,
   CLUSTER,

@@ -3,17 +3,17 @@
  * are refused, never misread.
  */
 import { describe, expect, it } from "vitest";
-import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
-import { bootNonce, clusterId, groupId, logIndex, nodeId, term } from "../../../src/foundation/base/ids.ts";
-import { Random } from "../../../src/foundation/base/random.ts";
-import { crc32 } from "../../../src/network/wire/crc32.ts";
 import {
   decodeStoreRecord,
   headerOf,
   type StoreChange,
   StoreRecordEncoder,
-} from "../../../src/network/wire/log-store/store-record.ts";
-import { WireError } from "../../../src/network/wire/wire-error.ts";
+} from "../../../src/consensus/log-store/store-record.ts";
+import { configurationOf } from "../../../src/consensus/raft/configuration.ts";
+import { bootNonce, clusterId, groupId, logIndex, nodeId, term } from "../../../src/foundation/base/ids.ts";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { crc32 } from "../../../src/foundation/encoding/crc32.ts";
+import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 
 const group = groupId(7);
 const node = nodeId("00000000000000aa");

@@ -1,9 +1,9 @@
 /** A replay that reads the entries in a second pass. The tests in test/disk cover it with damage. */
 import { expect, test } from "vitest";
+import { ReplayMemory } from "../../../src/consensus/log-store/replay-memory.ts";
+import { StoreRecordEncoder } from "../../../src/consensus/log-store/store-record.ts";
+import { StoreReplay } from "../../../src/consensus/log-store/store-replay.ts";
 import { EMPTY_CONFIGURATION } from "../../../src/consensus/raft/configuration.ts";
-import { ReplayMemory } from "../../../src/network/wire/log-store/replay-memory.ts";
-import { StoreRecordEncoder } from "../../../src/network/wire/log-store/store-record.ts";
-import { StoreReplay } from "../../../src/network/wire/log-store/store-replay.ts";
 
 const MIB = 2 ** 20;
 const baseAt = (index) => ({ index, term: 1, configuration: EMPTY_CONFIGURATION });

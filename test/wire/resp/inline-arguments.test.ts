@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { splitInlineArguments } from "../../../src/network/wire/resp/inline-arguments.ts";
+import { splitInlineArguments } from "../../../src/execution/resp/inline-arguments.ts";
 
 test.each([
   ["", []],

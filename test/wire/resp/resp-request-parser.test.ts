@@ -4,8 +4,8 @@ import { describe, expect, test } from "vitest";
 import {
   DEFAULT_RESP_PARSER_LIMITS,
   type RespParserLimits,
-} from "../../../src/network/wire/resp/resp-limits.ts";
-import { RespRequestParser } from "../../../src/network/wire/resp/resp-request-parser.ts";
+} from "../../../src/execution/resp/resp-limits.ts";
+import { RespRequestParser } from "../../../src/execution/resp/resp-request-parser.ts";
 
 interface Parsed {
   readonly requests: string[][];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { RespWriter } from "../../../src/network/wire/resp/resp-writer.ts";
+import { RespWriter } from "../../../src/execution/resp/resp-writer.ts";
 
 function written(write: (writer: RespWriter) => void, version: 2 | 3 = 2): string {
   const writer = new RespWriter();

@@ -9,11 +9,11 @@
  *   deaths:  u32 CRC-32 | varint bytes | environment | (group, index, step, skips, count)*           (at MARK_BYTES)
  */
 import type { GroupId } from "../../../foundation/base/ids.ts";
-import type { JournalFile } from "../../../foundation/ports/log-store.ts";
-import { ByteReader } from "../../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { crc32 } from "../../../network/wire/crc32.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { crc32 } from "../../../foundation/encoding/crc32.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { JournalFile } from "../../log-store/log-store.ts";
 
 const MARK_BYTES = 64;
 const NO_MARK = new Uint8Array(MARK_BYTES);

@@ -3,8 +3,8 @@
  * stands in for it. In memory mode that is possible only while the log is complete.
  */
 
-import type { LogStore, StoredReplica } from "../../../foundation/ports/log-store.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
+import type { LogStore, StoredReplica } from "../../log-store/log-store.ts";
 import { FOUNDING_INDEX } from "../group-beginning.ts";
 import type { RaftGroup } from "../raft-group.ts";
 import type { StateMachine } from "../state-machine.ts";

@@ -5,8 +5,8 @@
  *   eight bytes 0xff (where a batch has its stamp) | varint index | signed step | bool | node id
  */
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import { ByteReader } from "../../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Entry } from "../../raft/entry.ts";
 
 const MAGIC = new Uint8Array(8).fill(0xff);

@@ -3,9 +3,9 @@
  * part: what is too much for one reply is SCAN's work.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";

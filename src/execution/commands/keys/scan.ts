@@ -3,10 +3,10 @@
  * the node keeps nothing between two calls, and any node can go on where another stopped.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { CommandContext } from "../command-context.ts";

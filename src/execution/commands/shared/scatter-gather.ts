@@ -3,11 +3,11 @@
  * members that know no transactions; a write that only some shards took is then reported as ambiguous.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { ANY_SHARD, NO_SHARD, type ShardId } from "../../../foundation/base/ids.ts";
 import { mayHaveChanged } from "../../../foundation/base/partial-writes.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink, ShardApi } from "../../../storage/shard/shard-api.ts";

@@ -1,8 +1,8 @@
 /** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
 
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Fit } from "../../placement/limited-replicas.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
 import { addUsage, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { GroupReport } from "../group-report.ts";

@@ -1,6 +1,6 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { type MachineCapacity, type ShardSample, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
 
 /** Stands for Infinity on the wire. */

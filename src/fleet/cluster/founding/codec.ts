@@ -19,9 +19,9 @@ import {
   SHARDS_MAX,
 } from "../../../foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../../foundation/base/limits.ts";
-import { decodeValue, encodeValue } from "../../../network/wire/value-codec.ts";
-import { decodeWeight, encodeWeight } from "../../../network/wire/weight-codec.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { decodeValue, encodeValue } from "../../../foundation/encoding/value-codec.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { decodeWeight, encodeWeight } from "../../../network/swim-codec/weight-codec.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { AcceptorState } from "./acceptor.ts";
 import type {

@@ -10,12 +10,12 @@ import type { Random } from "../../../foundation/base/random.ts";
 import type { KeyHashName } from "../../../foundation/base/slots.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
 import type { Machine } from "../../../foundation/ports/machine.ts";
-import type { Resolver } from "../../../foundation/ports/network.ts";
+import type { SeedProvider } from "../../../foundation/ports/seed-provider.ts";
+import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
 import type { ControlPlane } from "../control-plane.ts";
 import { SeedPoller } from "../seeds/seed-poller.ts";
-import type { SeedProvider } from "../seeds/seed-provider.ts";
 import {
   type AcceptorState,
   decodeFoundingAnswer,

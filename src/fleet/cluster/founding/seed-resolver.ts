@@ -14,7 +14,7 @@ import {
 } from "../../../foundation/base/address.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Machine } from "../../../foundation/ports/machine.ts";
-import type { Resolver } from "../../../foundation/ports/network.ts";
+import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { isIpAddress, SeedList, sameSeeds } from "./seed-list.ts";
 

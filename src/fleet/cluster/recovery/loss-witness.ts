@@ -6,9 +6,9 @@ import { type Address, formatAddress, parseAddress, sameAddress } from "../../..
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { Resolver } from "../../../foundation/ports/network.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { Resolver } from "../../../network/transport/network.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
 import { type ClusterMap, findMember, type MapMember } from "../cluster-map.ts";
 import { isIpAddress } from "../founding/seed-list.ts";
 import { machineAddress } from "../machine-members.ts";

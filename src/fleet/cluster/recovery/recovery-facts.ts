@@ -13,7 +13,7 @@ import {
   SHARDS_MAX,
 } from "../../../foundation/base/ids.ts";
 import { MEMBERS_MAX } from "../../../foundation/base/limits.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 
 /** One replica, as voters compare them. */
 export interface ReplicaFacts {

@@ -12,9 +12,9 @@ import {
   shardId,
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
-import type { Timeline } from "../../../network/wire/handshake-codec.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
-import { countAtBirth, parentOf } from "../../placement/shard-tree.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import { countAtBirth, parentOf } from "../../../foundation/sharding/shard-tree.ts";
+import type { Timeline } from "../../../network/transport/format/handshake-codec.ts";
 import { type ClusterMap, findMember, type RecoveryRecord } from "../cluster-map.ts";
 import { isWithoutData } from "../holders.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";

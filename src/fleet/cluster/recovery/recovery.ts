@@ -25,10 +25,10 @@ import {
   shardOfGroup,
 } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { type Clock, sleep } from "../../../foundation/ports/clock.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
-import { shardsOf } from "../../placement/shard-map.ts";
 import { decodeMapCommand, encodeMapCommand } from "../cluster-codec.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { MapCommand, RemoveLost } from "../map-command.ts";

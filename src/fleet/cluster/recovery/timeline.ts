@@ -10,7 +10,7 @@
  */
 import { type Address, formatAddress } from "../../../foundation/base/address.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import type { Timeline } from "../../../network/wire/handshake-codec.ts";
+import type { Timeline } from "../../../network/transport/format/handshake-codec.ts";
 import { type ClusterMap, findMember, type LogPosition, type RecoveryRecord } from "../cluster-map.ts";
 
 /** The map keeps this many recovery records. A member whose timeline is older than all of them counts as diverged. */

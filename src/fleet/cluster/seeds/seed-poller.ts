@@ -12,8 +12,8 @@ import {
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
+import type { SeedProvider } from "../../../foundation/ports/seed-provider.ts";
 import { ListingHistory } from "./listing-history.ts";
-import type { SeedProvider } from "./seed-provider.ts";
 
 export const LIST_TIMEOUT_MS = 10_000;
 /** Of a longer list the first addresses in sorted order are used, which are the same on all machines. */

@@ -4,7 +4,7 @@
  * they expire.
  */
 import { shardId } from "../../../foundation/base/ids.ts";
-import { holdersOf } from "../../placement/shard-tree.ts";
+import { holdersOf } from "../../../foundation/sharding/shard-tree.ts";
 import { restoreSetting } from "./restore-state.ts";
 import type { SettingChange, SharedSettings } from "./shared-settings.ts";
 

@@ -1,6 +1,6 @@
 /** The progress of `--restore-from`, as shared settings of the kind `restore`. One change can so end a restore and set the users. */
 
-import { textFromBinary } from "../../../network/wire/binary-text.ts";
+import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import {
   NO_SHARED_SETTINGS,

@@ -1,5 +1,5 @@
 /** The placement rules, as the one shared setting of the kind `placement`. */
-import { NO_RULES, type RuleState } from "../../placement/key-rules.ts";
+import { NO_RULES, type RuleState } from "../../../foundation/sharding/key-rules.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import { NO_SHARED_SETTINGS, type SettingChange, type SharedSettings } from "./shared-settings.ts";
 

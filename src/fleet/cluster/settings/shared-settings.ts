@@ -3,8 +3,8 @@
  * changes, durable nodes store them, and a new node receives them with the map that admits it. This module treats the values as opaque.
  * They include password hashes: a client is sent only the placement rules and the cluster's ancestors.
  */
-import type { ByteReader } from "../../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 
 /** `user`: ACL rules by user name. `config`: values by parameter name. `restore`: see `restore-state.ts`. `placement`: see `rule-state.ts`. */
 export type SettingKind = "user" | "config" | "restore" | "placement";

@@ -1,6 +1,6 @@
 /** Hand-off from a peer of release 0.2.0. */
 
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Digest } from "../../crdt/range-digests.ts";
 import type { Collection } from "../collection.ts";
 import type { DeferredAnswer } from "../exchanges.ts";

@@ -1,7 +1,7 @@
 /** Hand-off to a peer of release 0.2.0, which sends no receipts and responds before its disk has the records. */
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import type { ByteReader } from "../../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
+import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Exchanges } from "../exchanges.ts";
 import { type Offer, type OfferOutcome, SILENCE } from "../offers.ts";
 import { ASK_KEEP, ASK_LACKING, type BranchesAnswer, writeDigestList } from "../questions.ts";

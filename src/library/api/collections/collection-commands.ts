@@ -14,10 +14,9 @@ import {
   checkOptions,
   NO_OPTIONS,
 } from "../../../requests/contracts/call-options.ts";
-import type { Connecting } from "../../../requests/contracts/connecting.ts";
 import { faultError, promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { RequestApi } from "../../../requests/contracts/request-api.ts";
-import { keyError } from "../../../storage/replica/request-limits.ts";
+import { keyError } from "../../../requests/replica/request-limits.ts";
 import { keyPositions } from "../../../storage/shard/execution/command-metadata.ts";
 import { checkedCommand } from "../../../storage/shard/execution/command-table.ts";
 import type { ShardCommand } from "../../../storage/shard/execution/shard-command.ts";
@@ -26,6 +25,7 @@ import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { NO_WAIT, readUnordered } from "../../../storage/shard/shard-api.ts";
 import { binaryOf, type CacheValue } from "../cache-values.ts";
+import type { Connecting } from "../connecting.ts";
 
 export type { Reply };
 

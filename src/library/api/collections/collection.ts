@@ -3,8 +3,8 @@
  * they are text.
  */
 
-import { bytesFromBinary, textFromBinary } from "../../../network/wire/binary-text.ts";
 import { type CallOptions, checkOptions, readOptions } from "../../../requests/contracts/call-options.ts";
+import { bytesFromBinary, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { CacheValue } from "../cache-values.ts";
 import type { DataSource } from "../data-source.ts";
 import { type CodecChoice, ValueCodec } from "../value-codec.ts";

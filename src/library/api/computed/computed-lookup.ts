@@ -2,8 +2,8 @@
 import { MISSING } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
+import { binaryFromBytes } from "../../../storage/shard-codec/binary-text.ts";
 import { freezeDeeply } from "../near/frozen-values.ts";
 import type { NearCache } from "../near/near-cache.ts";
 import type { ComputedCall } from "./computed-call.ts";

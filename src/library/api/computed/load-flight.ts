@@ -5,7 +5,7 @@
 
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
-import { bytesFromBinary } from "../../../network/wire/binary-text.ts";
+import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { binaryOf } from "../cache-values.ts";
 import { LoadLease } from "../legacy/load-lease.ts";
 import type { ComputedCall } from "./computed-call.ts";

@@ -4,7 +4,6 @@
  * whether it was invalidated meanwhile. @see docs/decisions/0046-computed-values.md
  */
 
-import { tagIndexOf } from "../../../fleet/placement/tag-indexes.ts";
 import { nameArgument } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import {
@@ -18,7 +17,7 @@ import {
 import { CremaError, isOutOfSpace } from "../../../foundation/base/errors.ts";
 import { afterWrites } from "../../../foundation/base/partial-writes.ts";
 import { sleep } from "../../../foundation/ports/clock.ts";
-import { binaryFromText, textFromBinary } from "../../../network/wire/binary-text.ts";
+import { tagIndexOf } from "../../../foundation/sharding/tag-indexes.ts";
 import {
   CALL_OPTIONS,
   type CallOptions,
@@ -26,6 +25,7 @@ import {
   readOptions,
 } from "../../../requests/contracts/call-options.ts";
 import type { TransactionCondition, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { type LoadRequests, type Located, stepAt } from "./load-requests.ts";
 

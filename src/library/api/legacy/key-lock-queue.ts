@@ -3,9 +3,9 @@
  * queue. The queue only decides whose turn it is; exclusion comes from the lease of the lock.
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { binaryFromText, textFromBinary } from "../../../network/wire/binary-text.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { Renewal } from "../locks/renewal.ts";
 import { Lease } from "./lease.ts";

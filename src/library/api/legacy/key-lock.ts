@@ -6,11 +6,11 @@
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import { binaryFromText } from "../../../network/wire/binary-text.ts";
 import type { TransactionOptions } from "../../../requests/contracts/call-options.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import { lineKeyOf, lockName } from "../../../storage/shard/locks/key-leases.ts";
 import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
+import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import type { LockTerms, LockWait } from "../locks/lock-wait.ts";
 import { WaitingLine } from "./key-lock-queue.ts";

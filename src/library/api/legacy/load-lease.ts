@@ -2,7 +2,7 @@
  * Programs of release 0.2.0 know no load guards and exclude each other by a lease key. Their clients connect at any cluster version, so
  * every load takes that lease too.
  */
-import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
+import { binaryFromBytes } from "../../../storage/shard-codec/binary-text.ts";
 import { putCommand } from "../cache-values.ts";
 import { GUARD_MS, type LoadGuard } from "../computed/load-guard.ts";
 import { type LoadRequests, versionAt } from "../computed/load-requests.ts";

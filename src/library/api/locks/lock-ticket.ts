@@ -6,11 +6,11 @@
  */
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import { binaryFromText } from "../../../network/wire/binary-text.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
 import type { LockNews, TicketListener } from "../../../requests/routing/locks/lock-news.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
+import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { DataSource } from "../data-source.ts";
 import { CERTAIN_SHARE, type Grant, type LockTerms, type LockWait, unconfirmed } from "./lock-wait.ts";
 

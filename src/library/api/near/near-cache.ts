@@ -6,8 +6,8 @@
  * shard's leader, or from the replica here that tells the changes.
  */
 import type { LRUCache } from "lru-cache";
-import { binaryFromText, textFromBinary } from "../../../network/wire/binary-text.ts";
 import { type CallOptions, checkOptions } from "../../../requests/contracts/call-options.ts";
+import { binaryFromText, textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { Change } from "../../../streams/changes/change-tap.ts";
 import type { StoredValue } from "../cache-values.ts";
 import type { WatchedSource } from "../data-source.ts";

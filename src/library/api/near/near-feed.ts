@@ -4,10 +4,10 @@
  * counts no more.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import { sleep, type Timer } from "../../../foundation/ports/clock.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
 import type { ChangeFlow, ChangeSink, FlowSource } from "../../../streams/changes/watches.ts";
 import type { WatchedSource } from "../data-source.ts";

@@ -1,6 +1,6 @@
 /** What the four collections have in common: a logged value, and a codec for their members. */
 
-import { bytesFromBinary } from "../../../network/wire/binary-text.ts";
+import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import type { ValueCodec } from "../../api/value-codec.ts";
 import { type CodecOptions, codecOf } from "../codecs.ts";
 import type { StoreCore } from "../store-core.ts";

@@ -7,9 +7,9 @@
  */
 import type { Buffer } from "node:buffer";
 import { clearTimeout, setTimeout } from "node:timers";
+import { isNoSpace } from "../../../consensus/disk/store-error.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { errorCode, isError } from "../../../foundation/base/system-error.ts";
-import { isNoSpace } from "../../../storage/disk/store-error.ts";
 import { Counter, Field } from "../engine/control.ts";
 import type { Engine } from "../engine/engine.ts";
 import type { Journal } from "../engine/journal.ts";

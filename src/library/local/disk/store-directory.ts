@@ -25,9 +25,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { UNREF_CLOCK } from "../../../consensus/disk/unref-clock.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { isIncidentalFile } from "../../../foundation/base/incidental-files.ts";
-import { UNREF_CLOCK } from "../../../storage/disk/unref-clock.ts";
 import { GenerationFiles } from "../../../storage/log-files/generation-files.ts";
 import { LogEnd } from "../../../storage/log-files/log-end.ts";
 import type { Part } from "../store-types.ts";

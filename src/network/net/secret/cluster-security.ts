@@ -1,7 +1,7 @@
 /**
  * Everything that a cluster address needs to keep to those who know the secret. Loaded only where there is one.
  */
-import type { Datagrams } from "../../../foundation/ports/network.ts";
+import type { Datagrams } from "../../transport/network.ts";
 import { CertifiedLinks, type LinkCertificates } from "./certified-links.ts";
 import { ClusterSecret, type SecretLog } from "./cluster-secret.ts";
 import { KeyedLinks } from "./keyed-links.ts";

@@ -3,7 +3,7 @@
  * changed while the cluster runs, and `plain` in a key's place leads a cluster from no secret to one.
  */
 import { hkdfSync } from "node:crypto";
-import { credentialLines } from "../../wire/credential-lines.ts";
+import { credentialLines } from "../../../foundation/encoding/credential-lines.ts";
 
 /** What one line of the secret is good for. Nothing here leads back to the line, nor from one purpose to another. */
 export interface ClusterKey {

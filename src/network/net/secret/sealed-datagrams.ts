@@ -2,7 +2,7 @@
  * Gossip among those who share a secret. The rooms above see plain datagrams; what strangers send, or anybody sends again, they never see.
  */
 import type { Address } from "../../../foundation/base/address.ts";
-import type { Datagrams } from "../../../foundation/ports/network.ts";
+import type { Datagrams } from "../../transport/network.ts";
 import type { ClusterSecret } from "./cluster-secret.ts";
 import { isSealed, nonceOf, open, Sealer } from "./sealed-gossip.ts";
 import { SeenNonces } from "./seen-nonces.ts";

@@ -4,7 +4,7 @@
  *   header 12, with the flag for encryption | key 1 | nonce 12 | body | tag 16
  */
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
-import { SWIM_FLAG_ENCRYPTED, SWIM_FLAGS_AT, SWIM_HEADER_BYTES } from "../../wire/swim-codec.ts";
+import { SWIM_FLAG_ENCRYPTED, SWIM_FLAGS_AT, SWIM_HEADER_BYTES } from "../../swim-codec/swim-codec.ts";
 import type { ClusterKey, KeyRing } from "./key-ring.ts";
 
 const ALGORITHM = "aes-256-gcm";

@@ -8,8 +8,8 @@ import { SINCE, type VersionGate } from "../../../foundation/base/cluster-versio
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { isHex64, type NodeId, nodeId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import type { Connection } from "../../../foundation/ports/network.ts";
 import type { DialTarget } from "../dialler.ts";
+import type { Connection } from "../network.ts";
 import type { PeerLinks } from "../peer-links.ts";
 import type { Rpc } from "../rpc.ts";
 import { openTunnel, serveTunnel } from "./tunnels.ts";

@@ -3,12 +3,12 @@
  * unchanged. Flow control is end to end: the relay never holds more than one window per direction.
  */
 import { type Address, isLoopbackHost } from "../../../foundation/base/address.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { Connection } from "../../../foundation/ports/network.ts";
-import { ByteReader } from "../../wire/byte-reader.ts";
-import { FRAME_TUNNEL_CREDIT, FRAME_TUNNEL_DATA } from "../../wire/frame-types.ts";
-import { WireError } from "../../wire/wire-error.ts";
 import type { Channel } from "../channel.ts";
+import { FRAME_TUNNEL_CREDIT, FRAME_TUNNEL_DATA } from "../format/frame-types.ts";
+import type { Connection } from "../network.ts";
 
 /** Bytes that may be in transit in one direction. */
 export const TUNNEL_WINDOW_BYTES = 1024 * 1024;

@@ -3,10 +3,10 @@
  * themselves, so a tunnel cannot loop. A relay connects only to its own peers, which the sender names by id.
  */
 import type { NodeId } from "../../../foundation/base/ids.ts";
-import { ByteReader } from "../../wire/byte-reader.ts";
-import { FRAME_TUNNEL_OPEN } from "../../wire/frame-types.ts";
-import { WireError } from "../../wire/wire-error.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Channel } from "../channel.ts";
+import { FRAME_TUNNEL_OPEN } from "../format/frame-types.ts";
 import type { PeerLinks } from "../peer-links.ts";
 import { Tunnel } from "./tunnel.ts";
 

@@ -6,11 +6,11 @@
  * end. If no replica has the messages behind a position, the subscribers are notified and all positions start anew.
  */
 
-import { halvingsIn, shardCountIn } from "../../../fleet/placement/layout-version.ts";
-import { childrenOf } from "../../../fleet/placement/shard-tree.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { halvingsIn, shardCountIn } from "../../../foundation/sharding/layout-version.ts";
+import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { LogRead, LogResponse } from "./protocol.ts";
 
 /** A subscription waits this long for a shard without a leader. */

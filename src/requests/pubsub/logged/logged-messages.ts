@@ -5,11 +5,11 @@
 import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Message } from "../../../foundation/base/message.ts";
+import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
-import type { ByteReader } from "../../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { FRAME_MESSAGES } from "../../../network/wire/frame-types.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { FRAME_MESSAGES } from "../../../network/transport/format/frame-types.ts";
 import type { Announcer } from "../announcer.ts";
 import type { Audience } from "../audience.ts";
 import type { Listeners } from "../listeners.ts";

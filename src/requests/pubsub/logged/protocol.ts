@@ -3,11 +3,11 @@
  * @see docs/decisions/0075-logged-messages.md
  */
 
-import { isLayoutVersion } from "../../../fleet/placement/layout-version.ts";
 import { SHARDS_MAX, type ShardId, shardId } from "../../../foundation/base/ids.ts";
-import type { ByteReader } from "../../../network/wire/byte-reader.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { isLayoutVersion } from "../../../foundation/sharding/layout-version.ts";
 
 /** The state of a shard after one of its log entries. */
 export interface LogPosition {

@@ -1,14 +1,14 @@
 /** Decides which requests of a node join a batch, and seals the batches of all lanes once per turn. */
 
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { encodeQuery } from "../../../network/wire/query-codec.ts";
-import { isKeyRead } from "../../../storage/replica/batched-requests.ts";
-import { commandBytes, queryBytes } from "../../../storage/replica/request-limits.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
+import { isKeyRead } from "../../replica/batched-requests.ts";
+import { commandBytes, queryBytes } from "../../replica/request-limits.ts";
 import type { BatchContext, BatchLane, OpenBatches } from "./open-batches.ts";
 
 /** A request that carries more keys and values gains nothing from a batch. */

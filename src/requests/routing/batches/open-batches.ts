@@ -3,10 +3,10 @@
  * cannot join them. The writes are queued before the reads, because a read may see later writes but must see earlier ones.
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { encodeSessionHeader } from "../../../network/wire/log-op-codec.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { encodeSessionHeader } from "../../../storage/shard-codec/log-op-codec.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";
 import type { SenderSession } from "../sender-session.ts";
 import { BATCH_REQUESTS_MAX, RequestBatch } from "./request-batch.ts";

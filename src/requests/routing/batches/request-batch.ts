@@ -8,12 +8,12 @@
  */
 
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { WrittenKeys } from "../../../storage/replica/leases/written-keys.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { AttemptFailure, AttemptSink, BatchSink } from "../../contracts/attempt.ts";
+import { WrittenKeys } from "../../replica/leases/written-keys.ts";
 import type { PendingRequest, RequestKind } from "../pending-request.ts";
 
 export const BATCH_REQUESTS_MAX = 256;

@@ -1,9 +1,9 @@
 /** The blocked calls of one node or client, by shard. After a split or a merge, a call follows its keys and keeps its place in their queue. */
 
-import { commonAncestorOf } from "../../../fleet/placement/shard-tree.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { commonAncestorOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { RouterDeps } from "../router-deps.ts";
 import { ownersOf } from "../splits/replan.ts";
 import type { CrossShardApi } from "../transactions/cross-shard-api.ts";

@@ -3,11 +3,11 @@
  * which answers as soon as an entry grants one. The query bypasses the request lane, where a late answer would mean a dead leader.
  */
 import { type BootNonce, groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { encodeQuery } from "../../../network/wire/query-codec.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
+import { encodeQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { RequestEncoder } from "../forwarding.ts";
 import type { LaneDeps } from "../lane-deps.ts";
 import { PendingRequest, type RequestOwner } from "../pending-request.ts";

@@ -5,13 +5,13 @@
  * @see docs/decisions/0001-request-lanes.md
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { readShardId } from "../../../foundation/encoding/id-codec.ts";
 import type { Channel } from "../../../network/transport/channel.ts";
-import { ByteReader } from "../../../network/wire/byte-reader.ts";
-import { FRAME_CONFIRM_READ, FRAME_READ_CONFIRMED } from "../../../network/wire/frame-types.ts";
-import { readShardId } from "../../../network/wire/id-codec.ts";
-import { readQueries } from "../../../network/wire/query-codec.ts";
-import { confirmRead, noteUses, type ReadConfirmation } from "../../../storage/replica/confirmed-reads.ts";
-import type { Replicas } from "../../../storage/replica/shard-service.ts";
+import { FRAME_CONFIRM_READ, FRAME_READ_CONFIRMED } from "../../../network/transport/format/frame-types.ts";
+import { readQueries } from "../../../storage/shard-codec/query-codec.ts";
+import { confirmRead, noteUses, type ReadConfirmation } from "../../replica/confirmed-reads.ts";
+import type { Replicas } from "../../replica/shard-service.ts";
 import { BATCH_REQUESTS_MAX, type RequestBatch } from "../batches/request-batch.ts";
 
 export interface ConfirmationResponse extends ReadConfirmation {

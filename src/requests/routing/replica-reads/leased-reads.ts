@@ -5,17 +5,17 @@
  */
 import type { ArgumentBytes, ArgumentEncoder } from "../../../foundation/base/argument-bytes.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { readQuery } from "../../../network/wire/query-codec.ts";
-import { isKeyRead } from "../../../storage/replica/batched-requests.ts";
-import type { LeasedReplica } from "../../../storage/replica/leases/leased-replica.ts";
-import type { Replicas } from "../../../storage/replica/shard-service.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
 import type { LocalStringSink } from "../../../storage/shard/shard-api.ts";
+import { readQuery } from "../../../storage/shard-codec/query-codec.ts";
 import type { LeasedByteReads } from "../../contracts/request-api.ts";
+import { isKeyRead } from "../../replica/batched-requests.ts";
+import type { LeasedReplica } from "../../replica/leases/leased-replica.ts";
+import type { Replicas } from "../../replica/shard-service.ts";
 import type { Lanes } from "../lanes.ts";
 
 /**

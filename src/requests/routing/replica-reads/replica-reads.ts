@@ -11,14 +11,9 @@
 import type { ReadSink } from "../../../consensus/host/state-machine.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { logIndex, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
-import {
-  answerConfirmed,
-  cacheAt,
-  confirmRead,
-  UNCONFIRMED,
-} from "../../../storage/replica/confirmed-reads.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Query } from "../../../storage/shard/query.ts";
+import { answerConfirmed, cacheAt, confirmRead, UNCONFIRMED } from "../../replica/confirmed-reads.ts";
 import type { BatchQueue } from "../batches/batch-queue.ts";
 import type { RequestBatch } from "../batches/request-batch.ts";
 import type { LaneDeps } from "../lane-deps.ts";

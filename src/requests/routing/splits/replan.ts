@@ -1,8 +1,8 @@
 /** Where a request belongs that was addressed by another number of shards than there are now, and how the replies of several shards make one. */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
-import { heirsOf } from "../../../fleet/placement/shard-tree.ts";
 import { ANY_SHARD, type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
+import { heirsOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { isSupported } from "../../../storage/shard/cross-shard/workspace.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";

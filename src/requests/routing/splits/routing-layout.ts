@@ -4,10 +4,10 @@
  */
 
 import { layoutAt, type MapLayout, servingVersion } from "../../../fleet/cluster/split-commands.ts";
-import { shardCountIn } from "../../../fleet/placement/layout-version.ts";
-import { type HashModulo, type ShardMap, ShardMapCache } from "../../../fleet/placement/shard-map.ts";
-import { rootCountOf } from "../../../fleet/placement/shard-tree.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { shardCountIn } from "../../../foundation/sharding/layout-version.ts";
+import { type HashModulo, type ShardMap, ShardMapCache } from "../../../foundation/sharding/shard-map.ts";
+import { rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
 import { notReady } from "../pending-request.ts";
 
 /** The fields of the cluster map that routing needs. */

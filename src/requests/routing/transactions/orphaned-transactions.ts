@@ -6,12 +6,12 @@
 import type { MultiRaft } from "../../../consensus/host/multi-raft.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
 import { shardOfGroup } from "../../../foundation/base/ids.ts";
-import { ShardMachine } from "../../../storage/replica/shard-machine.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { discardOp } from "../../../storage/shard/transactions/stage-op.ts";
 import { nameOfTransaction } from "../../../storage/shard/transactions/transaction-id.ts";
 import type { DecisionRecord } from "../../../storage/shard/transactions/transaction-records.ts";
 import type { PrepareOp } from "../../../storage/shard/transactions/two-phase-ops.ts";
+import { ShardMachine } from "../../replica/shard-machine.ts";
 import type { ShardWrites } from "./shard-writes.ts";
 
 /** A transaction that holds keys for so long is looked after. Longer than one takes that waits for others. */

@@ -3,8 +3,8 @@
  * before it is sent.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";

@@ -1,8 +1,8 @@
 /** What a worker and its parent process send each other over their IPC channel. */
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
-import type { WorkerAnswers } from "../../../requests/contracts/other-workers.ts";
-import type { NodeOptions } from "../../config/options.ts";
+import type { WorkerAnswers } from "../../../servers/admin/other-workers.ts";
 import type { AcceptedFiles } from "../accepted-files.ts";
 
 /** What a worker is started with. */

@@ -1,11 +1,11 @@
 /** A node that runs as one worker of its machine: it reports to the parent, and follows the parent's orders. */
 
+import { handOverReplicas } from "../../../control/node/lifecycle/retirement.ts";
 import { findMember } from "../../../fleet/cluster/cluster-map.ts";
-import { handOverReplicas } from "../../../fleet/node/lifecycle/retirement.ts";
+import type { Member } from "../../../fleet/member/member.ts";
 import { formatAddress } from "../../../foundation/base/address.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
-import type { Member } from "../../../requests/contracts/member.ts";
-import type { NodeMetrics } from "../../../requests/contracts/status.ts";
+import type { NodeMetrics } from "../../../servers/admin/status.ts";
 import { inheritFiles } from "../accepted-files.ts";
 import { RunningNode, type RunningNodeHooks } from "../running-node.ts";
 import type { WorkerState } from "./messages.ts";

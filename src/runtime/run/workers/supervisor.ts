@@ -4,10 +4,10 @@
  * @see docs/decisions/0063-workers.md
  */
 import { randomBytes } from "node:crypto";
+import { removeWorkerFolder } from "../../../consensus/disk/worker-folders.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
 import type { ShutdownStep } from "../../../foundation/ports/worker.ts";
-import { removeWorkerFolder } from "../../../storage/disk/worker-folders.ts";
-import type { NodeOptions } from "../../config/options.ts";
 import type { AcceptedFiles } from "../accepted-files.ts";
 import type { NodeLog } from "../node-log.ts";
 import { CallRelay } from "./call-relay.ts";

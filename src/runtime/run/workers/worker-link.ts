@@ -1,13 +1,13 @@
 /** In a worker: its end of the channel to the parent, and what the node and its servers need to know of the other workers. */
 import { randomBytes } from "node:crypto";
 import type { Server, Socket } from "node:net";
+import { storedMachineId } from "../../../consensus/disk/worker-folders.ts";
 import type { Address } from "../../../foundation/base/address.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
 import type { ShutdownStep, WorkerPlace } from "../../../foundation/ports/worker.ts";
-import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../requests/contracts/other-workers.ts";
-import { storedMachineId } from "../../../storage/disk/worker-folders.ts";
-import { listen } from "../../server/listen.ts";
+import type { OtherWorkers, WorkerAnswers, WorkerCalls } from "../../../servers/admin/other-workers.ts";
+import { listen } from "../../../servers/redis/listen.ts";
 import type { Launch, MachineState, ToParent, ToWorker } from "./messages.ts";
 
 /** For the other workers to release their clients, beyond the time that their drain may take. */

@@ -1,7 +1,8 @@
 /** The options of one worker, from those of its machine. */
+
+import { workerFolder } from "../../../consensus/disk/worker-folders.ts";
 import { formatAddress, parseAddress } from "../../../foundation/base/address.ts";
-import { workerFolder } from "../../../storage/disk/worker-folders.ts";
-import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../config/options.ts";
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from "../../../foundation/config/options.ts";
 
 const PORT_MAX = 65_535;
 /** The least that the two divided options accept. */

@@ -3,7 +3,7 @@
  * node, and then does what they allow: it stops that node, or writes through it.
  */
 
-import { isDown, troublesIn } from "../../../fleet/status/health/status-problems.ts";
+import { isDown, troublesIn } from "../../../control/status/health/status-problems.ts";
 import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { FleetLife } from "../../machine.ts";
 import { call } from "../automatic-recovery.ts";

@@ -1,6 +1,5 @@
 /** The encoding of change records. A list of records ends with a zero byte. @see docs/reference/change-format.md */
 
-import { isDoubled } from "../../../fleet/placement/shard-tree.ts";
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { NAME_BYTES_MAX } from "../../../foundation/base/databases.ts";
 import {
@@ -10,6 +9,7 @@ import {
   readList,
 } from "../../../foundation/base/field-codec.ts";
 import { SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
+import { isDoubled } from "../../../foundation/sharding/shard-tree.ts";
 import {
   collectionKindOf,
   kindOf,

@@ -1,7 +1,7 @@
 /** How cross-shard execution pauses. It has no I/O of its own: it yields queries, and its caller resumes it with their replies. */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { Query } from "../query.ts";
 import type { Reply } from "../reply.ts";
 import type { KeyCopy } from "./key-copy.ts";

@@ -66,7 +66,7 @@ export interface CommandDescription {
   readonly group: CommandGroup;
   /** ACL categories besides those that follow from the flags. Default: the category of the group. */
   readonly categories?: readonly Category[];
-  /** The arguments after the name, in the notation of `src/runtime/server/syntax.ts`. */
+  /** The arguments after the name, in the notation of `src/servers/redis/syntax.ts`. */
   readonly syntax: string;
   /** For COMMAND DOCS and the reference. */
   readonly summary: string;

@@ -1,7 +1,7 @@
 /** What a shard remembers of merges. It is replicated state, and empty in a cluster that has never merged. */
 
-import { HALVINGS_MAX } from "../../../fleet/placement/layout-version.ts";
 import { type FieldReader, type FieldWriter, readList } from "../../../foundation/base/field-codec.ts";
+import { HALVINGS_MAX } from "../../../foundation/sharding/layout-version.ts";
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
 import { readShardCount } from "../split/split-state.ts";
 

@@ -4,10 +4,10 @@
  * @see docs/decisions/0059-placement-rules.md
  */
 
-import { type HashModulo, ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { guardedKeyOf } from "../../../foundation/base/computed-keys.ts";
 import { fitsKeyLimit } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { type HashModulo, ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { ShardPlacement } from "./shard-placement.ts";
 
 type Payload = Readonly<Record<"key" | "value", (text: string) => void>>;

@@ -1,9 +1,9 @@
 /** What a shard knows of the shard map. It is replicated state, and absent in a cluster that never had a placement rule, a split or a merge. */
 
-import { RULES_BYTES_MAX, type RuleState } from "../../../fleet/placement/key-rules.ts";
-import { isDoubled } from "../../../fleet/placement/shard-tree.ts";
 import type { FieldReader, FieldWriter } from "../../../foundation/base/field-codec.ts";
 import { SHARDS_MAX } from "../../../foundation/base/ids.ts";
+import { RULES_BYTES_MAX, type RuleState } from "../../../foundation/sharding/key-rules.ts";
+import { isDoubled } from "../../../foundation/sharding/shard-tree.ts";
 
 export interface ShardPlacement extends RuleState {
   readonly shard: number;

@@ -1,8 +1,8 @@
 /** What runs scripts. It is given to the state machine, which knows no language. */
 
-import type { HashModulo, ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { InvariantError } from "../../../foundation/base/assert.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import type { HashModulo, ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import type { EntryMeter } from "../metering/entry-meter.ts";
 import type { ErrorReply, Reply } from "../reply.ts";
 import type { CommandNumber } from "../sessions/session.ts";

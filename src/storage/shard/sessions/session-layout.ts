@@ -1,5 +1,5 @@
 /** Tracks which layout of the shards the sender of a session uses for routing. */
-import { halvingsIn } from "../../../fleet/placement/layout-version.ts";
+import { halvingsIn } from "../../../foundation/sharding/layout-version.ts";
 import type { ShardState } from "../shard-state.ts";
 import type { Session } from "./session.ts";
 

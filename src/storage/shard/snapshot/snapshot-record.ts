@@ -1,5 +1,5 @@
 /**
- * The records of a shard's snapshot, as data; `wire/snapshot-codec` turns them into bytes. Their order:
+ * The records of a shard's snapshot, as data; `shard-codec/snapshot-codec` turns them into bytes. Their order:
  * header; clock marks; recording; placement; splits; merges; the copy of a child, with all records of a snapshot; scripts; libraries; sessions, each followed by its replies (ascending ids and sequences); transactions under way; calls that wait; locks; entries (ascending creation
  * revisions, which is the order of the map), singly or in blocks, a large collection followed by the rest of it; end.
  */

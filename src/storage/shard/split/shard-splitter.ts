@@ -6,8 +6,8 @@
  * @see docs/decisions/0062-splits-and-merges.md
  */
 
-import { ShardMap } from "../../../fleet/placement/shard-map.ts";
 import { shardId } from "../../../foundation/base/ids.ts";
+import { ShardMap } from "../../../foundation/sharding/shard-map.ts";
 import { DividedKeyspace } from "../../store/engine/divided-keyspace.ts";
 import type { Keyspace } from "../../store/keyspace.ts";
 import type { BlockedClients } from "../blocking/blocked-clients.ts";

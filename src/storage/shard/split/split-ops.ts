@@ -1,5 +1,5 @@
 /** The log operations of a split; every export is one. All need `SINCE.shardSplits`, and none can be part of a transaction. */
-import { halvingsIn, shardCountIn } from "../../../fleet/placement/layout-version.ts";
+import { halvingsIn, shardCountIn } from "../../../foundation/sharding/layout-version.ts";
 import { NO_EVENTS } from "../effects/key-events.ts";
 import { BY_VALUE } from "../effects/replication.ts";
 import { neverGrows } from "../growth.ts";

@@ -3,10 +3,10 @@
  * keys, so that none overtakes an earlier command that the sender has to send again.
  */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
-import { countAtBirth } from "../../../fleet/placement/shard-tree.ts";
 import { guardedKeyOf } from "../../../foundation/base/computed-keys.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
+import { countAtBirth } from "../../../foundation/sharding/shard-tree.ts";
 import type { LogOp } from "../log-op.ts";
 import { ANY_SHARD_COUNT, type Session } from "../sessions/session.ts";
 import type { ShardState } from "../shard-state.ts";

@@ -1,8 +1,8 @@
 /** What a shard remembers of its splits. It is replicated state, and empty in a shard that has never split. */
 
-import { isLayoutVersion } from "../../../fleet/placement/layout-version.ts";
 import { type FieldReader, type FieldWriter, readList } from "../../../foundation/base/field-codec.ts";
 import { SHARDS_MAX, type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import { isLayoutVersion } from "../../../foundation/sharding/layout-version.ts";
 import { readPlacement, type ShardPlacement, writePlacement } from "../placement/shard-placement.ts";
 
 export interface SplitOrder {

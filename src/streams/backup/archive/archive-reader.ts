@@ -1,7 +1,6 @@
 /** Finds the state to restore in a backup location. */
 
 import type { SettingChange } from "../../../fleet/cluster/settings/shared-settings.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
 import { withOutline } from "../history/outline.ts";
 import {
   findRestorePoint,
@@ -9,6 +8,7 @@ import {
   HistoryDamage,
   type RestorePoint,
 } from "../history/restore-point.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { type ChainRecord, chainRecords } from "./chain-records.ts";
 import { type LocationView, markOf, successionOf, viewLocation } from "./claims.ts";
 import { CHAINS, type Chain, folderOf } from "./layout.ts";

@@ -5,10 +5,10 @@
 
 import { Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { BackupTarget } from "../../../foundation/ports/object-store.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
 import type { RestoringNode } from "../eventual-restore.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
+import type { BackupTarget } from "../object-store.ts";
 import { ArchiveSession, type SessionDeps } from "./archive-session.ts";
 import { BackupHealth } from "./backup-health.ts";
 import { ChainCheck } from "./chain-check.ts";

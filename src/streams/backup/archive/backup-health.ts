@@ -1,5 +1,5 @@
 /** What the writing node knows of the backup: its newest restorable state, and which tasks failed at their last attempt. */
-import type { Member } from "../../../requests/contracts/member.ts";
+import type { Member } from "../../../fleet/member/member.ts";
 
 /** A task that keeps failing is logged this often. */
 const LOG_AGAIN_MS = 30_000;

@@ -1,8 +1,8 @@
 /** Checks that a chain is as a restore needs it. Each check lists all segments, and reads back those that are new or have changed. */
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
-import { openFrame } from "../../../network/wire/changes/change-frame.ts";
+import { openFrame } from "../../changes/format/change-frame.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { type Chain, folderOf, pathOf } from "./layout.ts";
 import { framesOf } from "./segments.ts";
 

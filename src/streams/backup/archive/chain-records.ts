@@ -3,9 +3,10 @@
  * last one. The claim, and later the next head, record the chain's end, so that lost segments are noticed. Releases 0.3.0 and 0.4.0
  * ignore these notes and write none.
  */
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+
 import { HistoryDamage } from "../history/restore-point.ts";
 import { hasTimes, type Span, type Timeline } from "../history/timeline.ts";
+import type { ObjectStore } from "../object-store.ts";
 import type { LocationView, Tail } from "./claims.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 import { type Chain, type ChainPath, folderOf, HEADS, type Head, type Segment } from "./layout.ts";

@@ -2,7 +2,6 @@
 
 import { Buffer } from "node:buffer";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type { BackupTarget, Spool } from "../../../foundation/ports/object-store.ts";
 import { isNewer } from "../../../keyspaces/crdt/lww-map.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
 import { encodeLargeBatch, isLargeBatch } from "../../changes/stream/batch-codec.ts";
@@ -15,6 +14,7 @@ import { readEventual } from "../eventual-pages.ts";
 import { encodeItem, eventualItems, type HistoryItem } from "../history/history-item.ts";
 import { HistoryDamage } from "../history/restore-point.ts";
 import { CLOCK_SKEW_MS, EMPTY_TIMELINE, type Timeline, timelineAfter } from "../history/timeline.ts";
+import type { BackupTarget, Spool } from "../object-store.ts";
 import { type ChainProgress, readProgress } from "./chain-records.ts";
 import type { Tail } from "./claims.ts";
 import { type Chain, folderOf, listPath, type Segment, segmentAfter } from "./layout.ts";

@@ -1,7 +1,7 @@
 /** The state that `--restore-at` and `--restore-generation` select. */
 import { parseZonedTime } from "../../../foundation/base/zoned-time.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
-import type { NodeOptions } from "../../../runtime/config/options.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { type ArchivedState, findArchivedState } from "./archive-reader.ts";
 import { KeyMismatch } from "./key-mismatch.ts";
 

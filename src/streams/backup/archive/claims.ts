@@ -5,8 +5,8 @@
 import { Buffer } from "node:buffer";
 import { ANCESTORS, LOCATION_MARK, PREDECESSOR } from "../../../fleet/cluster/settings/restore-state.ts";
 import type { SettingChange } from "../../../fleet/cluster/settings/shared-settings.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
-import { crc32 } from "../../../network/wire/crc32.ts";
+import { crc32 } from "../../../foundation/encoding/crc32.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { type Chain, CLAIMS, type Head, listChains, listHeads, listPath } from "./layout.ts";
 
 /** A head, and how long writers have run since they first saw it, by their monotonic clocks. */

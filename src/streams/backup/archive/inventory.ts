@@ -1,5 +1,5 @@
 /** What a backup location holds, for `crema backup list` and `crema backup verify`. */
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+
 import {
   findRestorePoint,
   type History,
@@ -7,6 +7,7 @@ import {
   type RestorePoint,
 } from "../history/restore-point.ts";
 import { holesBetween, type Span, type Timeline } from "../history/timeline.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { lostChain } from "./archive-reader.ts";
 import { type ChainRecord, chainRecords, readProgress } from "./chain-records.ts";
 import { type LocationView, viewLocation } from "./claims.ts";

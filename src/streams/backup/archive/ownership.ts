@@ -5,8 +5,8 @@ import {
   PREDECESSOR,
   RESTORED_AT,
 } from "../../../fleet/cluster/settings/restore-state.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
-import type { Member } from "../../../requests/contracts/member.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import type { ObjectStore } from "../object-store.ts";
 import {
   type Claim,
   claimName,

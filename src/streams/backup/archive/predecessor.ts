@@ -2,7 +2,7 @@
  * Before a restored cluster serves, it checks whether the cluster that owns the backup location has written more and then stopped
  * during the restore. The restored data would then be outdated.
  */
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+import type { ObjectStore } from "../object-store.ts";
 import { markOf, viewLocation } from "./claims.ts";
 import { LEASE_MS } from "./succession.ts";
 

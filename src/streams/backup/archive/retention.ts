@@ -3,7 +3,7 @@
  * of the writers, which is monotonic and passes from one to the next in their claims. Time without a writer does not count.
  */
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+import type { ObjectStore } from "../object-store.ts";
 import type { HeadAge, LocationView } from "./claims.ts";
 import { type Chain, folderOf, HEADS, type Head } from "./layout.ts";
 

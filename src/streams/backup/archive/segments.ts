@@ -1,11 +1,11 @@
 /** Reads the objects of a chain: frames of history items, and a last frame that names the object. */
 
-import type { ObjectInfo, ObjectStore } from "../../../foundation/ports/object-store.ts";
-import { FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { FrameSplitter } from "../../changes/format/change-frame.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 import { decodeItem, type HistoryItem } from "../history/history-item.ts";
 import { type History, HistoryDamage } from "../history/restore-point.ts";
+import type { ObjectInfo, ObjectStore } from "../object-store.ts";
 import { type Chain, type ChainPath, folderOf, pathOf, type Segment } from "./layout.ts";
 
 /** Segments are downloaded ahead up to these limits. Most hold only one second of changes, so the latency of requests dominates. */

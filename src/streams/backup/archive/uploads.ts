@@ -1,6 +1,6 @@
 /** Stores objects and measures how fast the store takes them. */
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { ObjectStore } from "../../../foundation/ports/object-store.ts";
+import type { ObjectStore } from "../object-store.ts";
 
 /** Uploads below this size measure the store's latency, and larger ones its bandwidth. */
 export const LARGE_BYTES = 64 * 1024;

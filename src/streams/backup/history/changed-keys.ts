@@ -3,8 +3,8 @@
  * time and an entry in the index of `final-records.ts`.
  */
 
-import { childrenOf } from "../../../fleet/placement/shard-tree.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
 import { type ChangeRecord, mergedChildOf } from "../../../storage/shard/changes/change-record.ts";
 
 const HASH_BITS = 23;

@@ -4,7 +4,7 @@
  */
 
 import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
-import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
+import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
 import { NO_RUNNER } from "../../../storage/shard/scripts/script-runner.ts";

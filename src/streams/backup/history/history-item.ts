@@ -10,11 +10,11 @@ import {
 } from "../../../fleet/cluster/settings/shared-settings.ts";
 import { unreachable } from "../../../foundation/base/assert.ts";
 import type { CremaError } from "../../../foundation/base/errors.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { RecordReader, RecordWriter } from "../../../keyspaces/eventual/record-codec.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { beginFrame, endFrame, FRAME_KINDS, openFrame } from "../../../network/wire/changes/change-frame.ts";
-import { readCremaError, writeCremaError } from "../../../network/wire/rpc-codec.ts";
+import { readCremaError, writeCremaError } from "../../../network/transport/format/rpc-codec.ts";
+import { beginFrame, endFrame, FRAME_KINDS, openFrame } from "../../changes/format/change-frame.ts";
 import { decodeBatch, encodeBatch } from "../../changes/stream/batch-codec.ts";
 import type { StreamBatch } from "../../changes/stream/stream-batch.ts";
 

@@ -2,9 +2,9 @@
 
 import { ruleStateOf } from "../../../fleet/cluster/settings/rule-state.ts";
 import { NO_SHARED_SETTINGS, withChanges } from "../../../fleet/cluster/settings/shared-settings.ts";
-import { patternsOf } from "../../../fleet/placement/key-rules.ts";
-import type { BackupBlock } from "../../../network/wire/backup/backup-codec.ts";
-import { textFromBinary } from "../../../network/wire/binary-text.ts";
+import { patternsOf } from "../../../foundation/sharding/key-rules.ts";
+import { textFromBinary } from "../../../storage/shard-codec/binary-text.ts";
+import type { BackupBlock } from "../format/backup-codec.ts";
 import { decodeItem } from "./history-item.ts";
 
 /** null: `block` holds something else. Throws `WireError`. */

@@ -1,14 +1,14 @@
 /** The state at a restore point as an RDB file, in pieces. */
 
-import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { BackupEntry } from "../../../network/wire/backup/backup-codec.ts";
+import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import { Crc64 } from "../../../storage/rdb/crc64.ts";
 import { libraryText } from "../../../storage/rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../../storage/rdb/rdb-file.ts";
 import { restoring } from "../../../storage/shard/ops/restore.ts";
 import { type Collection, collectionKindOf } from "../../../storage/store/value-table.ts";
 import { finish } from "../../../storage/store/work.ts";
+import type { BackupEntry } from "../format/backup-codec.ts";
 import type { History, RestorePoint } from "./restore-point.ts";
 import { restoredState } from "./restored-state.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import type { SettingChange } from "../../../fleet/cluster/settings/shared-settings.ts";
-import { childrenOf } from "../../../fleet/placement/shard-tree.ts";
 import type { ClusterId, ShardId } from "../../../foundation/base/ids.ts";
+import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
 import { isMerge, isSplit, mergedChildOf } from "../../../storage/shard/changes/change-record.ts";
 import type { StreamBatch, StreamEvent } from "../../changes/stream/stream-batch.ts";
 import { ChangedKeys } from "./changed-keys.ts";

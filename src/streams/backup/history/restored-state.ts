@@ -3,18 +3,18 @@
  * memory from its first record to its last. Overwritten and removed values are never stored.
  */
 
-import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { ANY_SHARD, bootNonce, type ShardId } from "../../../foundation/base/ids.ts";
+import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import { SETTINGS_ID } from "../../../keyspaces/eventual/collection.ts";
 import { type KeyedRecord, Replica } from "../../../keyspaces/eventual/replica.ts";
-import type { BackupEntry } from "../../../network/wire/backup/backup-codec.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
 import { type Collection, collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
 import { Mirror } from "../../changes/stream/mirror.ts";
 import { SHARD_WITH_LIBRARIES } from "../../changes/stream/record-filter.ts";
 import type { StreamEvent } from "../../changes/stream/stream-batch.ts";
+import type { BackupEntry } from "../format/backup-codec.ts";
 import {
   FinalRecords,
   hasKeyOf,

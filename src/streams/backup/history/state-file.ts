@@ -1,7 +1,7 @@
 /** The state at a restore point as a backup file. @see wire/backup/backup-codec.ts */
 
-import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
 import { shardId } from "../../../foundation/base/ids.ts";
+import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import {
   BackupEntriesWriter,
   BLOCK_BYTES_AIM,
@@ -11,8 +11,8 @@ import {
   encodeBackupEnd,
   encodeBackupHeader,
   encodeBackupShardEnd,
-} from "../../../network/wire/backup/backup-codec.ts";
-import { packLibraries } from "../../../network/wire/backup/backup-libraries.ts";
+} from "../format/backup-codec.ts";
+import { packLibraries } from "../format/backup-libraries.ts";
 import { encodeItem } from "./history-item.ts";
 import type { History, RestorePoint } from "./restore-point.ts";
 import { restoredState } from "./restored-state.ts";

@@ -4,7 +4,7 @@ import { OBSTACLE, PARTIAL, restoreSetting } from "../../../fleet/cluster/settin
 import type { SettingChange, SharedSettings } from "../../../fleet/cluster/settings/shared-settings.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { versionFloor } from "../../../foundation/base/version-floor.ts";
-import { binaryFromText } from "../../../network/wire/binary-text.ts";
+import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import type { RestoringNode } from "../eventual-restore.ts";
 import type { RestorePoint } from "../history/restore-point.ts";
 import { RETRIES_MS } from "./restore-writer.ts";

@@ -5,10 +5,10 @@ import type { MemberUsage } from "../../../fleet/cluster/capacity/member-usage.t
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { placementPlan } from "../../../fleet/cluster/rebalancing/placement-plan.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
-import type { BackupEntry } from "../../../network/wire/backup/backup-codec.ts";
 import { isTagRecord } from "../../../storage/store/computed-index.ts";
 import { entryBytes, type MemoryCosts } from "../../../storage/store/memory-cost.ts";
 import { bytesOf, isString } from "../../../storage/store/value-table.ts";
+import type { BackupEntry } from "../format/backup-codec.ts";
 
 const UNITS = ["bytes", "entries"] as const;
 /** A partial restore fills this much of the free capacity. */

@@ -20,15 +20,15 @@ import { Backoff } from "../../../foundation/base/backoff.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import type { BackupStores } from "../../../foundation/ports/object-store.ts";
 import { promisedReply } from "../../../requests/contracts/promised-reply.ts";
-import type { RestoreApi, RestoreCapacity } from "../../../requests/contracts/restore-api.ts";
 import { type ArchivedState, findArchivedState } from "../archive/archive-reader.ts";
 import { findChosenState } from "../archive/chosen-state.ts";
 import type { RestoringNode } from "../eventual-restore.ts";
+import type { BackupStores } from "../object-store.ts";
 import { Attempt, COMPLETED } from "./attempt.ts";
 import { evictionsOf, planCapacity, presentSizes } from "./capacity-plan.ts";
 import { Refill } from "./refill.ts";
+import type { RestoreApi, RestoreCapacity } from "./restore-api.ts";
 import { PARTIAL_ADVICE } from "./state-load.ts";
 import { repairTags } from "./tag-repair.ts";
 

@@ -6,13 +6,13 @@
 import { firstRelease, SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import { type BackupEntry, backupEntryBytes } from "../../../network/wire/backup/backup-codec.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
 import { NO_TTL } from "../../../storage/shard/log-op.ts";
 import type { FencedOp } from "../../../storage/shard/ops/fenced.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
 import { pagedStringKind } from "../../../storage/store/values/paged-string.ts";
+import { type BackupEntry, backupEntryBytes } from "../format/backup-codec.ts";
 
 /** Writes of one block without a reply, and the bytes of their keys and values. */
 const IN_FLIGHT_MAX = 2_048;

@@ -7,10 +7,9 @@ import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import { NO_USAGE, type Usage } from "../../../fleet/placement/usage.ts";
 import type { KeyedRecord } from "../../../keyspaces/eventual/replica.ts";
-import { type BackupEntry, backupEntryBytes } from "../../../network/wire/backup/backup-codec.ts";
-import { hasEvicted } from "../../../requests/contracts/restore-api.ts";
 import { costsAt } from "../../../storage/store/memory-cost.ts";
 import type { ArchivedState } from "../archive/archive-reader.ts";
+import { type BackupEntry, backupEntryBytes } from "../format/backup-codec.ts";
 import type { Detail } from "../history/restore-point.ts";
 import { type StatePiece, StateReader } from "../history/restored-state.ts";
 import type { Attempt } from "./attempt.ts";
@@ -23,6 +22,7 @@ import {
   type Usages,
 } from "./capacity-plan.ts";
 import type { FencedShards } from "./fenced-shards.ts";
+import { hasEvicted } from "./restore-api.ts";
 import { hasExpired, type RestoredKeys, writeKeys } from "./restore-writer.ts";
 
 const POLL_MS = 250;

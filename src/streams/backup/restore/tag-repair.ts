@@ -3,10 +3,10 @@
  * have kept. A recovered value that an intact record no longer lists has missed its invalidation, and is removed.
  */
 
-import { allTagIndexes } from "../../../fleet/placement/tag-indexes.ts";
 import { parseIndexMember, tagScoreOf } from "../../../foundation/base/computed-keys.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { allTagIndexes } from "../../../foundation/sharding/tag-indexes.ts";
 import { faultError } from "../../../requests/contracts/promised-reply.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";

@@ -1,7 +1,7 @@
 /** Checks the options of `changes()`, which may also come from the network. */
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import { binaryFromText } from "../../../network/wire/binary-text.ts";
-import type { ChangeOptions } from "../../../requests/contracts/change-feed.ts";
+import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
+import type { ChangeOptions } from "../change-feed.ts";
 import { parsePosition } from "../stream/position.ts";
 import { PREFIXES_MAX } from "../stream/protocol.ts";
 import { DEFAULT_STREAM_OPTIONS as DEFAULTS, type StreamOptions } from "../stream/stream-options.ts";

@@ -1,19 +1,13 @@
 /** What `changes()` returns: the batches of one consumer as plain data. */
 
-import { type HashModulo, ShardMapCache } from "../../../fleet/placement/shard-map.ts";
 import {
   type AbortSignalLike,
   addAbortListener,
   removeAbortListener,
 } from "../../../foundation/base/abort-signal.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
-import type {
-  ChangeBatch,
-  ChangeFeed,
-  ChangeOptions,
-  ReadRights,
-  ShardSplit,
-} from "../../../requests/contracts/change-feed.ts";
+import { type HashModulo, ShardMapCache } from "../../../foundation/sharding/shard-map.ts";
+import type { ChangeBatch, ChangeFeed, ChangeOptions, ReadRights, ShardSplit } from "../change-feed.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
 import { formatPosition } from "../stream/position.ts";
 import { type RecordFilter, recordFilter } from "../stream/record-filter.ts";

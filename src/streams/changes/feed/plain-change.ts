@@ -3,12 +3,12 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
-import type { Change, ChangeValue, DataChange } from "../../../requests/contracts/change-feed.ts";
 import type { ChangeRecord, RedisFormRecord } from "../../../storage/shard/changes/change-record.ts";
 import { isExpiringHash } from "../../../storage/store/collections/hash.ts";
 import { idText } from "../../../storage/store/collections/stream-id.ts";
 import { isString, type StoredValue } from "../../../storage/store/value-table.ts";
 import { listKind, sortedSetKind } from "../../../storage/store/values/all-values.ts";
+import type { Change, ChangeValue, DataChange } from "../change-feed.ts";
 import { type RecordFilter, SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { CommitEvent, StreamEvent } from "../stream/stream-batch.ts";
 import { plainMerge, plainSplit } from "./plain-split.ts";

@@ -1,16 +1,16 @@
 /** Splits and merges as programs and exports see them, and how they follow a split. */
 
-import type { ShardMapCache } from "../../../fleet/placement/shard-map.ts";
-import { childrenOf } from "../../../fleet/placement/shard-tree.ts";
 import { shardId } from "../../../foundation/base/ids.ts";
-import { binaryFromBytes, binaryFromText } from "../../../network/wire/binary-text.ts";
-import type { ShardMerge, ShardSplit } from "../../../requests/contracts/change-feed.ts";
+import type { ShardMapCache } from "../../../foundation/sharding/shard-map.ts";
+import { childrenOf } from "../../../foundation/sharding/shard-tree.ts";
 import {
   type MergeRecord,
   mergedChildOf,
   type SplitRecord,
 } from "../../../storage/shard/changes/change-record.ts";
 import { heirAfter } from "../../../storage/shard/split/split-routing.ts";
+import { binaryFromBytes, binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
+import type { ShardMerge, ShardSplit } from "../change-feed.ts";
 
 export function plainSplit({ shard, sequence, formerCount, placement }: SplitRecord): ShardSplit {
   const { shardCount, foundingShards = formerCount, keyHash = "xxhash64", rules } = placement;

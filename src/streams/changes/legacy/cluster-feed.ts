@@ -8,16 +8,16 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
 import { sleep, type Timer } from "../../../foundation/ports/clock.ts";
-import { binaryFromBytes } from "../../../network/wire/binary-text.ts";
-import type { Feed, FeedOptions } from "../../../requests/contracts/feed.ts";
-import { Crc64 } from "../../../storage/rdb/crc64.ts";
-import { RDB_EOF, RDB_HEADER } from "../../../storage/rdb/rdb-file.ts";
 import {
   BARRIER_TIMEOUT_MS,
   isAboutLeader,
   LEADER_POLL_MS,
   noLeader,
-} from "../../../storage/replica/read-barrier.ts";
+} from "../../../requests/replica/read-barrier.ts";
+import { Crc64 } from "../../../storage/rdb/crc64.ts";
+import { RDB_EOF, RDB_HEADER } from "../../../storage/rdb/rdb-file.ts";
+import { binaryFromBytes } from "../../../storage/shard-codec/binary-text.ts";
+import type { Feed, FeedOptions } from "../redis-feed/feed.ts";
 import { type FeedingNode, type FeedQuestion, KEEP_EVERY_MS } from "./feed-server.ts";
 
 export type AskFeeder = (node: NodeId, question: FeedQuestion) => Promise<Uint8Array | null>;

@@ -1,17 +1,17 @@
 /** The feeds that this node serves, to readers here and on other members. A feed whose reader is silent ends. */
 
-import type { ShardMap } from "../../../fleet/placement/shard-map.ts";
+import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../foundation/base/ids.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
-import { bytesFromBinary } from "../../../network/wire/binary-text.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
-import type { FeedContent } from "../../../requests/contracts/feed.ts";
-import { FEEDS_MAX } from "../../../requests/contracts/feed.ts";
-import type { Member } from "../../../requests/contracts/member.ts";
-import { atReadBarrier } from "../../../storage/replica/read-barrier.ts";
-import type { ShardService } from "../../../storage/replica/shard-service.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
+import { atReadBarrier } from "../../../requests/replica/read-barrier.ts";
+import type { ShardService } from "../../../requests/replica/shard-service.ts";
+import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
+import type { FeedContent } from "../redis-feed/feed.ts";
+import { FEEDS_MAX } from "../redis-feed/feed.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import { ServedFeed } from "./served-feed.ts";
 

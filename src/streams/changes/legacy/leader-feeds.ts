@@ -3,11 +3,11 @@ import { isBytes } from "../../../foundation/base/arguments.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
-import type { Feed, FeedOptions } from "../../../requests/contracts/feed.ts";
-import { BARRIER_TIMEOUT_MS } from "../../../storage/replica/read-barrier.ts";
+import { BARRIER_TIMEOUT_MS } from "../../../requests/replica/read-barrier.ts";
+import type { Feed, FeedOptions } from "../redis-feed/feed.ts";
 import { ClusterFeed } from "./cluster-feed.ts";
 import { type FeedingNode, type FeedQuestion, FeedServer, readQuestion } from "./feed-server.ts";
 

@@ -8,10 +8,10 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import type { FeedContent } from "../../../requests/contracts/feed.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Effect, EffectListener, EffectSetting } from "../../../storage/shard/effects/effect.ts";
 import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapshot-source.ts";
+import type { FeedContent } from "../redis-feed/feed.ts";
 import { BACKLOG_BYTES_MAX, FeedBacklog } from "../redis-feed/feed-backlog.ts";
 import { shardPieces } from "./shard-pieces.ts";
 

@@ -3,7 +3,7 @@
  * front of the name. Those that belong together stand between {@link TOGETHER} and {@link TOGETHER_END}.
  */
 
-import { requestText } from "../../../network/wire/resp/request-text.ts";
+import { requestText } from "../../../execution/resp/request-text.ts";
 import { dumping } from "../../../storage/rdb/dump-payload.ts";
 import { lacksPortableDump, streamCommands } from "../../../storage/rdb/stream-commands.ts";
 import { DUMP_AT, type Effect } from "../../../storage/shard/effects/effect.ts";

@@ -2,10 +2,10 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
-import type { Feed, FeedOptions } from "../../../requests/contracts/feed.ts";
-import { FEEDS_MAX } from "../../../requests/contracts/feed.ts";
 import { type FeedingNode, LeaderFeeds } from "../legacy/leader-feeds.ts";
 import type { Changes } from "../stream/changes.ts";
+import type { Feed, FeedOptions } from "./feed.ts";
+import { FEEDS_MAX } from "./feed.ts";
 import { StreamFeed } from "./stream-feed.ts";
 
 export class Feeds {

@@ -5,8 +5,6 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import { bytesFromBinary } from "../../../network/wire/binary-text.ts";
-import type { Feed, FeedOptions } from "../../../requests/contracts/feed.ts";
 import { Crc64 } from "../../../storage/rdb/crc64.ts";
 import { libraryText } from "../../../storage/rdb/libraries-dump.ts";
 import { RDB_EOF, RDB_HEADER, RdbKeys } from "../../../storage/rdb/rdb-file.ts";
@@ -17,12 +15,14 @@ import {
   isSplit,
   type SetRecord,
 } from "../../../storage/shard/changes/change-record.ts";
+import { bytesFromBinary } from "../../../storage/shard-codec/binary-text.ts";
 import { Stream } from "../../../storage/store/collections/stream.ts";
 import { type Collection, collectionKindOf } from "../../../storage/store/value-table.ts";
 import type { ChangeStream } from "../stream/change-stream.ts";
 import type { Changes } from "../stream/changes.ts";
 import { SHARD_WITH_LIBRARIES } from "../stream/record-filter.ts";
 import type { StreamEvent } from "../stream/stream-batch.ts";
+import type { Feed, FeedOptions } from "./feed.ts";
 import { BACKLOG_BYTES_MAX, FeedBacklog } from "./feed-backlog.ts";
 import { redisCommandsOf } from "./redis-commands.ts";
 

@@ -3,8 +3,8 @@
  * They give cuts and heartbeats, keep the shards recording, and show which pieces of transactions will never arrive.
  */
 
-import { childrenOf, countAtBirth, isHeldBy, rootCountOf } from "../../../fleet/placement/shard-tree.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
+import { childrenOf, countAtBirth, isHeldBy, rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
 import { type Barrier, readResponses } from "./protocol.ts";
 import { FAILED, RETRY_MS, type StreamSession } from "./stream-session.ts";
 

@@ -1,16 +1,8 @@
 /** A batch as one checksummed frame, optionally compressed, for files and buckets. @see docs/reference/change-format.md */
 
 import { readList } from "../../../foundation/base/field-codec.ts";
-import type { ByteReader } from "../../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import {
-  beginFrame,
-  collectFrame,
-  compressFrame,
-  endFrame,
-  FRAME_KINDS,
-  openFrame,
-} from "../../../network/wire/changes/change-frame.ts";
+import type { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
 import {
   END_OF_RECORDS,
@@ -21,6 +13,14 @@ import {
 } from "../../../storage/shard/changes/record-codec.ts";
 import { readShard } from "../../../storage/shard/transactions/transaction-id.ts";
 import { plainBytesOf } from "../../../storage/store/value-table.ts";
+import {
+  beginFrame,
+  collectFrame,
+  compressFrame,
+  endFrame,
+  FRAME_KINDS,
+  openFrame,
+} from "../format/change-frame.ts";
 import { PART_BYTES } from "./large-entry.ts";
 import { formatPosition, parsePosition } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";

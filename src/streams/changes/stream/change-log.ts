@@ -1,7 +1,7 @@
 /** The backlog: the frames of recent log entries, per shard, within one byte limit for the whole node. */
 import { Buffer } from "node:buffer";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
+import type { Mark } from "../format/entry-frame.ts";
 import { LARGE_ENTRY_KEEP_MS, type LargeEntry } from "./large-entry.ts";
 
 const SEGMENT_BYTES_MIN = 2 * 1024;

@@ -7,8 +7,7 @@
  */
 import { databaseOf } from "../../../foundation/base/databases.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { type TransactionTag, writeGroupTag } from "../../../network/wire/changes/entry-frame.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import { type Change, FIELDS_EXPIRED } from "../../../storage/shard/change.ts";
 import {
   END_OF_RECORDS,
@@ -28,6 +27,7 @@ import type { TransactionId } from "../../../storage/shard/transactions/transact
 import { NO_MOMENT } from "../../../storage/store/clock-marks.ts";
 import type { Entry } from "../../../storage/store/keyspace.ts";
 import { kindOf, plainBytesOf, portable } from "../../../storage/store/value-table.ts";
+import { type TransactionTag, writeGroupTag } from "../format/entry-frame.ts";
 import { commandsByKey, type KeyCommands } from "./key-commands.ts";
 import type { DeferredRecord } from "./large-entry.ts";
 

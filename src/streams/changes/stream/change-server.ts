@@ -4,18 +4,18 @@
  */
 
 import { Buffer } from "node:buffer";
+import type { Member } from "../../../fleet/member/member.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { groupOfShard, type ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { Background } from "../../../foundation/scheduler/background.ts";
 import type { Bulk } from "../../../network/transport/bulk.ts";
-import type { ReadRights } from "../../../requests/contracts/change-feed.ts";
-import type { Member } from "../../../requests/contracts/member.ts";
-import { atReadBarrier } from "../../../storage/replica/read-barrier.ts";
-import type { ShardMachine } from "../../../storage/replica/shard-machine.ts";
-import type { ShardService } from "../../../storage/replica/shard-service.ts";
+import { atReadBarrier } from "../../../requests/replica/read-barrier.ts";
+import type { ShardMachine } from "../../../requests/replica/shard-machine.ts";
+import type { ShardService } from "../../../requests/replica/shard-service.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
+import type { ReadRights } from "../change-feed.ts";
 import { BacklogMemory, type ChangeLog } from "./change-log.ts";
 import { PART_BYTES } from "./large-entry.ts";
 import {

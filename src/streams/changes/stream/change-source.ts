@@ -1,10 +1,10 @@
 /** How a consumer reaches the cluster. A node and a client each provide one. */
 
-import type { HashModulo, ShardLayout } from "../../../fleet/placement/shard-map.ts";
 import type { VersionGate } from "../../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
 import { type ClusterId, type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { HashModulo, ShardLayout } from "../../../foundation/sharding/shard-map.ts";
 import type { ChangeRequest } from "./protocol.ts";
 
 export interface ChangeSource {

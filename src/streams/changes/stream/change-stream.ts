@@ -4,11 +4,11 @@
  * @see docs/decisions/0055-change-stream.md
  */
 
-import { rootCountOf } from "../../../fleet/placement/shard-tree.ts";
 import { assert } from "../../../foundation/base/assert.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ClusterId, shardId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
+import { rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { descendsFrom, type Position } from "./position.ts";
 import type { StreamBatch, StreamEvent } from "./stream-batch.ts";

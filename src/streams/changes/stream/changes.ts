@@ -1,13 +1,13 @@
 /** Opens consumers of the change stream in a node or a client, and ends them when that closes. */
 
-import type { HashModulo } from "../../../fleet/placement/shard-map.ts";
 import { addAbortListener, removeAbortListener } from "../../../foundation/base/abort-signal.ts";
 import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { CallOptions } from "../../../requests/contracts/call-options.ts";
-import type { ChangeFeed, ChangeOptions, ReadRights } from "../../../requests/contracts/change-feed.ts";
+import type { ChangeFeed, ChangeOptions, ReadRights } from "../change-feed.ts";
 import { ChangeReader } from "../feed/change-reader.ts";
 import type { ChangeSource } from "./change-source.ts";
 import { ChangeStream } from "./change-stream.ts";

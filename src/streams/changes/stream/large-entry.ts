@@ -5,19 +5,19 @@
  * The values travel first, in frames like those of a snapshot. The frame of the entry follows, and has empty strings in their place.
  */
 import { Buffer } from "node:buffer";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { endFrame, FRAME_KINDS, kindOfFrame } from "../../../network/wire/changes/change-frame.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
+import { type RecordBody, recordParts, writeRecords } from "../../../storage/shard/changes/record-codec.ts";
+import { collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
+import { endFrame, FRAME_KINDS, kindOfFrame } from "../format/change-frame.ts";
 import {
   beginEntryFrame,
   type EntryFrame,
   type EntryHead,
   readEntryFrame,
   writeGroupTag,
-} from "../../../network/wire/changes/entry-frame.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
-import type { SetRecord } from "../../../storage/shard/changes/change-record.ts";
-import { type RecordBody, recordParts, writeRecords } from "../../../storage/shard/changes/record-codec.ts";
-import { collectionKindOf, type StoredValue } from "../../../storage/store/value-table.ts";
+} from "../format/entry-frame.ts";
 
 /** The time that a backup has to read a large entry. */
 export const LARGE_ENTRY_KEEP_MS = 120_000;

@@ -10,13 +10,13 @@
  * @see docs/decisions/0055-change-stream.md
  */
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { EntryFrame, RecordGroup } from "../../../network/wire/changes/entry-frame.ts";
 import {
   type ChangeRecord,
   type MergeRecord,
   mergedChildOf,
 } from "../../../storage/shard/changes/change-record.ts";
 import { nameOfTransaction } from "../../../storage/shard/transactions/transaction-id.ts";
+import type { EntryFrame, RecordGroup } from "../format/entry-frame.ts";
 import { type OpenTransaction, OpenTransactions } from "./open-transactions.ts";
 import type { ShardPosition } from "./position.ts";
 import type { Notice, ShardQueue } from "./shard-queue.ts";

@@ -1,7 +1,7 @@
 /** The cross-shard transactions of which a consumer has received, and not delivered, at least one piece. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { EntryFrame, RecordGroup, TransactionTag } from "../../../network/wire/changes/entry-frame.ts";
 import { nameOfTransaction, type TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
+import type { EntryFrame, RecordGroup, TransactionTag } from "../format/entry-frame.ts";
 import type { ShardQueue } from "./shard-queue.ts";
 
 export interface Part {

@@ -1,13 +1,13 @@
 /** How far a consumer has come: one watermark for each shard of one cluster. @see docs/reference/change-format.md */
 import { Buffer } from "node:buffer";
-import { isDoubled, parentOf, rootCountOf } from "../../../fleet/placement/shard-tree.ts";
 import { readList } from "../../../foundation/base/field-codec.ts";
 import { type ClusterId, SHARDS_MAX, shardId } from "../../../foundation/base/ids.ts";
-import { ByteReader } from "../../../network/wire/byte-reader.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
-import { crc32 } from "../../../network/wire/crc32.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { ByteReader } from "../../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { crc32 } from "../../../foundation/encoding/crc32.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { isDoubled, parentOf, rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
+import type { Mark } from "../format/entry-frame.ts";
 
 const POSITION_VERSION = 1;
 

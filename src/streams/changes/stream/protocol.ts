@@ -2,8 +2,8 @@
 import { isBytes } from "../../../foundation/base/arguments.ts";
 import { isHex64, type NodeId, SHARDS_MAX, type ShardId } from "../../../foundation/base/ids.ts";
 import { KEY_BYTES_MAX } from "../../../foundation/base/limits.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { Mark } from "../format/entry-frame.ts";
 
 export const METHOD_CHANGES = "changes.stream";
 

@@ -2,7 +2,7 @@
 import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
 import { someRules } from "../../../foundation/base/selectors.ts";
 import type { UserRights } from "../../../network/transport/logins.ts";
-import type { ReadRights } from "../../../requests/contracts/change-feed.ts";
+import type { ReadRights } from "../change-feed.ts";
 
 export function readRightsOf(user: UserRights): ReadRights {
   return {

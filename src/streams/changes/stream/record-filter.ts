@@ -1,10 +1,10 @@
 /** Removes the records that a consumer did not ask for or may not read, before they leave the node. */
 import { keyStart } from "../../../foundation/base/databases.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { FRAME_KINDS, FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
-import { readEntryFrame, writeEntryFrame } from "../../../network/wire/changes/entry-frame.ts";
-import type { ReadRights } from "../../../requests/contracts/change-feed.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
+import type { ReadRights } from "../change-feed.ts";
+import { FRAME_KINDS, FrameSplitter } from "../format/change-frame.ts";
+import { readEntryFrame, writeEntryFrame } from "../format/entry-frame.ts";
 
 /** Every shard has the same function libraries. A consumer that does not copy shards takes them from this one. */
 export const SHARD_WITH_LIBRARIES = 0;

@@ -1,11 +1,11 @@
 /** The snapshot of one shard for one consumer, as frames of records. It does not change while the replica goes on applying entries. */
 
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { FRAME_KINDS } from "../../../network/wire/changes/change-frame.ts";
-import { type EntryHead, writeEntryFrame } from "../../../network/wire/changes/entry-frame.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { ChangeRecord } from "../../../storage/shard/changes/change-record.ts";
 import type { SnapshotRecord } from "../../../storage/shard/snapshot/snapshot-record.ts";
 import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapshot-source.ts";
+import { FRAME_KINDS } from "../format/change-frame.ts";
+import { type EntryHead, writeEntryFrame } from "../format/entry-frame.ts";
 import type { RecordFilter } from "./record-filter.ts";
 
 /** Encoding one slice takes less than a millisecond. */

@@ -1,9 +1,9 @@
 /** Reads the snapshots of shards into the merger, a few at a time, and only as fast as the consumer takes them. */
 import { isBytes } from "../../../foundation/base/arguments.ts";
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import { FRAME_KINDS, FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
-import { type Mark, readEntryFrame } from "../../../network/wire/changes/entry-frame.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { FRAME_KINDS, FrameSplitter } from "../format/change-frame.ts";
+import { type Mark, readEntryFrame } from "../format/entry-frame.ts";
 import type { Merger } from "./merger.ts";
 import { type Barrier, readResponses } from "./protocol.ts";
 import type { GapReason } from "./stream-batch.ts";

@@ -1,7 +1,7 @@
 /** What a consumer has received of one shard and not delivered yet. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { EntryFrame, Mark, RecordGroup } from "../../../network/wire/changes/entry-frame.ts";
 import type { MergeRecord } from "../../../storage/shard/changes/change-record.ts";
+import type { EntryFrame, Mark, RecordGroup } from "../format/entry-frame.ts";
 import type { Watermark } from "./position.ts";
 import type { StreamEvent } from "./stream-batch.ts";
 

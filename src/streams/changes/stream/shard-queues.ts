@@ -3,11 +3,11 @@
  * only from their parents, never from the cluster map. So the known shards always hold each key exactly once.
  */
 
-import { shardsOf } from "../../../fleet/placement/shard-map.ts";
-import { childrenOf, countAtBirth, parentOf, rootCountOf } from "../../../fleet/placement/shard-tree.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import { childrenOf, countAtBirth, parentOf, rootCountOf } from "../../../foundation/sharding/shard-tree.ts";
 import { type MergeRecord, mergedChildOf } from "../../../storage/shard/changes/change-record.ts";
+import type { Mark } from "../format/entry-frame.ts";
 import { INHERITED, type ShardPosition, shardCountAt } from "./position.ts";
 import { ShardQueue } from "./shard-queue.ts";
 

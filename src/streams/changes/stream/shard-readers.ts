@@ -1,8 +1,8 @@
 /** Reads the entries of all shards into the merger, with one request at a time for each node. */
 import type { NodeId, ShardId } from "../../../foundation/base/ids.ts";
-import { FrameSplitter } from "../../../network/wire/changes/change-frame.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
-import { WireError } from "../../../network/wire/wire-error.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { FrameSplitter } from "../format/change-frame.ts";
+import type { Mark } from "../format/entry-frame.ts";
 import { EntryAssembler } from "./large-entry.ts";
 import type { Merger } from "./merger.ts";
 import { readResponses, type ShardResponse } from "./protocol.ts";

@@ -1,11 +1,11 @@
 /** Connects one replica to its backlog, for as long as the shard's replicated state says that changes are recorded. */
 import type { ShardId } from "../../../foundation/base/ids.ts";
+import { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
-import { ByteWriter } from "../../../network/wire/byte-writer.ts";
-import { endFrame, FRAME_KINDS } from "../../../network/wire/changes/change-frame.ts";
-import { beginEntryFrame, type EntryHead } from "../../../network/wire/changes/entry-frame.ts";
-import type { EntryTap, ShardMachine } from "../../../storage/replica/shard-machine.ts";
+import type { EntryTap, ShardMachine } from "../../../requests/replica/shard-machine.ts";
 import { TextHash } from "../../../storage/store/text-hash.ts";
+import { endFrame, FRAME_KINDS } from "../format/change-frame.ts";
+import { beginEntryFrame, type EntryHead } from "../format/entry-frame.ts";
 import { type BacklogMemory, ChangeLog } from "./change-log.ts";
 import { ChangeRecorder } from "./change-recorder.ts";
 import { LargeEntry } from "./large-entry.ts";

@@ -1,10 +1,10 @@
 /** Everything that fills a consumer's merger: entries, snapshots and barriers, and what happens at a gap. */
 
-import { isHeldBy } from "../../../fleet/placement/shard-tree.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
-import type { Mark } from "../../../network/wire/changes/entry-frame.ts";
+import { isHeldBy } from "../../../foundation/sharding/shard-tree.ts";
+import type { Mark } from "../format/entry-frame.ts";
 import { askBarriers } from "./barrier-rounds.ts";
 import { Cuts, type Round } from "./cuts.ts";
 import { Merger } from "./merger.ts";

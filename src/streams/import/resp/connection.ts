@@ -1,6 +1,6 @@
 /** One pipelined connection to Redis or Crema. It never repeats a request. */
 import type { Socket } from "node:net";
-import { requestText } from "../../../network/wire/resp/request-text.ts";
+import { requestText } from "../../../execution/resp/request-text.ts";
 import { Unavailable } from "../failures.ts";
 import { accepted, addressOf, type Endpoint, loginCommands, openSocket } from "./endpoint.ts";
 import { type Reply, ReplyParser } from "./reply-parser.ts";

@@ -1,0 +1,256 @@
+/** Layer 4 of a node: routes requests to replicas, changes to watchers and feeds, and messages to subscribers. */
+
+import { eraOf } from "../../../consensus/raft/forced.ts";
+import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
+import { likelyReplicas } from "../../../fleet/cluster/cluster-map.ts";
+import { ancestorsOf } from "../../../fleet/cluster/settings/restore-state.ts";
+import { scriptStepsOf } from "../../../fleet/cluster/settings/script-steps.ts";
+import { servingVersion } from "../../../fleet/cluster/split-commands.ts";
+import { inZone } from "../../../fleet/cluster/zone-members.ts";
+import { type Member, otherMembers } from "../../../fleet/member/member.ts";
+import type { CloseStack } from "../../../foundation/base/close-stack.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { groupOfShard, type NodeId, type ShardId } from "../../../foundation/base/ids.ts";
+import { COMMAND_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import type { Random } from "../../../foundation/base/random.ts";
+import type { ShardMap } from "../../../foundation/sharding/shard-map.ts";
+import { CacheApi } from "../../../library/api/cache-api.ts";
+import { directRoute, MessageApi } from "../../../library/api/message-api.ts";
+import { ServiceRegistry } from "../../../library/services/service-registry.ts";
+import type { Channel } from "../../../network/transport/channel.ts";
+import type { ShardLogs } from "../../../requests/pubsub/logged/logged-messages.ts";
+import { PubSub } from "../../../requests/pubsub/pubsub.ts";
+import { CrossShardExecutor } from "../../../requests/routing/cross-shard/executor.ts";
+import { Forwarding } from "../../../requests/routing/forwarding.ts";
+import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
+import { UploadOrder } from "../../../requests/routing/long-strings/upload-order.ts";
+import { Router } from "../../../requests/routing/router.ts";
+import { MeteredRequests } from "../../../requests/traffic/metered-requests.ts";
+import { OWN_PROGRAM, RequestMeter } from "../../../requests/traffic/request-meter.ts";
+import { answerUser } from "../../../servers/client-access/change-rights.ts";
+import { ConnectedClients } from "../../../servers/client-access/connected-clients.ts";
+import { Backups } from "../../../streams/backup/backups.ts";
+import { Feeds } from "../../../streams/changes/redis-feed/feeds.ts";
+import { ChangeServer } from "../../../streams/changes/stream/change-server.ts";
+import { Changes, callChanges } from "../../../streams/changes/stream/changes.ts";
+import { METHOD_CHANGES, readRequest } from "../../../streams/changes/stream/protocol.ts";
+import { Watches } from "../../../streams/changes/watches.ts";
+import { NOT_JOINED_WITHOUT_DATA } from "../../status/health/data-members.ts";
+import type { NodePorts } from "../node-ports.ts";
+import type { BaseLayer } from "./base-layer.ts";
+import type { ConsensusLayer } from "./consensus-layer.ts";
+import type { DataLayer } from "./data-layer.ts";
+import type { ListenerSlot } from "./listener-slot.ts";
+
+export interface RequestLayer {
+  readonly forwarding: Forwarding;
+  readonly router: Router;
+  readonly crossShard: CrossShardExecutor;
+  readonly meter: RequestMeter;
+  readonly connectedClients: ConnectedClients;
+  readonly cache: CacheApi;
+  readonly watches: Watches;
+  readonly changeServer: ChangeServer;
+  readonly changes: Changes;
+  readonly feeds: Feeds;
+  readonly backups: Backups;
+  readonly messages: PubSub;
+  readonly messageApi: MessageApi;
+  readonly services: ServiceRegistry;
+}
+
+export interface RequestListener {
+  /** A request failed because `shard` had no leader or did not respond in time. */
+  requestUndecided(shard: ShardId): void;
+}
+
+export interface RequestLayerDeps {
+  readonly node: Member &
+    Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
+    Pick<ConsensusLayer, "shards" | "knownLeaders">;
+  readonly ports: Pick<NodePorts, "keyHash" | "listeners" | "meter" | "services" | "partBytesMax">;
+  readonly scripts: DataLayer["scripts"];
+  readonly capacity: DataLayer["capacity"];
+  readonly random: Random;
+  readonly resources: CloseStack;
+  readonly above: ListenerSlot<RequestListener>;
+}
+
+/** Call after `createDataLayer`: backups pass the bulk streams that are not theirs on to the snapshot transfer. */
+export function createRequestLayer({
+  node,
+  ports,
+  scripts,
+  capacity,
+  random,
+  resources,
+  above,
+}: RequestLayerDeps): RequestLayer {
+  const { nodeId: self, clock, shards, leaders, links, calls, bulk, control, version, background } = node;
+  const shardMap = (): ShardMap => router.shardMap;
+  const replicas = (shard: ShardId): readonly NodeId[] => likelyReplicas(control.map, shard);
+  const zoneReplicas = (shard: ShardId): readonly NodeId[] =>
+    inZone(control.map, node.options.zone, replicas(shard));
+  const channel = (peer: NodeId): Channel | null => links.channel(peer);
+
+  const messages = resources.add(
+    new PubSub(
+      {
+        clock,
+        peers: () => (version.allows(SINCE.messages) ? otherMembers(node) : []),
+        whenUp: (peer, waiter) => links.whenUp(peer, waiter),
+      },
+      ports.listeners,
+      shardLogsOf(node, (shard) => router.floorOf(shard)),
+    ),
+  );
+  const messageApi = resources.add(new MessageApi(directRoute(messages), version, clock));
+  const changeServer = resources.add(new ChangeServer(node));
+  calls.handle(METHOD_CHANGES, (params, _from, _timeoutMs, speaks, login) =>
+    login === undefined
+      ? changeServer.answer(readRequest(params), null, speaks)
+      : answerUser(changeServer, readRequest(params), login, speaks),
+  );
+  const changes = resources.add(
+    new Changes(
+      {
+        clock,
+        version,
+        replicas,
+        hashModulo: ports.keyHash.modulo,
+        cluster: () => control.map,
+        ancestors: () => ancestorsOf(control.map),
+        leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
+        ask: (peer, request, timeoutMs) =>
+          peer === self ? changeServer.answer(request, null) : callChanges(calls, peer, request, timeoutMs),
+      },
+      node.boot,
+    ),
+  );
+  const feeds = resources.add(new Feeds({ ...node, shardMap }, calls, background, changes));
+  const watches = resources.add(
+    new Watches({ self, clock, version, shards, shardMap, replicas, zoneReplicas, channel }),
+  );
+  const forwarding = new Forwarding(shards, leaders, clock);
+  const router: Router = resources.add(
+    new Router(
+      {
+        self,
+        boot: node.boot,
+        shards,
+        leaders,
+        forwarding,
+        version,
+        commands: SHARD_COMMANDS,
+        layout: () => control.map,
+        whyNoLayout: () => (node.options.weight === 0 ? NOT_JOINED_WITHOUT_DATA : undefined),
+        hashModulo: ports.keyHash.modulo,
+        replicas,
+        zoneReplicas,
+        channel,
+        leaderSilent: (shard, leader) => node.knownLeaders.silent(shard, leader),
+        quorumLoss: (shard) => quorumLoss(node, groupOfShard(shard)),
+        beforeSending: (work) => node.groups.beforeTurn(work),
+        undecided: (shard) => above.listener.requestUndecided(shard),
+      },
+      clock,
+      random,
+    ),
+  );
+  const crossShard = new CrossShardExecutor({
+    router,
+    shards,
+    clock,
+    random,
+    commands: SHARD_COMMANDS,
+    runner: scripts,
+    partBytesMax: ports.partBytesMax ?? COMMAND_BYTES_MAX,
+    onProgress: node.turns.progress,
+    trialLimits: () => ({
+      version: version.current,
+      scriptSteps: scriptStepsOf(control.map),
+      growthBytesMax: capacity.gate.trialBytesMax,
+    }),
+  });
+  router.crossShard = crossShard;
+  const backups = new Backups({
+    self,
+    clock,
+    background,
+    shards,
+    calls,
+    bulk,
+    leaderOf: node.leaderOf,
+    shardMap,
+    clusterId: () => control.clusterId,
+    onFailed: (shard, peer, error) =>
+      node.log("warn", `backup of shard ${shard} for ${peer} failed: ${String(error)}`),
+  });
+  const snapshots = bulk.onIncoming;
+  bulk.onIncoming = (header, from) => backups.incoming(header, from) ?? snapshots(header, from);
+
+  const meter = ports.meter ?? new RequestMeter(clock, node.options);
+  const requests = new MeteredRequests(
+    new UploadOrder(router, clock),
+    meter.recorder("embedded", OWN_PROGRAM),
+    clock,
+  );
+  const cache = new CacheApi(requests, node.options);
+  const services = ports.services ?? new ServiceRegistry(clock);
+  return {
+    forwarding,
+    router,
+    crossShard,
+    meter,
+    connectedClients: new ConnectedClients(meter, calls, clock),
+    cache,
+    watches,
+    changeServer,
+    changes,
+    feeds,
+    backups,
+    messages,
+    messageApi,
+    services,
+  };
+}
+
+/** Gives the delivery of logged messages its view of the node's replicas and of the cluster map. */
+function shardLogsOf(
+  node: Pick<
+    BaseLayer & ConsensusLayer,
+    "nodeId" | "clock" | "version" | "control" | "shards" | "leaders" | "log"
+  >,
+  acknowledgedIndex: (shard: ShardId) => number,
+): ShardLogs {
+  const { nodeId: self, clock, version, control, shards, leaders } = node;
+  return {
+    self,
+    clock,
+    version,
+    acknowledgedIndex,
+    warn: (text) => node.log("warn", text),
+    leaderOf: (shard) => leaders.get(groupOfShard(shard)).leader,
+    replicas: (shard) => likelyReplicas(control.map, shard),
+    shards() {
+      const { map } = control;
+      if (map === null) return null;
+      const isChanging = map.split?.isDoubling === true || map.split?.mergePhase === "halving";
+      return { layoutVersion: servingVersion(map), isChanging };
+    },
+    replicaOf(shard) {
+      const [group, machine] = [shards.group(shard), shards.machine(shard)];
+      if (group === undefined || machine === undefined || !shards.canReadLocally(shard)) return null;
+      const { sequence, appliedIndex: index, layoutVersion } = machine.cache;
+      const { appliedAfter } = machine;
+      return {
+        sequence,
+        index,
+        layoutVersion,
+        appliedAfter,
+        era: eraOf(group.raft.term),
+        isLeader: group.isReadyLeader,
+      };
+    },
+  };
+}

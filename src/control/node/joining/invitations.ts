@@ -1,0 +1,170 @@
+/**
+ * The calls behind `join`: a node asks what runs at an address, holds the cluster that it is about to join, and invites others into its
+ * own. The invited node decides, and never loses data: it comes if it is waiting for a cluster, or is alone in an empty one.
+ *
+ * The calls are anonymous, so they pass between clusters and change nothing by themselves. @see join.ts
+ */
+
+import type { Member } from "../../../fleet/member/member.ts";
+import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { ClusterId, NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { lostSystemMajority } from "../../status/loss-advice.ts";
+import type { NodeHooks } from "../assembly/base-layer.ts";
+import type { OwnAddress } from "../membership/own-address.ts";
+import { isLoneAndEmpty, isWritten, wasAlwaysAlone } from "./cluster-switch.ts";
+
+/** Asks which node runs at an address. Every release answers it. */
+export const METHOD_WHO = "node.who";
+const METHOD_STATE = "cluster.join-state";
+const METHOD_INVITE = "cluster.invite";
+const CALL = Object.freeze({ timeoutMs: 2_000, isAnonymous: true });
+/** A held node keeps its cluster for this long, in which the holder has given up its own. */
+const HOLD_MS = 2_000;
+/** Errors that show a node, or another program, at the address. */
+const BLOCKED: readonly string[] = ["CREMA_SECRET_MISMATCH", "CREMA_PROTOCOL", "CREMA_ID_CONFLICT"];
+
+/** A node that responded at `address`. */
+export interface NamedNode {
+  readonly address: Address;
+  readonly nodeId: NodeId;
+  /** The id of the node's cluster, or null while the node waits to join one. */
+  readonly clusterId: ClusterId | null;
+  /** Whether an invitation makes it give up its cluster. null: it does not know yet whether that is empty. */
+  readonly followsInvitation: boolean | null;
+  /** Why it cannot admit a member now; else null. */
+  readonly obstacle: string | null;
+  /** Whether the node runs an older release, which cannot answer this request. */
+  readonly isOlder: boolean;
+  /** false: it waits for a cluster, and its release tries only its own seeds. */
+  readonly isInvitable: boolean;
+}
+
+/** An address at which no node could be asked. */
+export interface SilentAddress {
+  readonly address: Address;
+  readonly nodeId: null;
+  readonly reason: string;
+  /** A node runs there, and cannot be in one cluster with this one. */
+  readonly isBlocked: boolean;
+}
+
+export interface InvitationsDeps extends Member {
+  readonly calls: Rpc;
+  readonly ownAddress: OwnAddress;
+  readonly hooks: Pick<NodeHooks, "onGiveUp">;
+  readonly membership: { invited(member: Address): boolean };
+  readonly otherClusters: { readonly refusal: string | null };
+}
+
+export class Invitations {
+  readonly #node: InvitationsDeps;
+  #heldUntilMs = Number.NEGATIVE_INFINITY;
+  /** Requests of this node to hold another. */
+  #holding = 0;
+
+  constructor(node: InvitationsDeps) {
+    this.#node = node;
+    node.calls.handle(METHOD_WHO, () => node.nodeId);
+    node.calls.handle(METHOD_STATE, (hold, from) => {
+      const obstacle = this.obstacle ?? (hold === true ? this.#holdFor(from.node) : null);
+      return [this.followsInvitation, obstacle];
+    });
+    node.calls.handle(METHOD_INVITE, (params) => {
+      const member = typeof params === "string" ? parseAddress(params) : null;
+      if (member === null || node.control.clusterId === null)
+        return member !== null && node.membership.invited(member);
+      const mayFollow = (): boolean => this.followsInvitation === true && !this.isHeld;
+      // After the response, because giving up closes the connection.
+      node.clock.setTimer(0, () => mayFollow() && node.hooks.onGiveUp(member));
+      return mayFollow();
+    });
+  }
+
+  /** Another node is about to join this one's cluster, so this one must not give it up. */
+  get isHeld(): boolean {
+    return this.#node.clock.nowMs() < this.#heldUntilMs;
+  }
+
+  /** @see NamedNode.followsInvitation */
+  get followsInvitation(): boolean | null {
+    const node = this.#node;
+    if (node.options.seeds.length > 0 || node.options.bootstrap === "force" || node.lifecycle.isEnding)
+      return false;
+    return wasAlwaysAlone(node) && isWritten(node) === null ? null : isLoneAndEmpty(node);
+  }
+
+  /** @see NamedNode.obstacle */
+  get obstacle(): string | null {
+    const node = this.#node;
+    if (node.lifecycle.isEnding) return "it is shutting down";
+    return node.control.isListed
+      ? (node.otherClusters.refusal ?? lostSystemMajority(node))
+      : "it is not a member yet";
+  }
+
+  /** Asks the node at `address` to describe itself and its cluster. */
+  ask(address: Address): Promise<NamedNode | SilentAddress> {
+    return this.#ask(address, false);
+  }
+
+  /** As {@link ask}. Unless the result has an obstacle, that node keeps its cluster until this one has given up its own. */
+  async hold(address: Address): Promise<NamedNode | SilentAddress> {
+    this.#holding++;
+    try {
+      return await this.#ask(address, true);
+    } finally {
+      this.#holding--;
+    }
+  }
+
+  /** Asks `named` to join this node's cluster. The caller finds out whether it does. */
+  async invite({ address, clusterId, isOlder }: NamedNode): Promise<void> {
+    const { calls, gossip, log, nodeId, ownAddress } = this.#node;
+    // A node of an earlier release leaves its empty cluster when it meets another by gossip. A ping for this node's id claims no address.
+    if (isOlder && clusterId !== null) return gossip.look(address, nodeId);
+    try {
+      await calls.callAddress(address, METHOD_INVITE, formatAddress(ownAddress.value), {
+        ...CALL,
+        needs: SINCE.invitations,
+      });
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      log("debug", `failed to invite ${formatAddress(address)}: ${error.message}`);
+    }
+  }
+
+  /** Of two nodes that want to join each other, the one with the lower id stays. */
+  #holdFor(holder: NodeId): string | null {
+    if (this.#holding > 0 && holder < this.#node.nodeId) return "it is about to join another cluster";
+    this.#heldUntilMs = this.#node.clock.nowMs() + HOLD_MS;
+    return null;
+  }
+
+  async #ask(address: Address, hold: boolean): Promise<NamedNode | SilentAddress> {
+    const { calls } = this.#node;
+    try {
+      const { remote, speaks, value } = await calls
+        .callAddress(address, METHOD_STATE, hold, { ...CALL, needs: SINCE.checkedJoins })
+        .catch((error: unknown) => {
+          if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
+          return calls.callAddress(address, METHOD_WHO, null, CALL);
+        });
+      const [follows = false, obstacle] = Array.isArray(value) ? value : [];
+      return {
+        address,
+        nodeId: remote.node,
+        clusterId: remote.clusterId,
+        followsInvitation: follows === null ? null : follows === true,
+        obstacle: typeof obstacle === "string" ? obstacle : null,
+        isOlder: speaks < SINCE.checkedJoins,
+        isInvitable: speaks >= SINCE.invitations || remote.clusterId !== null,
+      };
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return { address, nodeId: null, reason: error.message, isBlocked: BLOCKED.includes(error.code) };
+    }
+  }
+}

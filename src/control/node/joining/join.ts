@@ -1,0 +1,244 @@
+/**
+ * Implements `join` on a running node, which brings the node into one cluster with all named nodes that respond. Clusters never
+ * merge, so at most one of the clusters involved may have data or several members, and the others are discarded. Every round
+ * first queries all nodes, so a join that cannot succeed is refused before anything changes.
+ *
+ * Nodes may call this in any order and at the same time. Among empty clusters that name each other, the one with the lowest id
+ * survives. Before a node discards its cluster, it places a hold on the node that it will join. Two nodes therefore never discard
+ * their clusters to join each other.
+ */
+
+import { findMember } from "../../../fleet/cluster/cluster-map.ts";
+import { type Address, formatAddress } from "../../../foundation/base/address.ts";
+import { CremaError, type CremaErrorCode } from "../../../foundation/base/errors.ts";
+import type { NodeOptions } from "../../../foundation/config/options.ts";
+import type { Clock } from "../../../foundation/ports/clock.ts";
+import type { ClusterNode } from "../cluster-node.ts";
+import type { NodeSupervisor } from "../lifecycle/node-supervisor.ts";
+import { waitFor } from "../wait-for.ts";
+import { isLoneAndEmpty, isWritten, mayGiveUp, refusalToGiveUp, wasAlwaysAlone } from "./cluster-switch.ts";
+import type { NamedNode, SilentAddress } from "./invitations.ts";
+
+const ROUND_MS = 50;
+/** The pause between rounds grows up to this limit. */
+const ROUND_MS_MAX = 500;
+/** An address counts as dead only after this time, because a node does not respond while it changes clusters. */
+const SILENCE_MS = 500;
+/**
+ * The time that a node of an earlier release gets to change clusters. A lone node of an earlier release leaves its empty cluster
+ * at its second meeting with another, and gossip reports one every 5 s.
+ */
+const OLDER_SWITCH_MS = 8_000;
+/** After a failed join, the call waits at most this long for the node to serve again. */
+const UNDO_MS = 5_000;
+
+export interface JoinOrder {
+  /** The seeds as the caller gave them. `addresses` holds what they resolve to. */
+  readonly seeds: readonly Address[];
+  readonly addresses: readonly Address[];
+  readonly timeoutMs: number;
+  /** Discards the data of a node that is alone in its cluster. */
+  readonly force: boolean;
+}
+
+/**
+ * Joins the node with the nodes that `order` names. Rejects with CREMA_CLUSTER_MISMATCH, CREMA_UNREACHABLE, CREMA_TIMEOUT or
+ * CREMA_CLOSED. The error is ambiguous if a failure in the middle of the join has left some node in another cluster than before.
+ * `clock` must outlive the instances of the node.
+ */
+export function joinNamed(lives: NodeSupervisor, clock: Clock, order: JoinOrder): Promise<void> {
+  return new Join(lives, clock, order).run();
+}
+
+class Join {
+  readonly #lives: NodeSupervisor;
+  readonly #clock: Clock;
+  readonly #order: JoinOrder;
+  readonly #startMs: number;
+  /** The addresses at which a node has responded. */
+  readonly #seen = new Set<string>();
+  #waitingFor = "no named node has responded";
+  /** Set when this call has given up the node's cluster. */
+  #givenUp: { readonly options: NodeOptions; readonly wasEmpty: boolean } | null = null;
+  #hasInvited = false;
+  #withdrawSeeds: (() => void) | null = null;
+
+  constructor(lives: NodeSupervisor, clock: Clock, order: JoinOrder) {
+    this.#lives = lives;
+    this.#clock = clock;
+    this.#order = order;
+    this.#startMs = clock.nowMs();
+  }
+
+  async run(): Promise<void> {
+    const lives = this.#lives;
+    for (let round = 1; ; round++) {
+      await lives.change;
+      const { node } = lives;
+      if (node.lifecycle.isEnding)
+        throw this.#error("CREMA_CLOSED", "the node has left its cluster or is closed");
+      if (await this.#round(node)) break;
+      const leftMs = this.#startMs + this.#order.timeoutMs - this.#clock.nowMs();
+      if (leftMs <= 0) throw await this.#timedOut();
+      const pauseMs = Math.min(leftMs, ROUND_MS * Math.ceil(round / 10), ROUND_MS_MAX);
+      await waitFor(this.#clock, () => node.lifecycle.isClosed, pauseMs);
+    }
+    if (this.#givenUp !== null) lives.node.membership.addSeeds(this.#order.seeds);
+  }
+
+  /** Takes the next step. Returns whether the join is complete. */
+  async #round(node: ClusterNode): Promise<boolean> {
+    if (!node.control.isListed) {
+      if (this.#givenUp === null && node.clusterId === null)
+        this.#withdrawSeeds ??= node.membership.addSeeds(this.#order.seeds);
+      this.#waitingFor = node.membership.waitingFor;
+      return false;
+    }
+    const answers = await Promise.all(this.#order.addresses.map((address) => node.invitations.ask(address)));
+    if (node.lifecycle.isEnding) return false;
+    const named = answers.filter((each) => each.nodeId !== null);
+    const silent = answers.filter((each) => each.nodeId === null);
+    for (const { address } of named) this.#seen.add(formatAddress(address));
+    const others = named.filter(({ nodeId }) => nodeId !== node.nodeId);
+    const unsettled = silent.find((each) => this.#isUnsettled(each));
+    if (unsettled !== undefined) return this.#wait(unsettled.address, unsettled.reason);
+    const foreign = others.filter(({ clusterId }) => clusterId !== null && clusterId !== node.clusterId);
+    const undecided = foreign.find(({ followsInvitation }) => followsInvitation === null);
+    if (undecided !== undefined) return this.#wait(undecided.address, "its shards have no leaders yet");
+    if (foreign.length > 0 && wasAlwaysAlone(node) && isWritten(node) === null) return false;
+    const target = await this.#targetAmong(node, foreign, others.length < named.length);
+    if (target !== null) return this.#moveTo(node, target);
+    const missing = others.filter(
+      ({ nodeId }) => node.control.map === null || !findMember(node.control.map, nodeId),
+    );
+    if (missing.length > 0) return this.#invite(node, missing);
+    return others.length > 0 || silent.length === 0 || (await this.#withoutResponse(node, silent));
+  }
+
+  /**
+   * Whether the join should keep waiting for a silent address. It waits for a node that is blocked or has responded earlier in
+   * this join. Any other address counts as dead after `SILENCE_MS`.
+   */
+  #isUnsettled({ address, isBlocked }: SilentAddress): boolean {
+    return (
+      isBlocked || this.#seen.has(formatAddress(address)) || this.#clock.nowMs() - this.#startMs < SILENCE_MS
+    );
+  }
+
+  /**
+   * Returns the node whose cluster this node must join, or null if this node keeps its cluster. Throws if the clusters cannot
+   * become one.
+   */
+  async #targetAmong(
+    node: ClusterNode,
+    foreign: readonly NamedNode[],
+    isSelfNamed: boolean,
+  ): Promise<NamedNode | null> {
+    const byCluster = foreign.toSorted((left, right) =>
+      String(left.clusterId) < String(right.clusterId) ? -1 : 1,
+    );
+    const fixed = byCluster.filter(({ followsInvitation }) => followsInvitation !== true);
+    const other = fixed.find(({ clusterId }) => clusterId !== fixed[0]?.clusterId);
+    const mayMove = mayGiveUp(node, this.#order.force);
+    if (fixed[0] !== undefined && other !== undefined)
+      throw this.#error(
+        "CREMA_CLUSTER_MISMATCH",
+        `${formatAddress(fixed[0].address)} and ${formatAddress(other.address)} belong to different clusters that neither can give up, and clusters never merge`,
+      );
+    if (fixed.length > 0 && mayMove)
+      return fixed.find(({ obstacle }) => obstacle === null) ?? fixed[0] ?? null;
+    const mayStillCome =
+      fixed.every(({ isOlder }) => isOlder) && this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS;
+    if (fixed.length > 0 && !mayStillCome) throw await this.#refusal(node);
+    const [lowest] = byCluster;
+    if (lowest === undefined || !mayMove) return null;
+    const stays =
+      node.invitations.followsInvitation !== true || String(node.clusterId) < String(lowest.clusterId);
+    return isSelfNamed && stays ? null : lowest;
+  }
+
+  async #moveTo(node: ClusterNode, { address, clusterId }: NamedNode): Promise<false> {
+    const isHeld = (): boolean => node.invitations.isHeld;
+    const held = isHeld() ? null : await node.invitations.hold(address);
+    if (held === null || isHeld()) return this.#wait(address, "another node is joining this one");
+    if (held.nodeId === null) return this.#wait(address, held.reason);
+    if (held.obstacle !== null) return this.#wait(address, held.obstacle);
+    // A write or a new member may have arrived meanwhile.
+    if (held.clusterId !== clusterId || node.lifecycle.isEnding || !mayGiveUp(node, this.#order.force))
+      return false;
+    this.#givenUp = { options: node.options, wasEmpty: isLoneAndEmpty(node) };
+    this.#lives.succeed("this node is discarding its cluster", [address]);
+    return false;
+  }
+
+  async #invite(node: ClusterNode, missing: readonly NamedNode[]): Promise<false> {
+    const old = missing.find(({ isInvitable }) => !isInvitable);
+    if (old !== undefined) {
+      const reason = "its release accepts no invitation: run 'crema join' there";
+      // The older node may still find this cluster through its own seeds.
+      if (this.#clock.nowMs() - this.#startMs < OLDER_SWITCH_MS) return this.#wait(old.address, reason);
+      throw this.#error("CREMA_CLUSTER_MISMATCH", `${formatAddress(old.address)}: ${reason}`);
+    }
+    const { obstacle } = node.invitations;
+    const addresses = missing.map(({ address }) => formatAddress(address)).join(", ");
+    this.#waitingFor = obstacle ?? `not all of ${addresses} have joined yet; they keep trying`;
+    const outside = obstacle === null ? missing.filter(({ clusterId }) => clusterId !== node.clusterId) : [];
+    this.#hasInvited ||= outside.some(({ isOlder, clusterId }) => !isOlder || clusterId === null);
+    await Promise.all(outside.map((named) => node.invitations.invite(named)));
+    return false;
+  }
+
+  /**
+   * Handles a round in which no other named node has responded. Returns true if one of them is already a member. Otherwise an
+   * empty node keeps waiting, and any other node fails the join.
+   */
+  async #withoutResponse(node: ClusterNode, silent: readonly SilentAddress[]): Promise<boolean> {
+    const members = new Set(node.control.map?.members.map(({ address }) => formatAddress(address)));
+    if (silent.some(({ address }) => members.has(formatAddress(address)))) return true;
+    this.#waitingFor = silent.map(({ reason }) => reason).join("; ");
+    if (isLoneAndEmpty(node) || (wasAlwaysAlone(node) && isWritten(node) === null)) return false;
+    if (!mayGiveUp(node, this.#order.force)) throw await this.#refusal(node);
+    const where = silent.map(({ address }) => formatAddress(address)).join(", ");
+    throw this.#error(
+      "CREMA_UNREACHABLE",
+      `no member of another cluster responded at ${where}; nothing was discarded`,
+    );
+  }
+
+  #wait(address: Address, reason: string): false {
+    this.#waitingFor = `${formatAddress(address)}: ${reason}`;
+    return false;
+  }
+
+  /**
+   * Undoes the join as far as possible, and returns its timeout error. A node that has discarded an empty cluster founds a new
+   * one, so that it serves as before.
+   */
+  async #timedOut(): Promise<CremaError> {
+    const lives = this.#lives;
+    await lives.change;
+    if (lives.node.clusterId === null) {
+      this.#withdrawSeeds?.();
+      this.#withdrawSeeds = null;
+    }
+    if (lives.node.clusterId === null && this.#givenUp?.wasEmpty === true) {
+      lives.restart("the join has failed", this.#givenUp.options);
+      this.#givenUp = null;
+      await waitFor(this.#clock, () => lives.change === null && lives.node.control.isListed, UNDO_MS);
+    }
+    return this.#error("CREMA_TIMEOUT", `failed to join a cluster: ${this.#waitingFor}`);
+  }
+
+  async #refusal(node: ClusterNode): Promise<CremaError> {
+    const { code, message } = await refusalToGiveUp(node, this.#order.addresses);
+    return this.#error(code, message);
+  }
+
+  #error(code: CremaErrorCode, message: string): CremaError {
+    const ambiguous = this.#givenUp !== null || this.#hasInvited || this.#withdrawSeeds !== null;
+    return new CremaError(code, message, {
+      ambiguous,
+      retryable: code === "CREMA_TIMEOUT" || code === "CREMA_UNREACHABLE",
+    });
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * Delivers the last acknowledged writes of a stopping node to the change stream's consumers and to the backup. Members that stop together
+ * wait for each other twice: until none accepts writes, and until all have delivered, since that needs majorities.
+ */
+
+import { askMembers } from "../../../fleet/member/ask-members.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
+import type { Router } from "../../../requests/routing/router.ts";
+import type { AutomaticBackups } from "../../../streams/backup/automatic-backups.ts";
+import type { ChangeServer } from "../../../streams/changes/stream/change-server.ts";
+import type { Changes } from "../../../streams/changes/stream/changes.ts";
+import { holdsNothing } from "./without-data.ts";
+
+/** The result is the member's {@link STEPS step}, or null if it is not ending. */
+export const STOP_STEP_CALL = Object.freeze({ method: "node.stop-step", needs: SINCE.backupClaims });
+const STEPS = Object.freeze({ serving: 0, sealed: 1, delivered: 2 });
+const POLL_MS = 20;
+/** Time for all this even if the drain has used up the budget. */
+const BUDGET_MS_MIN = 5_000;
+/** Writes in flight get this long to be answered, and so do feeds that can resume through another node. */
+const SHORT_WAIT_MS = 1_000;
+
+export interface LastWritesDeps extends Member {
+  readonly durable: boolean;
+  readonly calls: Rpc;
+  readonly router: Router;
+  readonly eventual: Eventual;
+  readonly changes: Changes;
+  readonly changeServer: ChangeServer;
+  readonly automaticBackups: AutomaticBackups;
+}
+
+export class LastWrites {
+  /** No member will go on serving. */
+  isClusterStopping = false;
+  readonly #node: LastWritesDeps;
+  #step: number = STEPS.serving;
+  #deadlineMs = 0;
+  /** The cluster is stopping, and has a backup or consumers. */
+  #isFinal = false;
+  #streamsEnded: Promise<void> | null = null;
+
+  constructor(node: LastWritesDeps) {
+    this.#node = node;
+    node.calls.handle(STOP_STEP_CALL.method, () => (node.lifecycle.isEnding ? this.#step : null));
+  }
+
+  /** Call this first. `untilMs` ends the budget of the stop. */
+  begin(isClusterStopping: boolean, untilMs: number): void {
+    const { clock, options, control, changeServer } = this.#node;
+    this.isClusterStopping = isClusterStopping && control.isListed;
+    this.#isFinal = this.isClusterStopping && (options.backupTo !== "" || changeServer.isRecording);
+    this.#deadlineMs = Math.max(untilMs, clock.nowMs() + Math.min(BUDGET_MS_MIN, options.drainTimeoutMs));
+  }
+
+  /** Takes at most half of the time. Idempotent. */
+  endStreams(): Promise<void> {
+    this.#streamsEnded ??= this.#endStreams();
+    return this.#streamsEnded;
+  }
+
+  /** Refuses further requests of this node's program, which cannot be ambiguous, and waits for the responses to the accepted ones. */
+  async finishRequests(): Promise<void> {
+    const node = this.#node;
+    const { clock, options, router } = node;
+    router.refusal ??= "this node is shutting down";
+    const limitMs = Math.min(options.requestTimeoutMs, this.#deadlineMs - clock.nowMs());
+    await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, limitMs);
+  }
+
+  /** Resolves with the reason if the final backup has failed. */
+  async backUp(): Promise<string | null> {
+    const { automaticBackups, control, durable, eventual, log, options } = this.#node;
+    // A node that the cluster has removed has handed everything over.
+    const isNeeded =
+      options.backupTo !== "" && options.drainTimeoutMs > 0 && control.isListed && !holdsNothing(this.#node);
+    if (isNeeded) eventual.seal();
+    const request = durable && !this.#isFinal ? "flush" : "final";
+    let failure = isNeeded ? await automaticBackups.flush(request, this.#deadlineMs) : null;
+    if (failure !== null && durable && this.#isCutOff) {
+      // The last nodes of a fleet that is stopped one by one always end like this.
+      log("warn", `the final backup was not confirmed: ${failure}; the data stays on this node's disk`);
+      failure = null;
+    }
+    await this.#reach(STEPS.delivered, this.#isFinal ? this.#deadlineMs : 0);
+    if (isNeeded && this.#isFinal && !durable && failure === null) await automaticBackups.release();
+    return failure;
+  }
+
+  async #endStreams(): Promise<void> {
+    const node = this.#node;
+    const { clock, router } = node;
+    const halfMs = (this.#deadlineMs - clock.nowMs()) / 2;
+    const untilMs = clock.nowMs() + (this.#isFinal ? halfMs : Math.min(halfMs, SHORT_WAIT_MS));
+    if (this.isClusterStopping) {
+      router.refusal ??= "the cluster is stopping";
+      await node.waitFor(() => router.outstanding === 0 || this.#isCutOff, Math.min(halfMs, SHORT_WAIT_MS));
+    }
+    await this.#reach(STEPS.sealed, untilMs);
+    const conditions = [node.changes.finish(), ...(this.#isFinal ? [node.changeServer.finish()] : [])];
+    const isDelivered = (): boolean => conditions.every((holds) => holds());
+    await node.waitFor(() => isDelivered() || this.#isCutOff, untilMs - clock.nowMs());
+    if (this.#isFinal && !isDelivered())
+      node.log("warn", "some consumers did not get the end of the change stream");
+  }
+
+  /** If the cluster is stopping, waits for the other members to reach `step` too. */
+  async #reach(step: number, untilMs: number): Promise<void> {
+    const node = this.#node;
+    this.#step = step;
+    while (this.isClusterStopping && !this.#isCutOff && node.clock.nowMs() < untilMs) {
+      const steps = await askMembers(node, node.calls, STOP_STEP_CALL);
+      if (steps.every(([, other]) => typeof other !== "number" || other >= step)) return;
+      await node.waitFor(() => false, POLL_MS);
+    }
+  }
+
+  get #isCutOff(): boolean {
+    return this.#node.lifecycle.isClosed || quorumLoss(this.#node, SYSTEM_GROUP) !== null;
+  }
+}

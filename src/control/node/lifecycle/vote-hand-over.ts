@@ -1,0 +1,180 @@
+/**
+ * A node with a disk normally keeps its votes when it stops, because it is expected back. If other voters are down or are
+ * stopping too, a Raft group could lose its quorum that way. The node then drains until the remaining members have a quorum in
+ * every group.
+ *
+ * The node does not drain if a member is already down and the fleet has no spare machines. Such a fleet is probably being shut
+ * down one machine at a time, and draining would leave its data on a single disk.
+ *
+ * Every node enters `stopping` before it queries the others. If two nodes stop together, at least one of them therefore sees the
+ * other.
+ */
+
+import type { Configuration } from "../../../consensus/raft/configuration.ts";
+import { findMember, type MapMember } from "../../../fleet/cluster/cluster-map.ts";
+import { holdersIn } from "../../../fleet/cluster/holders.ts";
+import { machineCount } from "../../../fleet/cluster/machine-members.ts";
+import { askMembers } from "../../../fleet/member/ask-members.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { EXIT_NOTICE_MS } from "./drain.ts";
+import { goingWith } from "./going-together.ts";
+import { STOP_STEP_CALL } from "./last-writes.ts";
+import type { NodeStanding } from "./standing.ts";
+
+const POLL_MS = 200;
+/**
+ * The node waits this long before it drains. If the whole fleet is being stopped, all members get their signal within this time,
+ * and nothing needs to move.
+ */
+const WHOLE_STOP_MS = 1_000;
+const REQUEST_TIMEOUT_MS = 2_000;
+/** A fleet with more machines than this has spare ones, because a larger group can shrink to this many voters. */
+const VOTERS_NEEDED_MAX = 3;
+
+interface StoppingMember extends Member {
+  readonly calls: Rpc;
+  readonly standing: NodeStanding;
+  /** The hand-over adds the members that respond that they are shutting down. Gossip would report that later, or never. */
+  readonly ending: Set<NodeId>;
+}
+
+/** The other members, grouped by their latest response. */
+interface Presence {
+  /** The members that are running, including those that are shutting down. */
+  readonly running: ReadonlySet<NodeId>;
+  readonly staying: ReadonlySet<NodeId>;
+}
+
+/**
+ * Moves this node's votes to other members if stopping it would cost a Raft group its quorum. Resolves when no group is at risk,
+ * when no member can take the votes, or at `untilMs`.
+ */
+export async function handOverVotes(node: StoppingMember, untilMs: number): Promise<void> {
+  if (groupsAtRisk(node, await presenceOf(node, node.groups.coReplicas())).length === 0) return;
+  await drainVotes(node, untilMs);
+  if (!node.lifecycle.isClosed) node.standing.movingVotes(false);
+}
+
+async function drainVotes(node: StoppingMember, untilMs: number): Promise<void> {
+  const { clock, control, lifecycle, log, standing } = node;
+  const beganMs = clock.nowMs();
+  let isDraining = false;
+  while (!lifecycle.isClosed && control.isListed) {
+    const presence = await presenceOf(node);
+    const atRisk = groupsAtRisk(node, presence, isDraining);
+    if (atRisk.length === 0 || !canMove(node, presence, isDraining ? null : atRisk)) return;
+    if (clock.nowMs() >= untilMs) {
+      log(
+        "warn",
+        `stopping with votes that the majorities of ${atRisk.length} groups need: no other node took them over in time`,
+      );
+      return;
+    }
+    standing.movingVotes(true);
+    if (clock.nowMs() - beganMs >= WHOLE_STOP_MS) {
+      if (!isDraining)
+        log(
+          "info",
+          `handing over replicas before the stop, because ${atRisk.length} groups would lose their majority`,
+        );
+      isDraining = true;
+      await markUnavailable(node, presence);
+      if (untilMs - clock.nowMs() <= EXIT_NOTICE_MS) control.driver.exits.send();
+      control.askForMap();
+    }
+    await node.waitFor(() => lifecycle.isClosed, POLL_MS);
+  }
+}
+
+async function presenceOf(node: StoppingMember, only?: readonly NodeId[]): Promise<Presence> {
+  const steps = new Map(await askMembers(node, node.calls, STOP_STEP_CALL, null, only));
+  const going = goingWith(node);
+  const running = new Set(steps.keys());
+  const staying = new Set<NodeId>();
+  for (const { nodeId, state } of holdersIn(node.control.map)) {
+    const heard = node.gossip.member(nodeId);
+    if (typeof steps.get(nodeId) === "number") node.ending.add(nodeId);
+    // A member of an earlier release does not support this call. It declines leadership while it stops, so that flag is used
+    // instead.
+    const isOlder = heard?.state === "alive" && heard.meta.protocolMax < STOP_STEP_CALL.needs;
+    if (isOlder) running.add(nodeId);
+    const stays = isOlder ? !heard.meta.reluctant : steps.get(nodeId) === null;
+    if (stays && state === "alive" && !going.includes(nodeId)) staying.add(nodeId);
+  }
+  return { running, staying };
+}
+
+/**
+ * Finds the groups that have a quorum now, but would lose it without this node and the other stopping nodes. Returns the number
+ * of replicas of each.
+ */
+function groupsAtRisk(
+  { groups, nodeId: self }: Member,
+  { running, staying }: Presence,
+  isDraining = false,
+): readonly number[] {
+  const isMajority = (voters: readonly NodeId[], counts: (node: NodeId) => boolean): boolean =>
+    voters.length === 0 || voters.filter(counts).length * 2 > voters.length;
+  const isAtRisk = ({ voters, votersOutgoing, learners }: Configuration): boolean => {
+    const sets = [voters, votersOutgoing];
+    const isPair = voters.length === 1 && votersOutgoing.length === 0;
+    const replicas = [...voters, ...votersOutgoing, ...(isPair ? learners : [])];
+    // If all other replicas stay, this is an ordinary restart and must not be delayed, even for a sole replica. In a pair, the
+    // standby gets the vote when the leadership is transferred.
+    if (
+      !replicas.includes(self) ||
+      (!isDraining && replicas.every((node) => node === self || staying.has(node)))
+    )
+      return false;
+    const works = sets.every((set) => isMajority(set, (node) => node === self || running.has(node)));
+    return works && !sets.every((set) => isMajority(set, (node) => staying.has(node)));
+  };
+  return [...groups.groups()].flatMap(({ raft }) => {
+    // Both the latest and the applied configuration must be safe, because an uncommitted change can still be lost.
+    const both = [raft.configuration, raft.snapshotMetadata(raft.applied).configuration];
+    const { voters } = raft.configuration;
+    return both.some(isAtRisk) ? voters.length + Number(voters.length === 1) : [];
+  });
+}
+
+/**
+ * Whether votes can move: a healthy member must stay, and the system group must be able to change the map. Before the drain
+ * begins, `sizes` holds the sizes of the groups at risk. Then either all members must be running, or the fleet must have more
+ * machines than one of those groups needs.
+ */
+function canMove(
+  { control, gossip, nodeId: self }: Member,
+  { running, staying }: Presence,
+  sizes: readonly number[] | null,
+): boolean {
+  const members = holdersIn(control.map).filter(({ state }) => state !== "dead");
+  const voters = control.map?.systemVoters ?? [];
+  const present = voters.filter((node) => node === self || running.has(node)).length;
+  if (present * 2 < voters.length) return false;
+  if (![...staying].some((node) => gossip.member(node)?.meta.reluctant === false)) return false;
+  if (sizes === null || members.every(({ nodeId }) => nodeId === self || running.has(nodeId))) return true;
+  return sizes.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX));
+}
+
+/** Marks this node as draining and absent members as dead in the cluster map, so that no replica is planned for them. */
+async function markUnavailable(node: Member, { running }: Presence): Promise<void> {
+  const { control, gossip, nodeId: self } = node;
+  const { map } = control;
+  if (map === null) return;
+  const isAbsent = ({ nodeId, state }: MapMember): boolean =>
+    state === "alive" && nodeId !== self && !running.has(nodeId) && gossip.member(nodeId)?.state !== "alive";
+  try {
+    if (findMember(map, self)?.state === "alive") await control.drain(self, REQUEST_TIMEOUT_MS);
+    await Promise.all(
+      holdersIn(map)
+        .filter(isAbsent)
+        .map((member) => control.declareDead(member, REQUEST_TIMEOUT_MS)),
+    );
+  } catch (error) {
+    if (!(error instanceof CremaError)) throw error;
+    node.log("debug", `the request to hand over will be repeated: ${error.message}`);
+  }
+}

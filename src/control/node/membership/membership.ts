@@ -1,0 +1,339 @@
+/**
+ * How a node belongs to a cluster: its way in or back, what the map says of it, and what it remembers of that from life to life.
+ */
+
+import { type ClusterMap, findMember, type MemberIdentity } from "../../../fleet/cluster/cluster-map.ts";
+import { decodeAcceptorState } from "../../../fleet/cluster/founding/codec.ts";
+import { Joining } from "../../../fleet/cluster/founding/joining.ts";
+import type { Listening } from "../../../fleet/cluster/founding/listening.ts";
+import { NodeMemory } from "../../../fleet/cluster/node-memory.ts";
+import { LossWitness } from "../../../fleet/cluster/recovery/loss-witness.ts";
+import { Relocation } from "../../../fleet/cluster/relocation.ts";
+import { Returning } from "../../../fleet/cluster/returning.ts";
+import type { StoreVersion } from "../../../fleet/cluster/store-version.ts";
+import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
+import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
+import type { Random } from "../../../foundation/base/random.ts";
+import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../../foundation/config/options.ts";
+import { VolatileNoteFile } from "../../../foundation/ports/note-file.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { PubSub } from "../../../requests/pubsub/pubsub.ts";
+import type { Router } from "../../../requests/routing/router.ts";
+import type { OutageWatch } from "../../status/outage-watch.ts";
+import type { ShardMoves } from "../../status/shard-moves.ts";
+import type { NodeHooks } from "../assembly/base-layer.ts";
+import { ignoredFoundingOptions } from "../joining/founding-options.ts";
+import type { Encounter } from "../joining/other-clusters.ts";
+import { SeedWatch } from "../joining/seed-watch.ts";
+import type { Lifecycle } from "../lifecycle/lifecycle.ts";
+import type { NodeStanding } from "../lifecycle/standing.ts";
+import { holdsNothing } from "../lifecycle/without-data.ts";
+import { NO_MACHINE, type NodePorts } from "../node-ports.ts";
+import { Timelines } from "../recovery/timelines.ts";
+import { CloneWatch } from "./clone-watch.ts";
+import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
+import { ListedMembers } from "./listed-members.ts";
+import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
+import { MemberNotes } from "./member-notes.ts";
+
+/** A node that a cluster may take in, and give up again. */
+export interface BelongingNode extends SeekingMember {
+  readonly router: Router;
+  readonly moves: ShardMoves;
+  readonly eventual: Eventual;
+  readonly messages: PubSub;
+  readonly outages: OutageWatch;
+  readonly lifecycle: Lifecycle;
+  readonly standing: NodeStanding;
+  readonly hooks: NodeHooks;
+  identity(): MemberIdentity;
+}
+
+export interface MembershipDeps {
+  readonly node: BelongingNode;
+  readonly ports: NodePorts;
+  readonly calls: Rpc;
+  readonly places: MemberAddresses;
+  readonly listening: Listening;
+  readonly storeVersion: StoreVersion;
+  readonly speaks: number;
+  readonly random: Random;
+}
+
+export class Membership {
+  readonly witness: LossWitness;
+  readonly timelines: Timelines;
+  /** null: this node trusts no seed provider. */
+  readonly #listed: ListedMembers | null;
+  readonly #parts: MembershipDeps;
+  readonly #memory: NodeMemory;
+  readonly #joining: Joining;
+  readonly #seedWatch: SeedWatch;
+  readonly #cloneWatch: CloneWatch;
+  readonly #relocation: Relocation;
+  readonly #returning: Returning;
+  /** Its next life will know of this one: it may tell others of itself. */
+  #entered = false;
+
+  constructor(parts: MembershipDeps) {
+    const { node, ports, calls, places, listening, storeVersion, speaks, random } = parts;
+    const { options, clock, control } = node;
+    const past = ports.past?.node ?? null;
+    const identity = (): MemberIdentity => node.identity();
+    this.#parts = parts;
+    this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
+    const notes = new MemberNotes(ports.notes ?? new VolatileNoteFile(), (text) => node.log("warn", text));
+    this.timelines = new Timelines({ ...parts, notes, onRemoved: (members) => this.outcast(members) });
+    this.#joining = new Joining({
+      identity,
+      seeds: fixedSeeds(options),
+      providers: ports.seedProviders ?? [],
+      providedPort: ports.providedPort ?? DEFAULT_CLUSTER_PORT,
+      options: { ...options, shards: options.shards === "auto" ? options.shardsMin : options.shards },
+      speaks,
+      clock,
+      listening,
+      random: random.fork(),
+      resolver: ports.resolver,
+      machine: ports.machine ?? NO_MACHINE,
+      bound: ports.streams.local,
+      calls,
+      control,
+      acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
+      keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
+      members: () => places.met(),
+      onSeedsResolved: (addresses) => places.seedsResolved(addresses),
+      onReport: (report) => this.#reported(report),
+      checkCluster: (address) => this.timelines.refuseSuperseded(address),
+      onRefusedForEver: (address) => this.outcast([address]),
+    });
+    const poller = options.trustSeedProvider ? this.#joining.poller : null;
+    this.#listed = poller && new ListedMembers({ node, poller, resolver: ports.resolver, notes });
+    this.witness = new LossWitness({
+      self: node.nodeId,
+      periodMs: options.autoRecoverMs,
+      poller,
+      hasListed: (member) => this.#listed?.has(member) === true,
+      resolver: ports.resolver,
+      calls,
+      map: () => control.map,
+    });
+    if (options.trustSeedProvider && this.#joining.poller === null && (node.worker?.number ?? 1) === 1)
+      node.log("warn", "--trust-seed-provider has no effect on this node, which has no seed provider");
+    this.#seedWatch = new SeedWatch({
+      node,
+      calls,
+      addresses: () => node.otherClusters.seeds,
+      providerProblems: () => this.#joining.providerProblems,
+    });
+    this.#cloneWatch = new CloneWatch(parts);
+    this.#relocation = new Relocation({ control, clock });
+    this.#returning = new Returning({
+      identity,
+      control,
+      clock,
+      random: random.fork(),
+      addresses: () => places.all(),
+      onRemoved: (address) => void this.#refusedAt(address),
+      onReport: (level, message) => node.log(level, message),
+    });
+  }
+
+  /** What stands between this node and a cluster, for people. */
+  get waitingFor(): string {
+    return this.timelines.waitingFor ?? this.#joining.waitingFor;
+  }
+
+  /** @see ListedMembers.omitted */
+  get omittedMembers(): readonly string[] {
+    return this.#listed?.omitted ?? [];
+  }
+
+  /** Why new nodes with this node's seeds could not join its cluster; null if they could. */
+  get seedProblem(): string | null {
+    return this.#seedWatch.problem;
+  }
+
+  get formerBoots(): readonly BootNonce[] {
+    return this.#memory.formerBoots;
+  }
+
+  /** Calls `begin` unless this node lives elsewhere already. @see duplicate-id-check.ts */
+  checkFormerSelf(begin: () => void): void {
+    const { node, ports, calls } = this.#parts;
+    const former = formerAddress(ports.past, node.nodeId);
+    if (former === null || sameAddress(former, node.ownAddress.value)) {
+      begin();
+      return;
+    }
+    void Promise.all([formerSelfAt(former, calls), this.#cloneWatch.findAtStart()]).then(
+      ([original, clone]) => {
+        const conflict = original ?? clone;
+        if (node.lifecycle.isClosed) return;
+        if (conflict === null) begin();
+        else this.#displaced(conflict);
+      },
+    );
+  }
+
+  /** Writes this life down; resolves when the next one will know of it. */
+  born(): Promise<void> {
+    return this.#memory.born();
+  }
+
+  /** @see NodeMemory.testWrite */
+  testWrite(): Promise<void> | null {
+    return this.#memory.testWrite();
+  }
+
+  /** Seeks a cluster, or tells the one it belongs to that it is back. */
+  enter(isBack: boolean): void {
+    this.#entered = true;
+    this.#joining.start();
+    if (!isBack) return;
+    this.#returning.start();
+    this.#cloneWatch.start();
+  }
+
+  /** @see Joining.addSeeds */
+  addSeeds(seeds: readonly Address[]): () => void {
+    return this.#joining.addSeeds(seeds);
+  }
+
+  /** The member at `address` invites this node. Returns false if the node has a cluster, or has found one. */
+  invited(address: Address): boolean {
+    if (!this.#joining.isSeeking) return false;
+    this.#parts.node.log("info", `invited to the cluster of ${formatAddress(address)}`);
+    this.#joining.addSeeds([address]);
+    return true;
+  }
+
+  /** A member of `clusterId` at `from` speaks to this node, which has no cluster. */
+  spokenTo(from: Address, clusterId: ClusterId): void {
+    if (!this.#parts.node.lifecycle.isClosed) this.#joining.spokenTo(from, clusterId);
+  }
+
+  /** A member of another cluster was met. The node may give up its own cluster for that one. */
+  foreignClusterMet(encounter: Encounter): void {
+    const { lifecycle, otherClusters, hooks } = this.#parts.node;
+    if (lifecycle.isClosed) return;
+    const successor = otherClusters.met(encounter);
+    if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
+  }
+
+  /** Has the cluster map follow this node's identity. */
+  identityChanged(): void {
+    this.#relocation.look();
+  }
+
+  /** This machine has another address. */
+  moved(): void {
+    this.#joining.moved();
+    this.#relocation.look();
+  }
+
+  /** This node has entered `clusterId`. */
+  entered(clusterId: ClusterId, founded: boolean): void {
+    const { node, ports } = this.#parts;
+    this.#memory.entered(clusterId);
+    node.links.identityChanged();
+    node.gossip.updateMeta({ clusterId });
+    node.lookout.look();
+    this.#joining.entered();
+    this.#seedWatch.start();
+    node.loneStarts.tell();
+    // Somebody took it in.
+    if (!founded && ports.past?.node?.clusterId !== clusterId) node.otherClusters.companyMet();
+    node.events.emit({ type: founded ? "founded" : "joined", clusterId });
+    // A restore reports it if it finds no backup.
+    if (founded && this.#joining.hasSeeds && !node.options.restoreFrom)
+      node.events.emit({ type: "cold-start", clusterId });
+  }
+
+  mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
+    const { node } = this.#parts;
+    this.#memory.learned(map);
+    node.moves.mapChanged(map);
+    node.eventual.membersChanged();
+    node.events.emit({ type: "map-changed", version: map.version });
+    const listed = findMember(map, node.nodeId);
+    if (listed !== null && !this.#hasBeen(listed.boot)) {
+      const { boot, address } = listed;
+      this.#displaced(
+        `node id ${node.nodeId} is held by another process, ${boot} at ${formatAddress(address)}`,
+      );
+      return;
+    }
+    if (listed !== null) this.timelines.listedIn(map);
+    if (map.recoveries !== undefined) this.#parts.places.mapChanged(map);
+    if (this.#entered && listed !== null && listed.boot !== node.boot) this.#returning.start();
+    this.#relocation.look();
+    // Of an earlier life of this node it was asked in vain: whoever started it again wants it to stay.
+    if (listed?.state === "draining" && listed.boot === node.boot && !node.lifecycle.leavesForGood)
+      node.hooks.onDrainAsked();
+    if (previous === null) {
+      for (const warning of ignoredFoundingOptions(node.options, map)) node.log("warn", warning);
+      for (const group of shardsOf(map).groups) node.router.routeChanged(group);
+    }
+  }
+
+  /** The cluster went on without this node. Its members are at `members`. */
+  outcast(members: readonly Address[]): void {
+    const { node } = this.#parts;
+    if (node.standing.isRemoved || node.lifecycle.isClosed) return;
+    if (node.lifecycle.leavesForGood && holdsNothing(node)) return;
+    node.standing.isRemoved = true;
+    node.log("warn", "the cluster declared this node dead and removed it");
+    node.outages.outcast();
+    // Redis connections outlive this node, but its positions in the logs do not.
+    node.messages.logged?.reportLoss("since this node was cut off");
+    node.hooks.onRemoved(members);
+  }
+
+  /** It leaves for good: nobody need be told that it is back. */
+  leaves(): void {
+    this.#returning.close();
+  }
+
+  close(): void {
+    this.#joining.close();
+    this.#listed?.close();
+    this.#seedWatch.close();
+    this.#cloneWatch.close();
+    this.#returning.close();
+    this.#relocation.close();
+  }
+
+  /** The member at `address` has refused this node's return. Its map shows whether a recovery has discarded anything. */
+  async #refusedAt(address: Address | null): Promise<void> {
+    if (address !== null) await this.timelines.compare(address);
+    this.outcast(address === null ? this.#parts.places.all() : [address]);
+  }
+
+  /** Whether `boot` is this life or an earlier one. */
+  #hasBeen(boot: BootNonce): boolean {
+    return boot === this.#parts.node.boot || this.#memory.formerBoots.includes(boot);
+  }
+
+  #displaced(by: string): void {
+    const { node } = this.#parts;
+    if (node.lifecycle.isClosed) return;
+    const reason = `${by}: this data directory is a copy or an old state of that node's disk`;
+    node.log("error", reason);
+    node.lifecycle
+      .close()
+      .catch((error: unknown) => node.log("error", `failed to close the node: ${String(error)}`));
+    node.hooks.onDisplaced(reason);
+  }
+
+  #reported(
+    event: NodeEvent | { readonly type: "log"; readonly level: LogLevel; readonly message: string },
+  ): void {
+    const { node } = this.#parts;
+    if (event.type === "log") node.log(event.level, event.message);
+    else node.events.emit(event);
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * The RPC with which nodes of one cluster compare their timelines. Nodes that a recovery has removed can still form a quorum by
+ * their old map, and would not notice the recovery. They must therefore query addresses that their map does not list, and members
+ * must respond to nodes that they have removed.
+ */
+
+import { decodeMap, encodeMap } from "../../../fleet/cluster/cluster-codec.ts";
+import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
+import { METHOD_FETCH } from "../../../fleet/cluster/map-spread.ts";
+import { compareTimelines, timelineOf } from "../../../fleet/cluster/recovery/timeline.ts";
+import { type Address, formatAddress, parseAddress } from "../../../foundation/base/address.ts";
+import { isBytes } from "../../../foundation/base/arguments.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { Identity } from "../../../network/transport/format/handshake-codec.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+
+const METHOD_HISTORY = "cluster.history";
+const CALL_TIMEOUT_MS = 2_000;
+const REFERRALS_MAX = 8;
+
+/**
+ * A node is `starting` if it has no state or has not opened it. It is `led` if it is running and knows a leader of the system
+ * group.
+ */
+const STATES = ["starting", "running", "led"] as const;
+export type HistoryState = (typeof STATES)[number];
+
+/** The response of one node. */
+export interface HistoryAnswer {
+  readonly remote: Identity;
+  readonly state: HistoryState;
+  /** The responding node's map, if it belongs to the caller's cluster and is later than the caller's. */
+  readonly map: ClusterMap | null;
+}
+
+export interface HistoryServer {
+  /** The node's map, or the stored one while it starts. */
+  map(): ClusterMap | null;
+  state(): HistoryState;
+  /** Called when a peer reports that a node on a later timeline is at `address`. */
+  referred(address: Address): void;
+}
+
+export function serveHistory(calls: Rpc, server: HistoryServer): void {
+  calls.handle(METHOD_HISTORY, (params, from) => {
+    const [clusterId, version, beganAtMs, id, referrals] = Array.isArray(params) ? params : [];
+    if (typeof version !== "number" || typeof beganAtMs !== "number" || !Array.isArray(referrals))
+      throw new WireError("malformed request for a node's history", 0);
+    const map = server.map();
+    if (map === null || map.clusterId !== clusterId) return [map === null ? "starting" : "running", null];
+    const order = compareTimelines(timelineOf(map), typeof id === "string" ? { beganAtMs, id } : undefined);
+    for (const text of order < 0 ? referrals.slice(0, REFERRALS_MAX) : []) {
+      const address = parseAddress(String(text));
+      if (address !== null) server.referred(address);
+    }
+    return [server.state(), (order || map.version - version) > 0 ? encodeMap(mapFor(from.node, map)) : null];
+  });
+}
+
+/** What a caller knows of its cluster. */
+export interface KnownHistory extends Pick<Identity, "timeline"> {
+  readonly clusterId: string;
+  readonly version: number;
+}
+
+/**
+ * Requests the history of the node at `address`, and returns null if it does not respond. `referrals` tells that node where to
+ * find members of the caller's timeline.
+ */
+export async function askHistory(
+  calls: Rpc,
+  address: Address,
+  { clusterId, version, timeline }: KnownHistory,
+  referrals: readonly Address[] = [],
+): Promise<HistoryAnswer | null> {
+  const params = [
+    clusterId,
+    version,
+    timeline?.beganAtMs ?? 0,
+    timeline?.id ?? null,
+    referrals.map(formatAddress),
+  ];
+  // The call is anonymous, because a seed may belong to another cluster, which must not treat the call as a contact between two
+  // clusters.
+  const options = { timeoutMs: CALL_TIMEOUT_MS, isAnonymous: true };
+  const call = async (): Promise<readonly [Identity, unknown]> => {
+    try {
+      const needs = SINCE.timelines;
+      const { remote, value } = await calls.callAddress(address, METHOD_HISTORY, params, {
+        ...options,
+        needs,
+      });
+      return [remote, value];
+    } catch (error) {
+      if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
+      // An earlier release has no timelines, and returns its map if that has a higher version.
+      const { remote, value } = await calls.callAddress(address, METHOD_FETCH, version, options);
+      return [remote, ["running", value]];
+    }
+  };
+  try {
+    const [remote, value] = await call();
+    const [word, bytes] = Array.isArray(value) ? value : [];
+    const map = isBytes(bytes) ? decodeMap(bytes) : null;
+    const state = STATES.find((known) => known === word) ?? "running";
+    return { remote, state, map: map?.clusterId === clusterId ? map : null };
+  } catch (error) {
+    if (error instanceof CremaError || error instanceof WireError) return null;
+    throw error;
+  }
+}
+
+export function knownHistory(map: ClusterMap): KnownHistory {
+  const timeline = timelineOf(map);
+  return { clusterId: map.clusterId, version: map.version, ...(timeline === undefined ? {} : { timeline }) };
+}
+
+/** Returns the map to send to `caller`. Users and settings are removed unless the caller is a member. */
+function mapFor(caller: NodeId, map: ClusterMap): ClusterMap {
+  const { shared: _, ...withoutSettings } = map;
+  return findMember(map, caller) === null ? withoutSettings : map;
+}

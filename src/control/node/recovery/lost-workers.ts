@@ -1,0 +1,67 @@
+/**
+ * Recovers groups that have lost their majority with workers of this machine that had no disk. Normally only an operator can tell a
+ * dead member from an unreachable one, but here the parent process has seen the worker exit, and its state is gone with it. A shard
+ * continues from its standby if it has one, otherwise from the backup, or empty. Nothing is done while any other member is unreachable.
+ */
+
+import { findMember } from "../../../fleet/cluster/cluster-map.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import { type NodeId, SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
+
+const CHECK_EVERY_MS = 250;
+
+export class LostWorkers {
+  readonly #node: Member;
+  #lost: readonly NodeId[] = [];
+  #isChecking = false;
+  /** A recovery has removed the lost workers, and failed before it had forced every group. */
+  #isIncomplete = false;
+
+  constructor(node: Member) {
+    this.#node = node;
+  }
+
+  /** `lost`: the node ids of workers that have exited. Only one worker of a machine may be given them. */
+  follow(lost: readonly NodeId[]): void {
+    this.#lost = lost;
+    if (!this.#isChecking) void this.#checkWhileNeeded();
+  }
+
+  async #checkWhileNeeded(): Promise<void> {
+    const { control, lifecycle, clock, log } = this.#node;
+    const isListed = (node: NodeId): boolean =>
+      control.map !== null && findMember(control.map, node) !== null;
+    this.#isChecking = true;
+    while (!lifecycle.isEnding && (this.#isIncomplete || this.#lost.some(isListed))) {
+      try {
+        await this.#check();
+      } catch (error) {
+        if (!(error instanceof CremaError)) throw error;
+        log(
+          this.#isIncomplete ? "warn" : "debug",
+          `recovery from a lost worker is retried: ${error.message}`,
+        );
+      }
+      await sleep(clock, CHECK_EVERY_MS);
+    }
+    this.#isChecking = false;
+  }
+
+  async #check(): Promise<void> {
+    const { control, log } = this.#node;
+    const { lost, steps, obstacle } = await control.recovery.plan();
+    if (steps.length === 0) this.#isIncomplete = false;
+    if (steps.length === 0 || obstacle !== null || !lost.every((node) => this.#lost.includes(node))) return;
+    const shards = steps.filter(({ group }) => group !== SYSTEM_GROUP);
+    const empty = shards.filter(({ lastIndex }) => lastIndex === 0).length;
+    log(
+      "warn",
+      `recovering ${shards.length} shards of a worker that died without a disk; ${empty} ${this.#node.options.backupTo === "" ? "start empty" : "are refilled from the backup"}`,
+    );
+    this.#isIncomplete = true;
+    await control.recovery.run(lost);
+    this.#isIncomplete = false;
+  }
+}

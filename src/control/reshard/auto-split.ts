@@ -1,0 +1,282 @@
+/**
+ * Implements `--shards auto`. The leader of the system group measures the cluster, consults the planner, and sets the target of a
+ * split or merge, as `crema reshard` would. It never changes a running split or anything that is paused. It cancels a merge that
+ * is blocked, or whose result would no longer hold the data.
+ *
+ * The mode is a cluster setting. It is first stored when a founder has the flag, or when all members have it. Before cluster
+ * version 5 it cannot be stored, so every live member needs the flag. From version 6 the limits are stored too, and stay in
+ * effect after the members that set them have left.
+ */
+
+import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
+import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
+import { holdersIn } from "../../fleet/cluster/holders.ts";
+import { placementPlan, policyOf } from "../../fleet/cluster/rebalancing/placement-plan.ts";
+import { isRestoring } from "../../fleet/cluster/settings/restore-state.ts";
+import {
+  shardLimitsChanges,
+  shardLimitsOf,
+  shardModeChange,
+  shardModeOf,
+} from "../../fleet/cluster/settings/shard-mode.ts";
+import type { SettingChange } from "../../fleet/cluster/settings/shared-settings.ts";
+import { isMerging, mayDouble, splitOf } from "../../fleet/cluster/split-commands.ts";
+import { askMembers } from "../../fleet/member/ask-members.ts";
+import type { Member } from "../../fleet/member/member.ts";
+import type { LogLevel } from "../../fleet/member/node-events.ts";
+import type { Resharding as Proposal, ShardLimits } from "../../fleet/placement/planner.ts";
+import type { Usage } from "../../fleet/placement/usage.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import { ShardMachine } from "../../requests/replica/shard-machine.ts";
+import {
+  combineLimits,
+  decodeGrowthReport,
+  encodeGrowthReport,
+  type GrowthReport,
+  type MemberLimits,
+} from "./growth-report.ts";
+import type { LoadMeter } from "./load-meter.ts";
+import { ReshardTimer } from "./reshard-timer.ts";
+import type { Resharding } from "./resharding.ts";
+import type { SplitDriver } from "./split-driver.ts";
+
+const GROWTH_CALL = { method: "node.growth", needs: SINCE.shardSplits };
+/**
+ * The interval between two measurements. It is short, because a bulk load fills a small node within seconds. It grows with the
+ * members, which are all queried, and with the shards, which make planning slower.
+ */
+const ROUND_MS = Object.freeze({ min: 500, perMember: 20, max: 2_000, perShard: 8 });
+/** The delay before a blocked or cancelled merge is tried again. */
+const MERGE_RETRY_MS = 10_000;
+
+export interface AutoSplitDeps {
+  readonly calls: Rpc;
+  readonly resharding: Pick<Resharding, "plan">;
+  readonly meter: LoadMeter;
+  readonly splits: Pick<SplitDriver, "mergeProgress">;
+}
+
+export class AutoSplit {
+  readonly #node: Member;
+  readonly #deps: AutoSplitDeps;
+  readonly #timer = new ReshardTimer();
+  #nextRoundMs = 0;
+  #nextMergeMs = 0;
+  #isBusy = false;
+  #logged: string | null = null;
+
+  constructor(node: Member, deps: AutoSplitDeps) {
+    this.#node = node;
+    this.#deps = deps;
+    deps.calls.handle(GROWTH_CALL.method, () => encodeGrowthReport(this.#ownReport(), this.#ledSizes()));
+  }
+
+  /**
+   * Starts a round of measurements if one is due and this node leads the system group. A founder first stores the mode. This runs
+   * every 100 ms.
+   */
+  reconcile(): void {
+    const { clock, control, nodeId } = this.#node;
+    const { map } = control;
+    if (map === null || this.#isBusy || clock.nowMs() < this.#nextRoundMs || !this.#mayBeAuto(map)) return;
+    const { min, perMember, max, perShard } = ROUND_MS;
+    this.#nextRoundMs =
+      clock.nowMs() +
+      Math.min(max, Math.max(min, perMember * holdersIn(map).length)) +
+      perShard * map.shardCount;
+    const isFounder = findMember(map, nodeId)?.joinedAtVersion === 1;
+    if (shardModeOf(map) === undefined && isFounder && map.clusterVersion >= SINCE.shardMode)
+      this.#run(this.#store(map, combineLimits([this.#ownReport().limits])));
+    else if (control.system.isLeader && (map.split === undefined || isMerging(map)) && !isRestoring(map))
+      this.#run(this.#round(map, null));
+  }
+
+  /**
+   * Begins a split ahead of time if the shards are about to grow to `sizes` and would then need one. Resolves with whether a
+   * split has begun.
+   */
+  async prepareFor(sizes: readonly Usage[]): Promise<boolean> {
+    const { map } = this.#node.control;
+    if (map?.shardCount !== sizes.length || map.split !== undefined) return false;
+    return this.#mayBeAuto(map) && mayDouble(map) && this.#round(map, sizes);
+  }
+
+  #mayBeAuto(map: ClusterMap): boolean {
+    const mode = shardModeOf(map);
+    return mode === undefined ? this.#node.options.shards === "auto" : mode === "auto";
+  }
+
+  /** Stores `limits`, and the mode `auto` unless an operator has chosen one. */
+  async #store(map: ClusterMap, limits: ShardLimits): Promise<void> {
+    const { control, options } = this.#node;
+    const changes = (known: Pick<ClusterMap, "shared">): readonly SettingChange[] => [
+      ...(shardModeOf(known) === undefined ? [shardModeChange("auto")] : []),
+      ...(map.clusterVersion >= SINCE.shardLimits ? shardLimitsChanges(known, limits) : []),
+    ];
+    if (changes(map).length > 0)
+      await control.settings.change((shared) => changes({ shared }), options.requestTimeoutMs);
+  }
+
+  #run(work: Promise<unknown>): void {
+    this.#isBusy = true;
+    work
+      .catch((error: unknown) => this.#log("info", `automatic resharding failed, retrying: ${String(error)}`))
+      .finally(() => {
+        this.#isBusy = false;
+      });
+  }
+
+  /**
+   * Measures the cluster, and begins a split or merge if one is due. If `expected` is given, those sizes replace the measured
+   * ones. Resolves with whether a split has begun.
+   */
+  async #round(map: ClusterMap, expected: readonly Usage[] | null): Promise<boolean> {
+    const { nodeId, clock, control } = this.#node;
+    const [responses, usage] = await Promise.all([
+      askMembers(
+        this.#node,
+        this.#deps.calls,
+        GROWTH_CALL,
+        null,
+        holdersIn(map).map((member) => member.nodeId),
+      ),
+      control.usage.gather(map),
+    ]);
+    const reports = new Map(responses.map(([member, report]) => [member, decodeGrowthReport(report)]));
+    reports.set(nodeId, this.#ownReport());
+    const limits = combineLimits(
+      [...reports.values()].flatMap((report) => report.limits ?? []),
+      shardLimitsOf(map),
+    );
+    const lacking =
+      shardModeOf(map) === "auto"
+        ? undefined
+        : aliveIn(map).find((member) => reports.get(member)?.limits?.hasFlag !== true);
+    if (lacking === undefined && map.clusterVersion >= SINCE.shardMode) await this.#store(map, limits);
+    if (map.split !== undefined) {
+      await this.#reviewMerge(map, usage, limits);
+      return false;
+    }
+    const loads = [...reports.values()].flatMap((report) => report.load ?? []);
+    const policy = { ...policyOf(map, limits), ...this.#timer.measure(loads, limits, clock.nowMs()) };
+    const sizes = expected === null ? usage : { machines: usage.machines, shards: expected };
+    const isGrowing = expected !== null || control.history.isGrowing(usage);
+    const proposals = placementPlan(map, sizes, { isGrowing }).reshardings(policy);
+    const need = this.#timer.due(map.shardCount, proposals, clock.nowMs());
+    if (need === null) this.#logged = null;
+    if (need === null || need.shards < map.shardCount) {
+      const mayMerge =
+        expected === null && shardModeOf(map) === "auto" && map.clusterVersion >= SINCE.shardMerges;
+      if (need !== null && mayMerge) await this.#merge(map, need, reports);
+      return false;
+    }
+    let target = need.shards;
+    while (target > map.shardCount && target > limits.shardsMax) target /= 2;
+    const obstacles =
+      target === map.shardCount
+        ? [`--shards-max is ${limits.shardsMax}`]
+        : await this.#obstacles(map, target, reports, lacking);
+    if (obstacles.length === 0) return this.#start(map, { ...need, shards: target });
+    this.#log("warn", `not splitting into ${need.shards} shards automatically: ${obstacles.join("; ")}`);
+    return false;
+  }
+
+  async #merge(map: ClusterMap, need: Proposal, reports: ReadonlyMap<NodeId, GrowthReport>): Promise<void> {
+    const { clock } = this.#node;
+    if (clock.nowMs() < this.#nextMergeMs) return;
+    const obstacles = [...(await this.#obstacles(map, need.shards, reports, undefined))];
+    if (obstacles.length === 0) obstacles.push(...(await this.#deps.splits.mergeProgress(map)).obstacles);
+    if (obstacles.length === 0) await this.#start(map, need);
+    else {
+      this.#nextMergeMs = clock.nowMs() + MERGE_RETRY_MS;
+      this.#log("info", `not merging into ${need.shards} shards automatically: ${obstacles.join("; ")}`);
+    }
+  }
+
+  /** Cancels the running merge if it is blocked or the data has grown, because the cluster cannot split while a merge is pending. */
+  async #reviewMerge(map: ClusterMap, usage: FleetUsage, limits: ShardLimits): Promise<void> {
+    const { control, options, clock } = this.#node;
+    const { target, mergePhase } = splitOf(map);
+    if (mergePhase === "halving" || shardModeOf(map) !== "auto") return;
+    const [reason] = placementPlan(map, usage).suffices(target, limits)
+      ? (await this.#deps.splits.mergeProgress(map)).obstacles
+      : ["the data has grown"];
+    if (reason === undefined) return;
+    this.#nextMergeMs = clock.nowMs() + MERGE_RETRY_MS;
+    const command = {
+      type: "set-shard-target",
+      target: map.shardCount,
+      isPaused: false,
+      mapVersion: map.version,
+    } as const;
+    if ((await control.system.propose(command, options.requestTimeoutMs)).type === "applied")
+      this.#log("info", `the automatic merge ends at ${map.shardCount} shards: ${reason}`);
+  }
+
+  async #obstacles(
+    map: ClusterMap,
+    shards: number,
+    reports: ReadonlyMap<NodeId, GrowthReport>,
+    lacking: NodeId | undefined,
+  ): Promise<readonly string[]> {
+    if (map.settings.rebalancePaused) return ["rebalancing is paused"];
+    const { obstacles } = await this.#deps.resharding.plan({ shards });
+    if (obstacles.length > 0) return obstacles;
+    const other = lacking ?? aliveIn(map).find((member) => !reports.has(member));
+    if (other === undefined) return [];
+    return [`member ${other} ${reports.has(other) ? "does not have --shards auto" : "does not respond"}`];
+  }
+
+  async #start({ shardCount }: ClusterMap, { shards: target, reason }: Proposal): Promise<boolean> {
+    const { control, options } = this.#node;
+    const { map } = control;
+    // An operator may have acted during the round. The map version guards against later changes.
+    if (map?.shardCount !== shardCount || map.split !== undefined || map.settings.rebalancePaused)
+      return false;
+    if (shardModeOf(map) === "pinned") return false;
+    const command = { type: "set-shard-target", target, isPaused: false, mapVersion: map.version } as const;
+    const result = await control.system.propose(command, options.requestTimeoutMs);
+    if (result.type === "applied")
+      this.#log(
+        "info",
+        `${target < shardCount ? "merging" : "splitting"} into ${target} shards automatically: ${reason}`,
+      );
+    else this.#node.log("debug", `automatic resharding was refused, retrying: ${result.message}`);
+    return result.type === "applied";
+  }
+
+  /** Logs a condition once, however many rounds it lasts. */
+  #log(level: LogLevel, message: string): void {
+    if (message !== this.#logged && !this.#node.lifecycle.isClosed) this.#node.log(level, message);
+    this.#logged = message;
+  }
+
+  #ownReport(): GrowthReport & { readonly limits: MemberLimits } {
+    const { shards, shardsMin, shardsMax, splitSizeBytes, splitAfterMs, mergeAfterMs } = this.#node.options;
+    return {
+      limits: {
+        shardsMin,
+        shardsMax,
+        splitSizeBytes,
+        splitAfterMs,
+        mergeAfterMs,
+        hasFlag: shards === "auto",
+      },
+      load: this.#deps.meter.measure(),
+    };
+  }
+
+  #ledSizes(): readonly (readonly [bytes: number, keys: number])[] {
+    return [...this.#node.groups.groups()].flatMap(({ isReadyLeader, machine }) =>
+      isReadyLeader && machine instanceof ShardMachine
+        ? [[machine.cache.accountedBytes, machine.cache.entryCount] as const]
+        : [],
+    );
+  }
+}
+
+function aliveIn(map: ClusterMap): readonly NodeId[] {
+  return holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : []));
+}

@@ -1,0 +1,205 @@
+/**
+ * What a change of the shards or of the replication factor would copy and remove, and why the cluster cannot take it. A pure function of the cluster
+ * map and of what the members report.
+ */
+
+import { fleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
+import type { MemberUsage } from "../../fleet/cluster/capacity/member-usage.ts";
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { holdersIn } from "../../fleet/cluster/holders.ts";
+import { sizeText } from "../../fleet/cluster/loss.ts";
+import { machineCount } from "../../fleet/cluster/machine-members.ts";
+import { placementPlan } from "../../fleet/cluster/rebalancing/placement-plan.ts";
+import { isRestoring } from "../../fleet/cluster/settings/restore-state.ts";
+import { fewestShardsOf, splitOf, withShards } from "../../fleet/cluster/split-commands.ts";
+import { sizesAt } from "../../fleet/placement/shard-sizes.ts";
+import { NO_USAGE, USAGE_UNITS, type Usage } from "../../fleet/placement/usage.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
+import { isDoubled } from "../../foundation/sharding/shard-tree.ts";
+import type { ReshardPlan, ReshardTarget } from "../../servers/admin/reshard-api.ts";
+import type { ClusterStatus, MemberStatus } from "../../servers/admin/status.ts";
+import { memoryShortages } from "./merge-obstacles.ts";
+
+/** Obstacles of one kind that are listed. The others are counted. */
+const LISTED_MAX = 3;
+
+export interface ReshardSituation {
+  readonly map: ClusterMap;
+  readonly status: Pick<ClusterStatus, "members" | "shards">;
+  /** Of the members that responded. */
+  readonly usages: ReadonlyMap<NodeId, MemberUsage>;
+}
+
+export function planReshard(situation: ReshardSituation, target: ReshardTarget): ReshardPlan {
+  const { map, status } = situation;
+  const { replicationFactor = map.replicationFactor } = target;
+  const shards = typeof target.shards === "number" ? target.shards : splitOf(map).target;
+  const impossible = impossibleCount(map, shards);
+  const shardCount = impossible.length === 0 ? shards : map.shardCount;
+  const parentOf = <Item>(items: readonly Item[], shard: number): Item =>
+    items[shard % map.shardCount] as Item;
+  const all = Array.from({ length: shardCount }, (_, shard) => shard);
+  const placements = all.map((shard) => parentOf(map.shards, shard));
+  const usage = fleetUsage(map, situation.usages);
+  const { machines, shards: wholeSizes } = usage;
+  const sizes = sizesAt(usage, shardCount).map(roundedDown);
+  const startsMerge =
+    shardCount < Math.min(map.shardCount, splitOf(map).target) && map.split?.mergePhase === undefined;
+  const changed = { ...withShards(map, shardCount), replicationFactor, shardCount, shards: placements };
+  const limited = placementPlan(changed, { machines, shards: sizes });
+  // If copies do not fit, a plan for empty shards shows which members lack the memory.
+  const planned = (limited.unmet.copies === 0 ? limited : placementPlan(changed, { machines, shards: [] }))
+    .shards;
+  const add = { replicas: 0, bytes: 0 };
+  const remove = { replicas: 0, bytes: 0 };
+  for (const shard of all) {
+    const voters = status.shards[shard % map.shardCount]?.voters ?? [];
+    const current = voters.length > 0 ? voters : parentOf(map.shards, shard).wanted;
+    const next = planned[shard] ?? [];
+    const { bytes } = sizes[shard] ?? NO_USAGE;
+    for (const [amount, nodes, others] of [
+      [add, next, current],
+      [remove, current, next],
+    ] as const) {
+      const replicas = nodes.filter((node) => !others.includes(node)).length;
+      amount.replicas += replicas;
+      amount.bytes += replicas * bytes;
+    }
+  }
+  // A split alone adds no data. If its plan overfills a member, the cause is a repair, which the split makes easier.
+  const onlySplits = replicationFactor === map.replicationFactor && shardCount > map.shardCount;
+  const risks = [
+    ...abridged(unhealthyMembers(situation), "members are not healthy"),
+    ...abridged(unhealthyShards(situation), "shards are not healthy"),
+    ...abridged(
+      onlySplits ? [] : exceededLimits(situation, planned, sizes, wholeSizes),
+      "members would exceed their limits",
+    ),
+    ...abridged(
+      startsMerge ? memoryShortages(map, situation.usages) : [],
+      "members lack memory for the copies",
+    ),
+  ];
+  // A split or a merge can be waited for or cancelled in any state of the cluster.
+  const ends = [map.shardCount, splitOf(map).target];
+  const startsNothing =
+    target.replicationFactor === undefined && shards <= Math.max(...ends) && shards >= Math.min(...ends);
+  const obstacles =
+    map.clusterVersion < (target.shards === "auto" ? SINCE.shardMode : SINCE.replicationFactorChanges)
+      ? [`the cluster is at version ${map.clusterVersion}: run 'crema upgrade' first`]
+      : [
+          ...impossible,
+          ...(target.replicationFactor === undefined ? [] : memberShortage(map, replicationFactor)),
+          ...(startsNothing ? [] : risks),
+        ];
+  return {
+    from: { shards: map.shardCount, replicationFactor: map.replicationFactor },
+    to: { shards, replicationFactor },
+    add,
+    remove,
+    obstacles,
+    paused: map.settings.rebalancePaused,
+    mapVersion: map.version,
+  };
+}
+
+/** The members that placement may use. The workers of a machine count as one. */
+export function eligibleCount(map: ClusterMap): number {
+  return machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
+}
+
+/** Rounded down, so that the parts never exceed the whole. */
+function roundedDown({ bytes, entries, heapBytes }: Usage): Usage {
+  return { bytes: Math.floor(bytes), entries: Math.floor(entries), heapBytes: Math.floor(heapBytes) };
+}
+
+function impossibleCount(map: ClusterMap, shards: number): readonly string[] {
+  const { shardCount } = map;
+  if (isDoubled(shardCount, shards)) return [];
+  if (shards < shardCount) return impossibleMerge(map, shards);
+  const possible = [2, 4, 8].map((factor) => factor * shardCount).filter((count) => count <= SHARDS_MAX);
+  const advice =
+    possible.length === 0 ? `${SHARDS_MAX} is the limit` : `for example to ${possible.join(", ")}`;
+  return [`${shardCount} shards can only be doubled: ${advice}`];
+}
+
+function impossibleMerge(map: ClusterMap, shards: number): readonly string[] {
+  const { shardCount, clusterVersion } = map;
+  const fewest = fewestShardsOf(map);
+  if (clusterVersion < SINCE.shardMerges)
+    return [
+      `shards merge from cluster version ${SINCE.shardMerges}, and this is ${clusterVersion}: run 'crema upgrade' first`,
+    ];
+  if (isDoubled(fewest, shards)) return [];
+  if (isDoubled(shards, shardCount))
+    return [`with crc16, shards cannot merge below the ${fewest} of the founding`];
+  const possible = [2, 4, 8].map((factor) => shardCount / factor).filter((count) => count >= fewest);
+  return [
+    `${shardCount} shards can only be halved${possible.length === 0 ? ", which is not possible here" : `: for example to ${possible.join(", ")}`}`,
+  ];
+}
+
+function memberShortage(map: ClusterMap, factor: number): readonly string[] {
+  const count = eligibleCount(map);
+  if (count >= factor) return [];
+  return [
+    `${factor} replicas need ${factor} members that are neither dead nor leaving; the cluster has ${count}`,
+  ];
+}
+
+/** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
+function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly string[] {
+  const eligible = new Set(holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
+  return status.members.flatMap((member) => {
+    if (!eligible.has(member.nodeId)) return [];
+    if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
+    // No member is ready during a restore, which may need the split in order to fit.
+    return member.trouble === undefined || member.trouble.kind.startsWith("slow-") || isRestoring(map)
+      ? []
+      : `${label(member)}: ${member.trouble.reason}`;
+  });
+}
+
+function unhealthyShards({ status, usages }: ReshardSituation): readonly string[] {
+  return status.shards.flatMap(({ shard, leader, quarantined }) => {
+    if (quarantined !== undefined) return `shard ${shard} has quarantined replicas`;
+    return leader !== null && usages.has(leader) ? [] : `shard ${shard} has no leader`;
+  });
+}
+
+/** A member beyond its limit would evict keys or refuse writes. One that does not grow is no obstacle, even if it is full. */
+function exceededLimits(
+  { status, usages }: ReshardSituation,
+  planned: readonly (readonly NodeId[])[],
+  sizes: readonly Usage[],
+  presentSizes: readonly Usage[],
+): readonly string[] {
+  const plannedShards = new Map<NodeId, number[]>(status.members.map(({ nodeId }) => [nodeId, []]));
+  for (const [shard, nodes] of planned.entries())
+    for (const node of nodes) plannedShards.get(node)?.push(shard);
+  return status.members.flatMap((member) => {
+    const usage = usages.get(member.nodeId);
+    if (usage === undefined) return [];
+    for (const unit of USAGE_UNITS) {
+      const total = (shards: readonly number[], of: readonly Usage[]): number =>
+        shards.reduce((sum, shard) => sum + (of[shard]?.[unit] ?? 0), 0);
+      const needed = total(plannedShards.get(member.nodeId) ?? [], sizes);
+      const limit = usage.limit[unit];
+      if (needed <= limit || needed <= total([...usage.shards.keys()], presentSizes)) continue;
+      if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
+      const memory = unit === "bytes" ? "memory" : "heap";
+      return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;
+    }
+    return [];
+  });
+}
+
+function label({ name, address }: MemberStatus): string {
+  return `member ${name === "" ? address : name}`;
+}
+
+function abridged(reasons: readonly string[], rest: string): readonly string[] {
+  if (reasons.length <= LISTED_MAX + 1) return reasons;
+  return [...reasons.slice(0, LISTED_MAX), `${reasons.length - LISTED_MAX} more ${rest}`];
+}

@@ -1,0 +1,93 @@
+/** What members report of the splits and merges of their replicas, and what follows from all reports together. */
+
+import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import { SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+
+const KEY_STATES = ["whole", "dividing", "divided"] as const;
+
+export interface ReplicaSplit {
+  readonly shard: ShardId;
+  /** It leads and has committed an entry of its term, and no slow transaction would hold up its next split or merge. */
+  readonly leads: boolean;
+  /** @see ShardState.splitCount */
+  readonly shardCount: number;
+  /** How far its keys are divided for its next split. */
+  readonly keys: (typeof KEY_STATES)[number];
+  /** @see ReplicaMerges.isReady */
+  readonly isMergeReady: boolean;
+}
+
+export interface SplitReport {
+  readonly replicas: readonly ReplicaSplit[];
+  /** A client that does not speak `SINCE.shardSplits` is connected, and may not know the number of shards yet. */
+  readonly awaitsClients: boolean;
+  /** The connected clients that do not speak `SINCE.shardMerges`. */
+  readonly olderClients: readonly string[];
+}
+
+/** The shards that are ready for the next step: for the end of the doubling if one is under way, and otherwise for the next doubling. */
+export function readyShards({ shardCount, split }: ClusterMap, reports: readonly SplitReport[]): number {
+  const ready = new Set<ShardId>();
+  const replicas = reports.flatMap((report) => report.replicas).filter(({ shard }) => shard < shardCount);
+  for (const replica of replicas)
+    if (replica.leads && (split?.isDoubling ? replica.shardCount >= shardCount : replica.keys === "divided"))
+      ready.add(replica.shard);
+  // A follower that is still dividing would have to finish before it applies the split.
+  if (split?.isDoubling !== true)
+    for (const { shard, keys } of replicas) if (keys === "dividing") ready.delete(shard);
+  return ready.size;
+}
+
+/** The pairs that are ready for the next step of a merge. A child that its parent has absorbed needs no leader. */
+export function readyPairs({ shardCount, split }: ClusterMap, reports: readonly SplitReport[]): number {
+  const leaders = reports.flatMap((report) => report.replicas).filter(({ leads }) => leads);
+  const ready = new Set<number>(leaders.flatMap(({ shard, isMergeReady }) => (isMergeReady ? shard : [])));
+  const led = new Set<number>(leaders.map(({ shard }) => shard));
+  const isChildReady = (child: number): boolean =>
+    ready.has(child) || (split?.mergePhase === "halving" && !led.has(child));
+  return [...ready].filter((shard) => 2 * shard < shardCount && isChildReady(shard + shardCount / 2)).length;
+}
+
+export function encodeSplitReport({ replicas, awaitsClients, olderClients }: SplitReport): unknown {
+  const rows = replicas.map(({ shard, leads, shardCount, keys, isMergeReady }) => [
+    shard,
+    leads,
+    shardCount,
+    keys,
+    isMergeReady,
+  ]);
+  return [rows, awaitsClients, olderClients];
+}
+
+/** Throws `WireError`. */
+export function decodeSplitReport(value: unknown): SplitReport {
+  const [rows, awaitsClients, olderClients = []] = listOf(value);
+  const replicas = listOf(rows).map((row): ReplicaSplit => {
+    const [shard, leads, shardCount, state, isMergeReady] = listOf(row);
+    const keys = KEY_STATES.find((each) => each === state);
+    if (keys === undefined || !isCount(shard) || shard === SHARDS_MAX || !isCount(shardCount))
+      throw new WireError("malformed split report: invalid replica", 0);
+    return {
+      shard: shardId(shard),
+      leads: leads === true,
+      shardCount,
+      keys,
+      isMergeReady: isMergeReady === true,
+    };
+  });
+  return {
+    replicas,
+    awaitsClients: awaitsClients === true,
+    olderClients: listOf(olderClients).filter((name) => typeof name === "string"),
+  };
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  if (Array.isArray(value)) return value;
+  throw new WireError("malformed split report: expected a list", 0);
+}
+
+function isCount(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= SHARDS_MAX;
+}

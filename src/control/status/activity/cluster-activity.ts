@@ -1,0 +1,102 @@
+/** Asks all members for their clients, hot keys or locks, and merges the reports. It needs no majority, so it also works during an outage. */
+
+import { askMembers } from "../../../fleet/member/ask-members.ts";
+import { type Member, otherMembers } from "../../../fleet/member/member.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { databaseOf, keyOf } from "../../../foundation/base/databases.ts";
+import type { BootNonce, NodeId } from "../../../foundation/base/ids.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type {
+  ActiveLock,
+  ActivityApi,
+  ClientList,
+  HotKeyList,
+  HotName,
+  LockClaim,
+  LockList,
+  LockOwner,
+} from "../../../requests/traffic/activity.ts";
+import { type KeyRates, sumOfUses } from "../../../requests/traffic/hot-keys.ts";
+import { busiestFirst, type MemberActivity } from "./member-activity.ts";
+
+const METHODS = { clients: "node.active-clients", keys: "node.hot-keys", locks: "node.locks" } as const;
+
+type Topic = keyof typeof METHODS;
+
+export class ClusterActivity implements ActivityApi {
+  readonly #node: Member;
+  readonly #calls: Rpc;
+  readonly #own: MemberActivity;
+
+  constructor(node: Member, calls: Rpc, own: MemberActivity) {
+    this.#node = node;
+    this.#calls = calls;
+    this.#own = own;
+    for (const topic of Object.keys(METHODS) as Topic[])
+      calls.handle(METHODS[topic], (argument) => own[topic](String(argument)));
+  }
+
+  async clients(user: string): Promise<ClientList> {
+    const { reports, silent } = await this.#gather("clients", user);
+    const merged = new Map<string, ClientList["clients"][number]>();
+    for (const [node, { clients }] of reports)
+      for (const client of clients) {
+        // A `CremaClient` and an HTTP caller can use several members.
+        const key = `${client.kind} ${client.id || client.address} ${client.user}`;
+        const { perSecond = 0, nodes = [] } = merged.get(key) ?? {};
+        merged.set(key, { ...client, perSecond: perSecond + client.perSecond, nodes: [...nodes, node] });
+      }
+    const isTruncated = [...reports.values()].some((report) => report.isTruncated);
+    return { clients: [...merged.values()].sort(busiestFirst), silent, isTruncated };
+  }
+
+  async hotKeys(): Promise<HotKeyList> {
+    const { reports, silent } = await this.#gather("keys", "");
+    const sum = (table: keyof KeyRates): readonly HotName[] =>
+      sumOfUses([...reports.values()].map((rates) => rates[table])).map(
+        ([name, readsPerSecond, writesPerSecond]) => ({
+          name: keyOf(name),
+          database: databaseOf(name),
+          readsPerSecond,
+          writesPerSecond,
+        }),
+      );
+    return { keys: sum("keys"), prefixes: sum("prefixes"), silent, isTruncated: false };
+  }
+
+  async locks(prefix: string): Promise<LockList> {
+    const { reports, silent } = await this.#gather("locks", prefix);
+    const all = [...reports.values()];
+    const owners = new Map<BootNonce | null, LockOwner>(all.flatMap((report) => report.owners));
+    const resolve = (claim: LockClaim<BootNonce | null>): LockClaim => ({
+      ...claim,
+      owner: owners.get(claim.owner) ?? null,
+    });
+    // Two members can report one lock during a change of leaders or a merge.
+    const locks = new Map<string, ActiveLock>();
+    for (const lock of all.flatMap((report) => report.locks))
+      locks.set(`${lock.kind} ${lock.name}`, {
+        ...lock,
+        holders: lock.holders.map(resolve),
+        waiters: lock.waiters.map(resolve),
+      });
+    const reported = new Set(all.flatMap(({ groups }) => groups));
+    return {
+      locks: [...locks.values()].sort(
+        (left, right) => right.waiterCount - left.waiterCount || (left.name < right.name ? -1 : 1),
+      ),
+      missingShards: shardsOf(this.#node.control.map).groups.filter((group) => !reported.has(group)).length,
+      silent,
+      isTruncated: all.some((report) => report.isTruncated),
+    };
+  }
+
+  async #gather<Name extends Topic>(topic: Name, argument: string) {
+    const call = { method: METHODS[topic], needs: SINCE.activityReports };
+    const others = await askMembers(this.#node, this.#calls, call, argument);
+    const responses = new Map([[this.#node.nodeId, this.#own[topic](argument)], ...others]);
+    const reports = responses as ReadonlyMap<NodeId, ReturnType<MemberActivity[Name]>>;
+    return { reports, silent: otherMembers(this.#node, ({ nodeId }) => !reports.has(nodeId)) };
+  }
+}

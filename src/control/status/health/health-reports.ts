@@ -1,0 +1,180 @@
+/**
+ * What only a member itself can notice: that it is unready, that its disk takes no writes, or one of `problems/own-problems.ts`.
+ * The status and safe-to-stop ask all members. For readiness, a node polls those that decline leadership.
+ */
+
+import { askMembers } from "../../../fleet/member/ask-members.ts";
+import type { Member, StandingView } from "../../../fleet/member/member.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Relays } from "../../../network/transport/relay/relays.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { type Finding, isProblemKind } from "../../../servers/admin/problems.ts";
+import { MEMBER_TROUBLES, type MemberTroubleKind } from "../../../servers/admin/status.ts";
+import { findingsOfOldMember, linkProblemsFor } from "../legacy/old-findings.ts";
+import type { MemberMetrics } from "../member-metrics.ts";
+import { ownHindrance, type ServingMember } from "./member-health.ts";
+import { type ReadinessView, servingObstacle } from "./readiness.ts";
+
+const CALL = Object.freeze({ method: "node.health", needs: SINCE.relays });
+const POLL_MS = 1_000;
+
+/** What a member reports of itself. */
+export interface HealthReport {
+  /** Why it cannot serve; null if it can, or is stopping. */
+  readonly unready: string | null;
+  /** The trouble of its own that makes it unready; null if there is none. */
+  readonly hindrance: MemberTroubleKind | null;
+  /** Why none of its replicas can acknowledge a write; else null. */
+  readonly unwritable: string | null;
+  readonly findings: readonly Finding[];
+  /** The ids of the members that relay its links. */
+  readonly relays: readonly string[];
+  /** The addresses of running members that its trusted seed provider omits. */
+  readonly omitted: readonly string[];
+}
+
+/** A member that watches its links. */
+export interface LinkWatchingMember extends ServingMember {
+  readonly membership: ServingMember["membership"] &
+    WriteProbeDeps["membership"] & { readonly omittedMembers: readonly string[] };
+  readonly relays: Relays;
+  readonly ownProblems: { list(): readonly Finding[] };
+  readonly figures: MemberMetrics;
+}
+
+/** Serves this node's report, and gathers those of the others. */
+export class HealthReports {
+  /** The members that could not acknowledge writes at the last poll. */
+  unwritable: ReadonlySet<NodeId> = new Set();
+  readonly #node: LinkWatchingMember & ReadinessView;
+  readonly #calls: Rpc;
+  readonly #probe: WriteProbe;
+  #polledAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: LinkWatchingMember, calls: Rpc) {
+    this.#node = { ...node, health: this };
+    this.#calls = calls;
+    this.#probe = new WriteProbe(node);
+    calls.handle(CALL.method, async () => {
+      const report = await this.#own();
+      return { ...report, linkProblems: linkProblemsFor(report.findings) };
+    });
+  }
+
+  /** Updates {@link unwritable} if that is due. Sends nothing in a healthy cluster: a member with a disk problem declines leadership. */
+  poll(): void {
+    const { clock, gossip, log } = this.#node;
+    if (clock.nowMs() - this.#polledAtMs < POLL_MS) return;
+    this.#polledAtMs = clock.nowMs();
+    const declining = gossip.members().filter(({ state, meta }) => state === "alive" && meta.reluctant);
+    if (declining.length + this.unwritable.size === 0) return;
+    this.gather(declining.map(({ id }) => id)).then(
+      (reports) => {
+        this.unwritable = new Set(
+          [...reports].flatMap(([id, report]) => (report.unwritable === null ? [] : id)),
+        );
+      },
+      (error: unknown) => log("error", `failed to poll the health of members: ${String(error)}`),
+    );
+  }
+
+  /** Of this node and the living members that respond, or `only` of some. */
+  async gather(only?: readonly NodeId[]): Promise<ReadonlyMap<NodeId, HealthReport>> {
+    const { nodeId } = this.#node;
+    const [responses, own] = await Promise.all([
+      askMembers(this.#node, this.#calls, CALL, null, only),
+      only?.includes(nodeId) === false ? null : this.#own(),
+    ]);
+    const reports = new Map(
+      await Promise.all(
+        responses.map(
+          async ([member, response]) => [member, await this.#reportIn(member, response)] as const,
+        ),
+      ),
+    );
+    return own === null ? reports : reports.set(nodeId, own);
+  }
+
+  async #own(): Promise<HealthReport> {
+    const { lifecycle, ownProblems, relays } = this.#node;
+    return {
+      unwritable: await this.#probe.obstacle(),
+      unready: lifecycle.isEnding ? null : servingObstacle(this.#node),
+      hindrance: ownHindrance(this.#node)?.kind ?? null,
+      findings: ownProblems.list(),
+      relays: relays.inUse,
+      omitted: this.#node.membership.omittedMembers,
+    };
+  }
+
+  async #reportIn(member: NodeId, response: unknown): Promise<HealthReport> {
+    const fields = (response ?? {}) as Record<string, unknown>;
+    const { unready, unwritable, findings, linkProblems, relays, omitted } = fields;
+    return {
+      unready: typeof unready === "string" ? unready : null,
+      hindrance: MEMBER_TROUBLES.find((kind) => kind === fields.hindrance) ?? null,
+      unwritable: typeof unwritable === "string" ? unwritable : null,
+      findings: Array.isArray(findings)
+        ? findings.flatMap(findingIn)
+        : await findingsOfOldMember(member, stringsIn(linkProblems), this.#node.figures),
+      relays: stringsIn(relays),
+      omitted: stringsIn(omitted),
+    };
+  }
+}
+
+/** A member of a later release may know more kinds. */
+function findingIn(item: unknown): readonly Finding[] {
+  const { kind, text } = (item ?? {}) as Record<string, unknown>;
+  return typeof text === "string" ? [{ kind: isProblemKind(kind) ? kind : "other", text }] : [];
+}
+
+function stringsIn(list: unknown): readonly string[] {
+  return Array.isArray(list) ? list.filter((item) => typeof item === "string") : [];
+}
+
+// Whether this node's log store can acknowledge a write now. An idle node would not notice a stalled disk, so this tries one.
+
+/** Leaves time to respond to the member that has asked. */
+const CONFIRM_MS = 500;
+/** Limits the writes that health checks cause. */
+const REUSE_MS = 1_000;
+const STALLED = "its disk does not confirm writes";
+
+interface WriteProbeDeps extends Pick<Member, "clock" | "lifecycle"> {
+  readonly standing: StandingView;
+  readonly membership: { testWrite(): Promise<void> | null };
+}
+
+/** Has at most one write in progress. */
+class WriteProbe {
+  readonly #node: WriteProbeDeps;
+  #result: Promise<string | null> = Promise.resolve(null);
+  #validUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(node: WriteProbeDeps) {
+    this.#node = node;
+  }
+
+  /** Why the store cannot acknowledge a write; null if it can. A disk that is only nearly full still can. */
+  async obstacle(): Promise<string | null> {
+    const { clock, lifecycle, standing, membership } = this.#node;
+    if (standing.storeFailure !== null) return "its log store has failed";
+    if (standing.diskFull !== null && !standing.takesRemovals) return "its disk is full";
+    if (clock.nowMs() < this.#validUntilMs) return this.#result;
+    const write = lifecycle.isEnding || standing.diskFull !== null ? null : membership.testWrite();
+    if (write === null) return standing.diskStalled ? STALLED : null;
+    const startedAtMs = clock.nowMs();
+    this.#validUntilMs = Number.POSITIVE_INFINITY;
+    this.#result = new Promise((resolve) => {
+      const timer = clock.setTimer(CONFIRM_MS, () => resolve(STALLED));
+      void write.then(() => {
+        timer.cancel();
+        this.#validUntilMs = startedAtMs + REUSE_MS;
+        resolve(null);
+      });
+    });
+    return this.#result;
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * What keeps members from doing their part, in a word for programs and a reason for people. A node knows this of itself. Of the others
+ * gossip tells only that one should not lead, and then that one is asked.
+ */
+
+import { repairStateOf } from "../../../fleet/cluster/settings/repair-state.ts";
+import { isRestoring, RESTORING, withObstacle } from "../../../fleet/cluster/settings/restore-state.ts";
+import type { Member, StandingView } from "../../../fleet/member/member.ts";
+import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import {
+  MEMBER_TROUBLES,
+  type MemberTrouble,
+  type MemberTroubleKind,
+} from "../../../servers/admin/status.ts";
+import { missingDataMembers } from "./data-members.ts";
+
+/** A member, and what may keep it from serving. */
+export interface ServingMember extends Member {
+  readonly standing: StandingView;
+  readonly membership: { readonly waitingFor: string };
+  readonly otherClusters: { readonly refusal: string | null };
+  readonly splitWatch: { excuses(group: GroupId): boolean };
+  readonly knownLeaders: { isOnlyDoubted(group: GroupId): boolean };
+  readonly router?: { readonly refusal: string | null };
+}
+
+const METHOD_TROUBLE = "node.trouble";
+/** The first cluster version whose programs answer it. */
+const ASKED_SINCE = 2;
+/** No longer than the reports of all groups may take. */
+const CALL_TIMEOUT_MS = 800;
+const REASON_CHARACTERS_MAX = 1_000;
+
+/** Of a member that does not say why it should not lead, or runs a program that cannot. */
+const UNSAID: MemberTrouble = Object.freeze({
+  kind: "hands-over",
+  reason: "the node is transferring leadership: its disk is full or stalled, or it is about to stop",
+});
+
+/** Why `node` cannot serve, whatever the others do; null when it can. */
+export function ownHindrance(node: ServingMember): MemberTrouble | null {
+  if (node.lifecycle.isClosed) return trouble("stopping", "the node is closed");
+  if (node.lifecycle.isEnding) return trouble("stopping", "the node is leaving");
+  if (node.standing.isRemoved)
+    return trouble("removed", "the cluster has removed this node: restart it to join again under a new id");
+  if (node.standing.storeFailure !== null)
+    return trouble(
+      "store-failed",
+      `log store failed (${node.standing.storeFailure.message}); writes are refused until restart`,
+    );
+  const { diskFull, takesRemovals } = node.standing;
+  if (diskFull !== null)
+    return trouble(
+      "disk-full",
+      `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
+    );
+  if (node.control.map === null) return trouble("waiting", node.membership.waitingFor);
+  if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
+  if (!node.control.isListed)
+    return trouble("waiting", "the cluster does not list this node as a member yet");
+  const missing = missingDataMembers(node);
+  if (missing !== null) return trouble("waiting", missing);
+  if (isRestoring(node.control.map))
+    return trouble("waiting", withObstacle(node.router?.refusal ?? RESTORING, node.control.map));
+  const { size } = repairStateOf(node.control.map.shared).closed;
+  if (size > 0)
+    return trouble("waiting", withObstacle(`${size} recovered shards are being refilled`, node.control.map));
+  const failed = [...node.groups.failedGroups];
+  if (failed.length > 0)
+    return trouble("groups-failed", `groups ${failed.join(", ")} stopped on a broken invariant`);
+  return null;
+}
+
+export class MemberTroubles {
+  readonly #node: ServingMember;
+  readonly #calls: Rpc;
+
+  constructor(node: ServingMember, calls: Rpc) {
+    this.#node = node;
+    this.#calls = calls;
+    calls.handle(METHOD_TROUBLE, () => {
+      const own = this.own();
+      return own === null ? null : [own.kind, own.reason];
+    });
+  }
+
+  /** null: this node does its part. */
+  own(): MemberTrouble | null {
+    const hindrance = ownHindrance(this.#node);
+    if (hindrance !== null || !this.#node.standing.diskStalled) return hindrance;
+    return trouble(
+      "disk-stalled",
+      "disk writes are stalled for a second or more: the node leads no shards until they resume",
+    );
+  }
+
+  /** Of all living members that have one, this node among them. */
+  async gather(): Promise<ReadonlyMap<NodeId, MemberTrouble>> {
+    const found = new Map<NodeId, MemberTrouble>();
+    const { nodeId: self, gossip, control } = this.#node;
+    const own = this.own();
+    if (own !== null) found.set(self, own);
+    const listed = new Set((control.map?.members ?? []).map(({ nodeId }) => nodeId));
+    const reluctant = gossip
+      .members()
+      .filter(({ id, state, meta }) => id !== self && state === "alive" && meta.reluctant && listed.has(id));
+    await Promise.all(
+      reluctant.map(async ({ id }) => {
+        const told = await this.#ask(id);
+        if (told !== null) found.set(id, told);
+      }),
+    );
+    return found;
+  }
+
+  async #ask(node: NodeId): Promise<MemberTrouble | null> {
+    try {
+      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: ASKED_SINCE };
+      const told = await this.#calls.call(node, METHOD_TROUBLE, null, options);
+      return told === null ? null : troubleIn(told);
+    } catch {
+      return UNSAID;
+    }
+  }
+}
+
+function trouble(kind: MemberTroubleKind, reason: string): MemberTrouble {
+  return { kind, reason };
+}
+
+/** A newer program may know more kinds. */
+function troubleIn(told: unknown): MemberTrouble {
+  const [name, reason] = Array.isArray(told) ? told : [];
+  const kind = MEMBER_TROUBLES.find((known) => known === name);
+  if (typeof reason !== "string") return UNSAID;
+  return trouble(kind ?? UNSAID.kind, reason.slice(0, REASON_CHARACTERS_MAX));
+}

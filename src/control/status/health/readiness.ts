@@ -1,0 +1,113 @@
+/**
+ * Whether a node can serve, and why not, from what it knows without asking. `/readyz`, the readiness events, the gauges behind the alerts
+ * and the node's health report all use these verdicts.
+ */
+import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
+import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
+import { quorumLoss, quorumLossWithout } from "../../../requests/routing/group-quorum.ts";
+import { quorumLossAdvice } from "../loss-advice.ts";
+import { ownHindrance, type ServingMember } from "./member-health.ts";
+import type { StartGate } from "./start-gate.ts";
+
+/** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
+const SHARDS_AT_ONCE = 64;
+
+/** A member that knows which members cannot acknowledge writes. */
+export interface ReadinessView extends ServingMember {
+  readonly health: { readonly unwritable: ReadonlySet<NodeId> };
+}
+
+/** `electing` and `unreachable`: no leader, with and without a majority. `unwritable`: disk problems leave no majority. */
+type ShardVerdict = "serving" | "replaying" | "electing" | "unreachable" | "unwritable";
+
+/** A member that also knows whether its start is complete. */
+export interface StartedView extends ReadinessView {
+  readonly startGate: StartGate;
+}
+
+/** null when `node` is a member of its cluster, and every shard can commit a write. */
+export function servingObstacle(node: ReadinessView): string | null {
+  return reasonOfNode(node) ?? reasonOfShards(node);
+}
+
+/** null when `node` can serve, and its start has made it safe to stop another node. */
+export function notReadyReason(node: StartedView): string | null {
+  return servingObstacle(node) ?? node.startGate.reason;
+}
+
+/** Notices that a node has become ready, or is not any more. It is asked ten times a second on every node, and looks no further than it must. */
+export class ReadinessWatch {
+  readonly #node: StartedView;
+  #wasServing = false;
+  #wasReady = false;
+  #nextShard = 0;
+
+  constructor(node: StartedView) {
+    this.#node = node;
+  }
+
+  /** Whether the node could serve when it was last asked. */
+  get isServing(): boolean {
+    return this.#wasServing;
+  }
+
+  /** Whether the node is ready, if that has changed since it was last asked; else null. A thousand shards take it 1.6 s. */
+  change(): boolean | null {
+    this.#wasServing = reasonOfNode(this.#node) === null && this.#shardsServe();
+    const ready = this.#wasServing && this.#node.startGate.reason === null;
+    if (ready === this.#wasReady) return null;
+    this.#wasReady = ready;
+    return ready;
+  }
+
+  /** Of every shard, to become ready; of the next few, to stay so. */
+  #shardsServe(): boolean {
+    const { groups } = shardsOf(this.#node.control.map);
+    const count = this.#wasServing ? Math.min(SHARDS_AT_ONCE, groups.length) : groups.length;
+    for (let rest = count; rest > 0; rest--) {
+      // Where one is missing it is looked at first the next time.
+      if (this.#nextShard >= groups.length) this.#nextShard = 0;
+      const group = groups[this.#nextShard] as GroupId;
+      if (verdictOn(this.#node, group) !== "serving") return false;
+      this.#nextShard++;
+    }
+    return true;
+  }
+}
+
+function reasonOfNode(node: ReadinessView): string | null {
+  return ownHindrance(node)?.reason ?? null;
+}
+
+/** Leader transfers and the elections of a split do not count: many nodes would report not ready at the same moment. */
+function verdictOn(node: ReadinessView, group: GroupId): ShardVerdict {
+  const { splitWatch, knownLeaders, groups, health } = node;
+  const lacksLeader =
+    node.leaderOf(group) === null && !splitWatch.excuses(group) && !knownLeaders.isOnlyDoubted(group);
+  if (lacksLeader && quorumLoss(node, group) !== null) return "unreachable";
+  if (health.unwritable.size > 0 && quorumLossWithout(node, group, health.unwritable) !== null)
+    return "unwritable";
+  if (lacksLeader) return "electing";
+  return groups.get(group)?.isReplayingLeader === true && !splitWatch.excuses(group)
+    ? "replaying"
+    : "serving";
+}
+
+/** The number of shards with each verdict. */
+export function shardVerdicts(node: ReadinessView): Readonly<Record<ShardVerdict, number>> {
+  const counts = { serving: 0, replaying: 0, electing: 0, unreachable: 0, unwritable: 0 };
+  for (const group of shardsOf(node.control.map).groups) counts[verdictOn(node, group)]++;
+  return counts;
+}
+
+function reasonOfShards(node: ReadinessView): string | null {
+  const { count } = shardsOf(node.control.map);
+  const { replaying, electing, unreachable, unwritable } = shardVerdicts(node);
+  const leaderless = `no leader known for ${electing + unreachable} of ${count} shards`;
+  if (unreachable > 0)
+    return `${leaderless}; a majority of the voters of ${unreachable} is unreachable: ${quorumLossAdvice(node)}`;
+  if (unwritable > 0)
+    return `${unwritable} of ${count} shards have no majority that can acknowledge writes: 'crema status' names the full or stalled disks`;
+  if (electing > 0) return leaderless;
+  return replaying === 0 ? null : `replaying the logs of ${replaying} of ${count} shards`;
+}

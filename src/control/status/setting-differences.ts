@@ -1,0 +1,150 @@
+/** Compares the settings of all members. Differences can be intended, as between large and small machines, so they are only reported. */
+
+import { type ShardMode, shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
+import type { Member } from "../../fleet/member/member.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
+import type { NodeOptions } from "../../foundation/config/options.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import type { SettingDifference } from "../../servers/admin/status.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+
+const METHOD_SETTINGS = "node.settings";
+const CALL_TIMEOUT_MS = 800;
+
+type Pairs = readonly (readonly [name: string, value: string])[];
+
+/** What one member has in effect. */
+export interface OwnSettings {
+  /** A member omits what does not apply to it, such as parameters of a closed port. */
+  readonly values: Pairs;
+  /** A digest of the rules of each user that the member defines itself. null if it has no port that checks users. */
+  readonly localUsers: Pairs | null;
+}
+
+export class SettingDifferences {
+  readonly #node: Member;
+  readonly #calls: Rpc;
+  /** Set by the process that runs the node. */
+  ofProcess: () => OwnSettings = () => ({ values: [], localUsers: null });
+
+  constructor(node: Member, calls: Rpc) {
+    this.#node = node;
+    this.#calls = calls;
+    calls.handle(METHOD_SETTINGS, () => {
+      const { values, localUsers } = this.#own();
+      return [values, localUsers];
+    });
+  }
+
+  /** The settings of this node, and of all members that are alive, new enough and respond in time. */
+  async gather(): Promise<ReadonlyMap<NodeId, OwnSettings>> {
+    const { nodeId: self, control, gossip } = this.#node;
+    const members = (control.map?.members ?? []).map(({ nodeId }) => nodeId);
+    const reports = await Promise.all(
+      members.map((node) => {
+        if (node === self) return this.#own();
+        const { state, meta } = gossip.member(node) ?? {};
+        return state === "alive" && (meta?.protocolMax ?? 0) >= SINCE.sharedSettings ? this.#ask(node) : null;
+      }),
+    );
+    return new Map(members.flatMap((node, at) => (reports[at] == null ? [] : [[node, reports[at]]])));
+  }
+
+  #own(): OwnSettings {
+    const { values, localUsers } = this.ofProcess();
+    const { control, options } = this.#node;
+    const version = String(control.map?.shared?.version ?? 0);
+    return {
+      values: [
+        ...optionValues(options, shardModeOf(control.map)),
+        ["cluster settings version", version],
+        ...values,
+      ],
+      localUsers,
+    };
+  }
+
+  async #ask(node: NodeId): Promise<OwnSettings | null> {
+    try {
+      const options = { timeoutMs: CALL_TIMEOUT_MS, needs: SINCE.sharedSettings };
+      const report = await this.#calls.call(node, METHOD_SETTINGS, null, options);
+      const [values, localUsers] = Array.isArray(report) ? report : [];
+      return { values: pairsIn(values), localUsers: localUsers === null ? null : pairsIn(localUsers) };
+    } catch (error) {
+      if (error instanceof CremaError) return null;
+      throw error;
+    }
+  }
+}
+
+/** The settings in which `reports` differ. Of users it shows only which members agree, because their digests cover passwords. */
+export function differencesIn(reports: ReadonlyMap<NodeId, OwnSettings>): readonly SettingDifference[] {
+  const byName = new Map<string, Map<string, NodeId[]>>();
+  const add = (name: string, value: string, node: NodeId): void => {
+    const byValue = byName.get(name) ?? new Map<string, NodeId[]>();
+    const nodes = byValue.get(value) ?? [];
+    nodes.push(node);
+    byName.set(name, byValue.set(value, nodes));
+  };
+  const userNames = new Set(
+    [...reports.values()].flatMap(({ localUsers }) => localUsers ?? []).map(([name]) => name),
+  );
+  const variants = new Map([...userNames].map((name) => [name, new Map<string, string>()]));
+  for (const [node, { values, localUsers }] of reports) {
+    for (const [name, value] of values) add(name, value, node);
+    if (localUsers === null) continue;
+    const digests = new Map(localUsers);
+    for (const [name, labels] of variants) {
+      const digest = digests.get(name);
+      if (digest !== undefined && !labels.has(digest)) labels.set(digest, `definition ${labels.size + 1}`);
+      add(`user ${textFromBinary(name)}`, labels.get(digest ?? "") ?? "absent", node);
+    }
+  }
+  return [...byName]
+    .filter(([, byValue]) => byValue.size > 1)
+    .map(([name, byValue]) => ({
+      name,
+      values: [...byValue]
+        .map(([value, nodes]) => ({ value, nodes }))
+        .sort((left, right) => right.nodes.length - left.nodes.length),
+    }));
+}
+
+/** Options that cannot change while a node runs, and that make a cluster behave differently depending on the node. */
+function optionValues(options: NodeOptions, shardMode: ShardMode | undefined): Pairs {
+  return [
+    ["--auto-recover", `${options.autoRecoverMs} ms`],
+    ["--dead-grace", `${options.deadGraceMs} ms`],
+    ["--eventual-keys", [...options.eventualKeys].sort().join(",")],
+    ...(options.weight === 0
+      ? []
+      : [["--fsync", options.dataDir === null ? "no disk" : options.fsync.replace(/:.*/, "")] as const]),
+    ["--gossip", options.gossip],
+    ["--idle-ttl", `${options.idleTtlMs} ms`],
+    ["--pipeline-order", options.pipelineOrder],
+    ["--rebalance-moves", String(options.rebalanceMovesMax)],
+    ["--trust-seed-provider", options.trustSeedProvider ? "on" : "off"],
+    ...(shardMode === undefined
+      ? ([["--shards auto", options.shards === "auto" ? "on" : "off"]] as const)
+      : []),
+    ...(options.shards === "auto"
+      ? ([
+          ["--shards-min", String(options.shardsMin)],
+          ["--shards-max", String(options.shardsMax)],
+          ["--split-after", `${options.splitAfterMs} ms`],
+          ["--merge-after", `${options.mergeAfterMs} ms`],
+          ["--split-size", `${options.splitSizeBytes} bytes`],
+        ] as const)
+      : []),
+  ];
+}
+
+function pairsIn(value: unknown): Pairs {
+  const isPair = (pair: unknown): boolean =>
+    Array.isArray(pair) && typeof pair[0] === "string" && typeof pair[1] === "string";
+  if (Array.isArray(value) && value.every(isPair)) return value;
+  throw new WireError("malformed settings report: expected pairs of strings", 0);
+}

@@ -1,0 +1,345 @@
+/**
+ * The cache as programs use it, whether they are a member of the cluster or a client of it. Everything that is built on keys is here once, for
+ * both.
+ */
+
+import { withCallerStack } from "../../foundation/base/caller-stack.ts";
+import {
+  CALL_OPTIONS,
+  type CallOptions,
+  checkOptions,
+  type PutOptions,
+  type TransactionOptions,
+} from "../../requests/contracts/call-options.ts";
+import type { Tracer } from "../../requests/contracts/tracing.ts";
+import type { ChangeFeed, ChangeOptions } from "../../streams/changes/change-feed.ts";
+import type { Changes } from "../../streams/changes/stream/changes.ts";
+import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
+import type { Watches } from "../../streams/changes/watches.ts";
+import type { CacheStats } from "./cache-api.ts";
+import type { CacheValue, Versioned } from "./cache-values.ts";
+import type { CollectionOptions } from "./collections/collection.ts";
+import { Hash } from "./collections/hash.ts";
+import { List } from "./collections/list.ts";
+import { SortedSet } from "./collections/sorted-set.ts";
+import { Stream } from "./collections/stream.ts";
+import { ValueSet } from "./collections/value-set.ts";
+import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
+import { ComputedValues, type Load, type Place } from "./computed/computed-values.ts";
+import { invalidateTag } from "./computed/tags.ts";
+import { type DataSource, openWatch } from "./data-source.ts";
+import { LiveMap, type LiveMapOptions } from "./live-map.ts";
+import { Election, type ElectionOptions } from "./locks/election.ts";
+import { Lock, type LockOptions, type TryLockOptions } from "./locks/lock.ts";
+import { Namespace, type NamespaceOptions } from "./namespace.ts";
+import { NearCaches } from "./near/near-caches.ts";
+import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
+import type { Operation, ResultsOf } from "./transaction-operations.ts";
+import { decodeText } from "./typed-watch.ts";
+
+/** What answers the calls. */
+export interface CacheSource extends DataSource {
+  readonly router: DataSource["router"] & { tracer: Tracer | null };
+  readonly watches: Watches;
+  readonly changes: Changes;
+}
+
+/** The data API that {@link CremaNode} and {@link CremaClient} share. Writes are linearizable and applied exactly once. */
+export abstract class CremaCache {
+  readonly #source: () => CacheSource;
+  readonly #computed: ComputedValues;
+  readonly #near: NearCaches;
+  #tracer: Tracer | null = null;
+
+  /** `source` is asked for each call: a node may get another life meanwhile. */
+  protected constructor(source: () => CacheSource) {
+    this.#source = () => {
+      const current = source();
+      if (current.router.tracer !== this.#tracer) current.router.tracer = this.#tracer;
+      return current;
+    };
+    this.#computed = new ComputedValues(this.#source);
+    this.#near = new NearCaches(this.#source);
+  }
+
+  /** Sets the tracer for all requests, or removes it with null. Used by `crema-node/opentelemetry`. @internal */
+  traceWith(tracer: Tracer | null): void {
+    this.#tracer = tracer;
+    this.#source();
+  }
+
+  /** Stores a value. Returns the new version, or null if `ifAbsent` or `ifPresent` failed. */
+  put(key: string, value: CacheValue, options?: PutOptions): Promise<{ version: number } | null> {
+    return this.#source().cache.put(key, value, options);
+  }
+
+  /** Stores a value that expires after `ttlMs` milliseconds. Returns the new version. */
+  putWithTtl(
+    key: string,
+    value: CacheValue,
+    ttlMs: number,
+    options?: CallOptions,
+  ): Promise<{ version: number } | null> {
+    return this.#source().cache.putWithTtl(key, value, ttlMs, options);
+  }
+
+  /**
+   * Reads the local or nearest replica, and returns null if the key does not exist. The value may be stale, but is
+   * never uncommitted or older than a write through this node.
+   */
+  get(key: string, options?: CallOptions): Promise<string | null> {
+    return this.#source().cache.get(key, options);
+  }
+
+  /** Like `get`, but returns bytes. */
+  getBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+    return this.#source().cache.getBytes(key, options);
+  }
+
+  /**
+   * Reads the local replica synchronously. Returns null if the key does not exist. Returns undefined if there is no
+   * local replica, or it lacks a write through this node; use `get` then. Throws CREMA_KEY_INVALID, CREMA_NOT_READY,
+   * CREMA_BUSY or CREMA_CLOSED.
+   */
+  peek(key: string): string | null | undefined {
+    return this.#source().cache.peek(key);
+  }
+
+  /** Like `peek`, but returns bytes. */
+  peekBytes(key: string): Uint8Array | null | undefined {
+    return this.#source().cache.peekBytes(key);
+  }
+
+  /**
+   * Reads linearizably: the value is never older than a write acknowledged before the call. Returns null if the key
+   * does not exist.
+   */
+  consistentGet(key: string, options?: CallOptions): Promise<string | null> {
+    return this.#source().cache.consistentGet(key, options);
+  }
+
+  /** Like `consistentGet`, but returns bytes. */
+  consistentGetBytes(key: string, options?: CallOptions): Promise<Uint8Array | null> {
+    return this.#source().cache.consistentGetBytes(key, options);
+  }
+
+  /** Reads linearizably, with the version and the remaining time to live. */
+  getVersioned(key: string, options?: CallOptions): Promise<Versioned | null> {
+    return this.#source().cache.getVersioned(key, options);
+  }
+
+  /** Deletes a key. Returns whether it existed. */
+  delete(key: string, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.delete(key, options);
+  }
+
+  /**
+   * Stores `value` if the key has `expectedVersion` (0: the key does not exist), and otherwise returns null. Keeps the
+   * expiry unless `ttlMs` is given.
+   */
+  cas(
+    key: string,
+    expectedVersion: number,
+    value: CacheValue,
+    options?: CallOptions & { readonly ttlMs?: number },
+  ): Promise<{ version: number } | null> {
+    return this.#source().cache.cas(key, expectedVersion, value, options);
+  }
+
+  /** Adds `by` (default 1) to an integer; a missing key counts as 0. Returns the sum, as a bigint beyond 2^53. */
+  increment(key: string, by?: number | bigint, options?: CallOptions): Promise<number | bigint> {
+    return this.#source().cache.increment(key, by, options);
+  }
+
+  /**
+   * Runs `operations` atomically and in order, on keys of any shards. Returns null and changes nothing if a version in
+   * `ifVersions` differs. Rejects if an operation is refused, such as `increment` of a non-integer; the other
+   * operations are still applied.
+   */
+  transaction<const Operations extends readonly Operation[]>(
+    operations: Operations,
+    options?: TransactionOptions,
+  ): Promise<ResultsOf<Operations> | null> {
+    return this.#source().cache.transaction(operations, options);
+  }
+
+  /** Sets the time to live, in milliseconds. Returns whether the key exists. */
+  expire(key: string, ttlMs: number, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.expire(key, ttlMs, options);
+  }
+
+  /** Returns whether the key exists. Linearizable. */
+  contains(key: string, options?: CallOptions): Promise<boolean> {
+    return this.#source().cache.contains(key, options);
+  }
+
+  /**
+   * Deletes all keys of Redis database 0, which this API uses, and returns their number. Atomic per shard, but not
+   * across shards.
+   */
+  clear(options?: CallOptions): Promise<number> {
+    return this.#source().cache.clear(options);
+  }
+
+  /** Returns the number of keys in Redis database 0 of the cluster. */
+  entryCount(options?: CallOptions): Promise<number> {
+    return this.#source().cache.entryCount(options);
+  }
+
+  /** Returns the number and size of the keys, in total and per shard. */
+  stats(options?: CallOptions): Promise<CacheStats> {
+    return this.#source().cache.stats(options);
+  }
+
+  /**
+   * Yields every change under `prefix`, in order per shard, once `started` has resolved. Ends when the node closes.
+   * It continues through deployments, failovers, splits and merges. Fails with CREMA_WATCH_LAGGED rather than miss a change, and with
+   * CREMA_BUSY if there are too many watches.
+   */
+  watch(prefix: string, options?: WatchOptions): Watch {
+    return openWatch(this.#source(), prefix, options);
+  }
+
+  /**
+   * Returns a read-only map of the text values under `prefix`, which follows their changes until it is closed. After a lag or an outage it
+   * loads them again by itself. Each load scans the keys of the whole cluster.
+   */
+  liveMap(prefix: string, options?: LiveMapOptions): Promise<LiveMap<string>> {
+    return LiveMap.open({ source: this.#source, prefix, hiddenLength: 0, decode: decodeText }, options);
+  }
+
+  /**
+   * Yields every committed change in batches that never split a transaction, and resumes from a batch's `position` through any node.
+   * It continues through failovers, and fails with CREMA_CLOSED when this node or client closes. Throws for invalid options, with
+   * CREMA_CLUSTER_MISMATCH for an unrelated cluster's position, and with CREMA_PROTOCOL before `crema upgrade`.
+   */
+  changes(options?: ChangeOptions): ChangeFeed {
+    const { cache, changes } = this.#source();
+    const open = (): ChangeFeed => changes.feed(options, () => this.#source().changes);
+    return cache.connecting?.deferFeed(options?.signal, open) ?? open();
+  }
+
+  /**
+   * Returns a position of the change stream that includes every write acknowledged before this call. A read replica can wait for it. It
+   * asks the leader of every shard, and a user needs `+position`.
+   */
+  async position(given: CallOptions = {}): Promise<string> {
+    const options = checkOptions(given, CALL_OPTIONS);
+    const { changes, cache } = this.#source();
+    if (cache.connecting !== null)
+      return cache.connecting.run(options, (timeoutMs) => this.position({ ...options, timeoutMs }));
+    return withCallerStack(
+      changes.position({
+        ...options,
+        timeoutMs: options.timeoutMs ?? cache.requestTimeoutMs,
+      }),
+    );
+  }
+
+  /** Returns a view of the keys that begin with `name:`, with values of one type. */
+  namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value> {
+    return new Namespace(name, this.#source, this.#computed, this.#near, options);
+  }
+
+  /** Returns the hash at `key`. It exists as long as it has a field. */
+  hash<Value = string>(key: string, options?: CollectionOptions<Value>): Hash<Value> {
+    return new Hash(this.#source, key, options);
+  }
+
+  /** Returns the list at `key`. It exists as long as it has an element. */
+  list<Value = string>(key: string, options?: CollectionOptions<Value>): List<Value> {
+    return new List(this.#source, key, options);
+  }
+
+  /** Returns the set at `key`. It exists as long as it has a member. */
+  set<Value = string>(key: string, options?: CollectionOptions<Value>): ValueSet<Value> {
+    return new ValueSet(this.#source, key, options);
+  }
+
+  /** Returns the sorted set at `key`. It exists as long as it has a member. */
+  sortedSet<Value = string>(key: string, options?: CollectionOptions<Value>): SortedSet<Value> {
+    return new SortedSet(this.#source, key, options);
+  }
+
+  /** Returns the stream at `key`. */
+  stream<Fields extends object>(key: string, options?: CollectionOptions<unknown>): Stream<Fields> {
+    return new Stream(this.#source, key, options);
+  }
+
+  /**
+   * Returns the value at `key`, or computes it with `load`, once for all concurrent callers in the cluster. The value
+   * is encoded as in a `namespace` without options; null and undefined are returned but not stored. A write, deletion
+   * or invalidation of the key wins over a load in flight. Rejects with the error of `load`, CREMA_TIMEOUT or
+   * CREMA_ABORTED, and with `TypeError` inside the loader of the same key.
+   */
+  getOrSet<Value>(key: string, load: Load<Value>, options?: GetOrSetOptions): Promise<Value> {
+    return this.#computed.getOrSet(this.#placeOf<Value>(key), load, options);
+  }
+
+  /**
+   * Like `getOrSet` for several keys, with one call of `load` for those that have no value and that no other caller is
+   * loading. Returns the values in the order of `keys`, with null for missing ones.
+   */
+  getOrSetMany<Value>(
+    keys: readonly string[],
+    load: LoadMany<Value>,
+    options?: GetOrSetOptions,
+  ): Promise<(Value | null)[]> {
+    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf<Value>(key), load, options);
+  }
+
+  #placeOf<Value>(key: string): Place<Value> {
+    const { packed } = this.#source().cache;
+    const encode = (value: Value): CacheValue => packed.encode(value);
+    const decode = (_key: string, bytes: Uint8Array): Value => packed.decode(bytes) as Value;
+    return { name: key, key, encode, decode };
+  }
+
+  /** Removes every value that `getOrSet` stored with this tag. Returns their number. */
+  invalidateTag(tag: string, options?: CallOptions): Promise<number> {
+    return invalidateTag(this.#source(), tag, options);
+  }
+
+  /**
+   * Waits for the cluster-wide exclusive lock `name`. Waiters are served in request order. Rejects with CREMA_TIMEOUT
+   * or CREMA_ABORTED.
+   */
+  lock(name: string, options?: LockOptions): Promise<Lock> {
+    return Lock.acquire(this.#source(), name, "exclusive", options);
+  }
+
+  /** Takes the lock `name` without waiting. Resolves with null if others hold it or wait for it. */
+  tryLock(name: string, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, "exclusive", options);
+  }
+
+  /** Waits for shared use of the lock `name`. Readers exclude {@link lock}, which is the write lock, but not each other. All share one queue. */
+  readLock(name: string, options?: LockOptions): Promise<Lock> {
+    return Lock.acquire(this.#source(), name, "read", options);
+  }
+
+  /** Takes a {@link readLock} without waiting. Resolves with null if a writer holds the lock or waits for it. */
+  tryReadLock(name: string, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, "read", options);
+  }
+
+  /** Waits for one of the `permits` of the semaphore `name`, like `lock`. All users must pass the same number of permits. */
+  semaphore(name: string, permits: number, options?: LockOptions): Promise<Lock> {
+    return Lock.acquire(this.#source(), name, { permits }, options);
+  }
+
+  /** Takes a permit of a {@link semaphore} without waiting. Resolves with null if none is free. */
+  trySemaphore(name: string, permits: number, options?: TryLockOptions): Promise<Lock | null> {
+    return Lock.attempt(this.#source(), name, { permits }, options);
+  }
+
+  /** Makes this program a candidate in the election `name` until it resigns. There is one leader at a time. */
+  elect(name: string, options?: ElectionOptions): Election {
+    return new Election(name, this.#source, options);
+  }
+
+  /** Returns a cluster-wide rate limit. All users must pass the same options. */
+  rateLimit(name: string, options: RateLimitOptions): RateLimit {
+    return new RateLimit(name, this.#source, options);
+  }
+}

@@ -1,0 +1,139 @@
+/** Serves eventual keyspaces to programs that are no members: a member answers their calls as it would its own program's. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import {
+  encodeValue,
+  STRUCTURED_VALUE_BYTES_MAX,
+  UnsendableValueError,
+} from "../../foundation/encoding/value-codec.ts";
+import type { Stamp } from "../../keyspaces/crdt/stamp.ts";
+import { TooFewAnswersError } from "../../keyspaces/eventual/consistency.ts";
+import { ServedStreams } from "../../library/services/served-streams.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import type { KeyspaceApi } from "./keyspace-api.ts";
+import { refuseStalledWrite } from "./legacy/stalled-keyspace-writes.ts";
+import { type EventualSource, LocalKeyspaces } from "./local-keyspaces.ts";
+
+export const METHOD_KEYSPACES = "keyspaces";
+export const METHOD_WATCH = "watch-keyspace";
+
+/** The calls with one request and one response. */
+export type Method =
+  | Exclude<keyof KeyspaceApi, "watch">
+  | "reserve"
+  | "planExclude"
+  | "planForgetCounter"
+  | "planSettings"
+  | "commit";
+type Ask = (...given: readonly unknown[]) => Promise<unknown>;
+
+interface MethodTraits {
+  /** `once`: repeating the call changes nothing more. `each-time`: every attempt that arrives is a new write. */
+  readonly effect: "none" | "once" | "each-time";
+  /** The cluster version that the member must speak. */
+  readonly needs: number;
+}
+
+const READ: MethodTraits = { effect: "none", needs: SINCE.eventual };
+const WRITE: MethodTraits = { effect: "each-time", needs: SINCE.eventual };
+const PREPARE: MethodTraits = { effect: "none", needs: SINCE.eventualConfirmations };
+
+export const METHODS: Readonly<Record<Method, MethodTraits>> = Object.freeze({
+  get: READ,
+  entries: READ,
+  count: READ,
+  members: READ,
+  list: READ,
+  repair: READ,
+  put: WRITE,
+  putMany: WRITE,
+  delete: WRITE,
+  add: WRITE,
+  forgetCounter: WRITE,
+  include: WRITE,
+  exclude: WRITE,
+  create: WRITE,
+  drop: WRITE,
+  reserve: PREPARE,
+  planExclude: PREPARE,
+  planForgetCounter: PREPARE,
+  planSettings: PREPARE,
+  commit: { effect: "once", needs: SINCE.eventualConfirmations },
+});
+
+/** What too few answers look like on their way: an error alone would lose who has answered. */
+interface Shortfall {
+  readonly what: string;
+  readonly answered: readonly string[];
+  readonly needed: number;
+  readonly retryable: boolean;
+}
+
+/** The response to a call: a value or a shortfall. */
+export interface KeyspaceAnswer {
+  readonly value?: unknown;
+  readonly shortfall?: Shortfall;
+  /** The member's hybrid clock after the call. Present if both ends speak `SINCE.eventualConfirmations`. */
+  readonly time?: Stamp;
+}
+
+/** A text of so many bytes can be sent, whatever is in it. */
+const FITS_BYTES = STRUCTURED_VALUE_BYTES_MAX / 4;
+/** A watch that hears nothing answers after so long, so that its client knows that it lives. */
+const WATCH_WAIT_MS = 2_000;
+
+/** Answers clients, and whoever else asks by a call. */
+export function serveKeyspaces(calls: Rpc, node: EventualSource): void {
+  const api = new LocalKeyspaces(() => node);
+  const streams = new ServedStreams(node.clock);
+  calls.handle(METHOD_WATCH, (params, from) => {
+    const [stream, keyspace, prefix] = Array.isArray(params) ? (params as readonly unknown[]) : [];
+    if (typeof keyspace !== "string" || typeof prefix !== "string")
+      throw new CremaError("CREMA_PROTOCOL", "not a keyspace watch");
+    // The rights of a user are checked against the keyspace and prefix of each call.
+    const owner = JSON.stringify([from.node, from.boot, keyspace, prefix]);
+    if (typeof stream === "number") return streams.next(stream, WATCH_WAIT_MS, owner);
+    return streams.begin(api.watch(keyspace, prefix, null), WATCH_WAIT_MS, owner);
+  });
+  calls.handle(METHOD_KEYSPACES, async (params, _from, timeoutMs, speaks): Promise<KeyspaceAnswer> => {
+    const [name, ...given] = Array.isArray(params) ? (params as readonly unknown[]) : [];
+    if (typeof name !== "string" || !Object.hasOwn(METHODS, name))
+      throw new CremaError("CREMA_PROTOCOL", `unknown keyspace request: ${String(name)}`);
+    const method = name as Method;
+    if (speaks < SINCE.eventualConfirmations) {
+      refuseStalledWrite(node.eventual.stalls, timeoutMs, METHODS[method].effect === "each-time");
+      return await answerOf(api, method, given);
+    }
+    const answer = await answerOf(api, method, given);
+    return { ...answer, time: node.eventual.replica.clock.next(node.clock.wallMs(), null) };
+  });
+}
+
+async function answerOf(
+  api: LocalKeyspaces,
+  method: Method,
+  given: readonly unknown[],
+): Promise<KeyspaceAnswer> {
+  try {
+    const ask = api[method] as Ask;
+    const value = (await ask.apply(api, [...given])) ?? null;
+    if (typeof value === "object" || (typeof value === "string" && value.length > FITS_BYTES))
+      encodeValue(value);
+    return { value };
+  } catch (error) {
+    if (error instanceof TooFewAnswersError) return { shortfall: shortfallOf(error) };
+    if (error instanceof UnsendableValueError) throw tooLarge(error);
+    if (error instanceof TypeError || error instanceof RangeError)
+      throw new CremaError("CREMA_PROTOCOL", error.message, { cause: error });
+    throw error;
+  }
+}
+
+/** The error for a value that does not fit a call. */
+export function tooLarge(cause: UnsendableValueError): CremaError {
+  return new CremaError("CREMA_VALUE_TOO_LARGE", `too large for a client: ${cause.message}`, { cause });
+}
+
+function shortfallOf({ what, answered, needed, retryable }: TooFewAnswersError): Shortfall {
+  return { what, answered: [...answered], needed, retryable };
+}

@@ -1,0 +1,313 @@
+/**
+ * The request interface of a read replica, for the servers and the typed API. Every read is answered from the copy before its call
+ * returns. A command that reads several shards therefore sees one position, and never half of a transaction.
+ */
+
+import { SHARD_COMMANDS } from "../../execution/commands/command-table.ts";
+import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
+import { keyOf } from "../../foundation/base/databases.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
+import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
+import type { EmbeddedApi } from "../../requests/contracts/request-api.ts";
+import { IncrementalQueries } from "../../requests/replica/incremental-queries.ts";
+import { queryLimitError } from "../../requests/replica/request-limits.ts";
+import { waitForStreams } from "../../storage/shard/cross-shard/stream-waits.ts";
+import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
+import type { LogOp } from "../../storage/shard/log-op.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import { querySpec } from "../../storage/shard/query-table.ts";
+import { needsOtherShards, type Reply, refusal } from "../../storage/shard/reply.ts";
+import type { CopyRules } from "../../storage/shard/scripts/script-runner.ts";
+import {
+  type CommandInvocation,
+  type Consistency,
+  type KeysQuestion,
+  NO_WAIT,
+  type ReplySink,
+  type TransactionCondition,
+  type TransactionStep,
+  type WaitingCall,
+} from "../../storage/shard/shard-api.ts";
+import type { SingleOp } from "../../storage/shard/transactions/step.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+import type { Conditions } from "./conditions.ts";
+import { type CrossShardReadDeps, readAcrossCopy } from "./cross-shard-reads.ts";
+
+export interface RequestDeps extends CrossShardReadDeps {
+  readonly clock: Clock;
+  readonly prefixes: readonly string[] | null;
+  readonly conditions: Conditions;
+  /** What every read fails with now, or null. */
+  refusal(): CremaError | null;
+}
+
+const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
+
+export function readOnlyError(): CremaError {
+  return new CremaError("CREMA_READONLY", "You can't write against a read only replica.");
+}
+
+export class ReplicaRequests implements EmbeddedApi {
+  readonly #deps: RequestDeps;
+  readonly #longAnswers: IncrementalQueries;
+  readonly #scriptRules: Omit<CopyRules, "shardMap"> = {
+    writeRefusal: `READONLY ${readOnlyError().message}`,
+    refusalOf: (query: Query) => {
+      const error = this.#keyRefusal(query);
+      return error && refusal(`ERR ${error.message}`);
+    },
+  };
+
+  constructor(deps: RequestDeps) {
+    this.#deps = deps;
+    this.#longAnswers = new IncrementalQueries(deps.clock, NO_TURN_NOTES);
+  }
+
+  get shardMap(): ShardMap {
+    const { shardMap } = this.#deps.copy;
+    if (shardMap !== null) return shardMap;
+    throw new CremaError("CREMA_NOT_READY", "the replica has not reached its source yet", {
+      retryable: true,
+    });
+  }
+
+  shardOf(key: string): ShardId {
+    return this.shardMap.shardOf(key);
+  }
+
+  allows(needed: number): boolean {
+    return needed <= CLUSTER_VERSION_MAX;
+  }
+
+  wallMs(): number {
+    return this.#deps.clock.wallMs();
+  }
+
+  randomU32(): number {
+    return this.#deps.random.nextU32();
+  }
+
+  read(shard: ShardId, query: Query, _consistency: Consistency, _timeoutMs: number, sink: ReplySink): void {
+    if (shard === ANY_SHARD) {
+      this.#runAlone({ shard, command: null, query }, sink);
+      return;
+    }
+    const refused = this.#admit([query]);
+    if (refused !== null) {
+      sink.fail(refused);
+      return;
+    }
+    const machine = this.#deps.copy.shard(shard);
+    // A long answer keeps the state of this moment while it is worked out.
+    const long = machine.longAnswerAt(query, this.#nowMs, null);
+    if (long === null) sink.reply(this.#answer(shard, query, this.#nowMs));
+    else this.#longAnswers.add(long, { answered: (reply) => sink.reply(reply), dropped: () => {} });
+  }
+
+  readHere(shard: ShardId, query: Query): Reply {
+    const refused = this.#admit([query]);
+    if (refused !== null) throw refused;
+    return this.#answer(shard, query, this.#nowMs);
+  }
+
+  readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
+    this.read(shard, { type: "stats" }, "local", timeoutMs, sink);
+  }
+
+  readAcrossShards(questions: readonly KeysQuestion[], _timeoutMs: number, sink: ReplySink): void {
+    const refused = this.#admit(questions.map(({ query }) => query));
+    const nowMs = this.#nowMs;
+    if (refused === null) sink.reply(questions.map(({ shard, query }) => this.#answer(shard, query, nowMs)));
+    else sink.fail(refused);
+  }
+
+  /** Scripts arrive here, whether they write or not. */
+  write(shard: ShardId, command: LogOp, _timeoutMs: number, sink: ReplySink): void {
+    this.#runAlone({ shard, command: command as SingleOp, query: null }, sink);
+  }
+
+  #runAlone(step: TransactionStep, sink: ReplySink): void {
+    this.transact([step], [], 0, {
+      reply: (replies) => sink.reply((replies as readonly Reply[])[0] ?? null),
+      fail: (error) => sink.fail(error),
+    });
+  }
+
+  transact(
+    given: readonly TransactionStep[],
+    conditions: readonly TransactionCondition[],
+    _timeoutMs: number,
+    sink: ReplySink,
+  ): void {
+    const steps = given.flatMap((step) => this.#readOnlyStep(step) ?? []);
+    const checks = conditions.map(({ key }): Query => ({ type: "versions", keys: [key], withExpiry: true }));
+    const refused =
+      steps.length < given.length
+        ? readOnlyError()
+        : this.#admit([...checks, ...steps.flatMap(({ query }) => query ?? [])]);
+    if (refused !== null) {
+      sink.fail(refused);
+      return;
+    }
+    const nowMs = this.#nowMs;
+    const holds = conditions.every(({ key, version, expiresAtMs }, at) => {
+      // The shard may have split since the key was watched.
+      const found = this.#answer(this.shardOf(key), checks[at] as Query, nowMs) as readonly Reply[];
+      return found[0] === version && (expiresAtMs === undefined || found[1] === expiresAtMs);
+    });
+    let replies: Reply = null;
+    try {
+      if (holds) replies = this.#run(steps, nowMs);
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      sink.fail(error);
+      return;
+    }
+    sink.reply(replies);
+  }
+
+  #run(steps: readonly TransactionStep[], nowMs: number): Reply {
+    if (steps.every(({ shard }) => shard !== ANY_SHARD)) {
+      const replies = steps.map((step) => this.#deps.copy.shard(step.shard).runOnCopy(step, nowMs));
+      if (!replies.some(needsOtherShards)) return replies;
+    }
+    return readAcrossCopy(this.#deps, this.shardMap, steps, nowMs);
+  }
+
+  /** `XREAD BLOCK`, the one blocking command that does not write. */
+  wait(
+    shard: ShardId,
+    { args }: CommandInvocation,
+    forMs: number,
+    timeoutMs: number,
+    sink: ReplySink,
+  ): WaitingCall {
+    const { clock, copy, conditions } = this.#deps;
+    const isRead = args[0]?.toLowerCase() === "xread";
+    const refused = isRead ? this.#admit([{ type: "call", args }]) : readOnlyError();
+    if (refused !== null) {
+      sink.fail(refused);
+      return NOT_WAITING;
+    }
+    if (shard === ANY_SHARD)
+      return waitForStreams(
+        this,
+        SHARD_COMMANDS.find("xread") as ShardCommand,
+        { args },
+        forMs,
+        timeoutMs,
+        sink,
+      );
+    const query: Query = { type: "call", args: this.#withLastIds(shard, args) };
+    const { shardMap } = this;
+    let reply: Reply = null;
+    let revision = -1;
+    let isLeft = false;
+    const isDone = (): boolean => {
+      if (copy.served === null) return false;
+      // After a split the streams may be on any shards.
+      const isMoved = copy.shardMap !== shardMap;
+      const watched = isMoved ? copy.shards : [copy.shard(shard)];
+      const latest = watched.reduce((sum, each) => sum + each.revision, 0);
+      if (latest === revision) return false;
+      revision = latest;
+      reply = isMoved ? this.#readAnywhere(query) : this.#answer(shard, query, this.#nowMs);
+      return reply !== null || forMs === NO_WAIT;
+    };
+    const timer = forMs > 0 ? clock.setTimer(forMs, () => end(null)) : null;
+    const end = conditions.add(isDone, (error) => {
+      timer?.cancel();
+      if (isLeft) return;
+      if (error === null) sink.reply(reply);
+      else sink.fail(error);
+    });
+    const leave = (): boolean => {
+      isLeft = true;
+      end(null);
+      return true;
+    };
+    return { stop: () => end(null), leave };
+  }
+
+  /** A limit of cross-shard reads gives an error reply. */
+  #readAnywhere(query: Query): Reply {
+    try {
+      const replies = this.#run([{ shard: ANY_SHARD, command: null, query }], this.#nowMs);
+      return (replies as readonly Reply[])[0] ?? null;
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+      return refusal(`ERR ${error.message}`);
+    }
+  }
+
+  get #nowMs(): number {
+    return Math.floor(this.#deps.clock.wallMs());
+  }
+
+  /** Replaces each `$` of an XREAD by the id of its stream's last entry. */
+  #withLastIds(shard: ShardId, args: readonly string[]): readonly string[] {
+    const firstKey = args.findIndex((arg) => arg.toLowerCase() === "streams") + 1;
+    const streams = (args.length - firstKey) / 2;
+    return args.map((arg, at) => {
+      if (arg !== "$" || at < firstKey + streams) return arg;
+      const last = ["XREVRANGE", args[at - streams] ?? "", "+", "-", "COUNT", "1"];
+      const entries = this.#answer(shard, { type: "call", args: last }, this.#nowMs);
+      return Array.isArray(entries) ? String(entries[0]?.[0] ?? "0-0") : "0-0";
+    });
+  }
+
+  /** null if the step writes. The script cache is the replica's own. */
+  #readOnlyStep(step: TransactionStep): TransactionStep | null {
+    const { command } = step;
+    if (command === null || command.type === "load-script" || command.type === "forget-scripts") return step;
+    if (command.type !== "run-script" && command.type !== "call-function") return null;
+    const onCopy = { ...this.#scriptRules, shardMap: this.shardMap };
+    return { ...step, command: { ...command, order: { ...command.order, onCopy } } };
+  }
+
+  #answer(shard: ShardId, query: Query, nowMs: number): Reply {
+    const machine = this.#deps.copy.shard(shard);
+    return machine.pinned.resolve(machine.queryAt(query, nowMs, null) as Reply);
+  }
+
+  #admit(queries: readonly Query[]): CremaError | null {
+    let refused = this.#deps.refusal();
+    for (const query of queries) refused ??= queryLimitError(query) ?? this.#keyRefusal(query);
+    return refused;
+  }
+
+  #keyRefusal(query: Query): CremaError | null {
+    const { prefixes } = this.#deps;
+    return prefixes && refusalOfKeys(prefixes, query);
+  }
+}
+
+// A replica of some prefixes cannot tell whether another key exists, so it refuses to read one.
+
+/** The error for a query that names a key outside `prefixes`, or a pattern that only such keys can match; otherwise null. */
+function refusalOfKeys(prefixes: readonly string[], query: Query): CremaError | null {
+  if (isHeld(prefixes, query)) return null;
+  const held = prefixes.map(textFromBinary).join(", ");
+  return new CremaError(
+    "CREMA_NOT_REPLICATED",
+    `this replica holds only keys that begin with ${held}: read others from the cluster`,
+  );
+}
+
+function isHeld(prefixes: readonly string[], query: Query): boolean {
+  const holds = (name: string): boolean => prefixes.some((prefix) => keyOf(name).startsWith(prefix));
+  if (query.type === "of-database" || query.type === "uncounted") return isHeld(prefixes, query.query);
+  if (query.type === "scan" || query.type === "keys") {
+    const [start = ""] = (query.pattern ?? "").split(/[*?[\\]/, 1);
+    return holds(start) || prefixes.some((prefix) => prefix.startsWith(start));
+  }
+  const names: string[] = [];
+  querySpec(query).carry(query, { key: (name) => void names.push(name), value: () => {} }, SHARD_COMMANDS);
+  if (query.type === "call")
+    for (const at of SHARD_COMMANDS.find(query.args[0] ?? "")?.findPatterns?.(query.args) ?? [])
+      names.push(query.args[at]?.split("*", 1)[0] ?? "");
+  return names.every(holds);
+}

@@ -1,0 +1,155 @@
+/**
+ * Frames on a byte stream: `u32 length | u8 type | body`. The length counts type and body; numbers are
+ * big-endian. The network may cut a stream anywhere, and the reader joins the frames again. It checks each
+ * length before it allocates memory.
+ */
+
+import { Buffer } from "node:buffer";
+import { assert } from "../../../foundation/base/assert.ts";
+import { FRAME_BYTES_MAX } from "../../../foundation/base/limits.ts";
+import { ByteViews } from "../../../foundation/encoding/byte-views.ts";
+import type { ByteWriter } from "../../../foundation/encoding/byte-writer.ts";
+import { SpareBuffer } from "../../../foundation/encoding/spare-buffer.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+
+/** Length and type. */
+export const FRAME_HEADER_BYTES = 5;
+const LENGTH_BYTES = 4;
+/**
+ * An assembly buffer up to this size is kept for the next frame that spans chunks. A larger one may be reused
+ * until the garbage collector frees it.
+ */
+const ASSEMBLY_BYTES_KEPT_MAX = 256 * 1024;
+const NOTHING = Buffer.alloc(0);
+
+/**
+ * Starts a frame of `type` in `writer`. Everything written until {@link endFrame} is its body. Returns where
+ * it starts.
+ */
+export function beginFrame(writer: ByteWriter, type: number): number {
+  const start = writer.length;
+  writer.u32(0);
+  writer.u8(type);
+  return start;
+}
+
+/** Ends the frame that starts at `start`. A frame above the limit is discarded and fails an assertion. */
+export function endFrame(writer: ByteWriter, start: number): void {
+  const bytes = writer.length - start;
+  if (bytes > FRAME_BYTES_MAX) writer.reset(start);
+  assert(bytes <= FRAME_BYTES_MAX, "a frame keeps below its limit", { bytes });
+  writer.patchU32(start, bytes - LENGTH_BYTES);
+}
+
+/** A frame of zero bytes or above the limit. At the start of a connection the other end may not be a node at all. */
+export class FrameLengthError extends WireError {
+  readonly length: number;
+
+  constructor(length: number, lengthMax: number, offset: number) {
+    super(`frame of ${length} bytes, limit ${lengthMax}`, offset);
+    this.length = length;
+  }
+}
+
+/** Receives a frame. `body` is a view that is valid only during the call. */
+export type FrameHandler = (type: number, body: Uint8Array) => void;
+
+/**
+ * Splits a stream into frames. A frame within one chunk is a view on it. One that spans chunks is copied once
+ * into a buffer of its size. Throws {@link WireError} for a length of zero or above the limit; then the
+ * stream cannot be read any further.
+ */
+export class FrameReader {
+  readonly #onFrame: FrameHandler;
+  #frameBytesMax: number;
+  #stopped = false;
+  readonly #header = Buffer.alloc(LENGTH_BYTES);
+  /** Bytes of the length that have arrived; LENGTH_BYTES while a frame is being assembled. */
+  #headerBytes = 0;
+  /** Type and body of the frame that spans chunks. */
+  #assembly: Buffer = NOTHING;
+  readonly #spare = new SpareBuffer();
+  #assemblyLength = 0;
+  #assembled = 0;
+
+  /** `frameBytesMax` includes the header. */
+  constructor(onFrame: FrameHandler, frameBytesMax: number = FRAME_BYTES_MAX) {
+    this.#onFrame = onFrame;
+    this.#frameBytesMax = frameBytesMax;
+  }
+
+  /** Sets the limit from the next frame on. It is small before the handshake. */
+  limit(frameBytesMax: number): void {
+    this.#frameBytesMax = frameBytesMax;
+  }
+
+  /** Stops delivering frames, also those in the current chunk. */
+  stop(): void {
+    this.#stopped = true;
+    this.#assembly = NOTHING;
+  }
+
+  /** Reads the next chunk, of any size, and keeps no view of it. */
+  push(chunk: Uint8Array): void {
+    const views = new ByteViews(chunk);
+    let at = 0;
+    while (at < chunk.length && !this.#stopped) {
+      if (this.#headerBytes === LENGTH_BYTES) {
+        at = this.#continue(chunk, at);
+      } else if (this.#headerBytes === 0 && chunk.length - at >= LENGTH_BYTES) {
+        const length = this.#checked(readU32(chunk, at), at);
+        at = this.#start(chunk, views, at + LENGTH_BYTES, length);
+      } else {
+        this.#header[this.#headerBytes++] = chunk[at++] as number;
+        if (this.#headerBytes === LENGTH_BYTES) {
+          at = this.#start(chunk, views, at, this.#checked(readU32(this.#header, 0), at));
+        }
+      }
+    }
+  }
+
+  /** A frame of `length` bytes starts at `at`. Delivers it from the chunk, or starts to assemble it. */
+  #start(chunk: Uint8Array, views: ByteViews, at: number, length: number): number {
+    if (chunk.length - at >= length) {
+      this.#headerBytes = 0;
+      this.#onFrame(chunk[at] as number, views.of(at + 1, at + length));
+      return at + length;
+    }
+    if (this.#assembly.length < length)
+      this.#assembly = this.#spare.take(length) ?? Buffer.allocUnsafeSlow(length);
+    this.#assemblyLength = length;
+    this.#assembled = 0;
+    this.#headerBytes = LENGTH_BYTES;
+    return this.#continue(chunk, at);
+  }
+
+  #continue(chunk: Uint8Array, at: number): number {
+    const end = Math.min(chunk.length, at + this.#assemblyLength - this.#assembled);
+    this.#assembly.set(chunk.subarray(at, end), this.#assembled);
+    this.#assembled += end - at;
+    if (this.#assembled === this.#assemblyLength) {
+      const frame = this.#assembly;
+      this.#headerBytes = 0;
+      const isLarge = frame.length > ASSEMBLY_BYTES_KEPT_MAX;
+      if (isLarge) this.#assembly = NOTHING;
+      this.#onFrame(frame[0] as number, frame.subarray(1, this.#assemblyLength));
+      if (isLarge) this.#spare.give(frame);
+    }
+    return end;
+  }
+
+  #checked(length: number, at: number): number {
+    if (length < 1 || length > this.#frameBytesMax - LENGTH_BYTES) {
+      this.stop();
+      throw new FrameLengthError(length, this.#frameBytesMax - LENGTH_BYTES, at);
+    }
+    return length;
+  }
+}
+
+function readU32(bytes: Uint8Array, at: number): number {
+  return (
+    (bytes[at] as number) * 0x100_0000 +
+    (((bytes[at + 1] as number) << 16) | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number))
+  );
+}

@@ -1,0 +1,101 @@
+/**
+ * The keys that some commands may change before they are applied. A leased read of any other key need not wait for them.
+ * An operation that is not listed here counts as changing every key, so a new one is safe by default.
+ */
+import { GUARD_PREFIX } from "../../../foundation/base/computed-keys.ts";
+import { readLatin1 } from "../../../foundation/base/latin1.ts";
+import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
+import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
+import type { LogOp, SessionOp } from "../../../storage/shard/log-op.ts";
+import { EncodedSet } from "../../../storage/shard/ops/encoded-set.ts";
+import type { Query } from "../../../storage/shard/query.ts";
+import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
+
+/** The operations that change only the keys which they name, and the load guards of those keys. */
+export const KEYED_OPS: ReadonlySet<LogOp["type"]> = new Set([
+  "append",
+  "call",
+  "delete",
+  "delete-if-version",
+  "evict",
+  "expire",
+  "get-delete",
+  "get-expire",
+  "increment",
+  "increment-float",
+  "persist",
+  "remove-expired",
+  "rename",
+  "set",
+  "set-bit",
+  "set-if",
+  "set-many",
+  "set-many-expiring",
+  "set-range",
+  "take-tokens",
+] as const);
+
+/** The operations that change only the lock table. */
+const KEYLESS_OPS: ReadonlySet<LogOp["type"]> = new Set([
+  "acquire-lock",
+  "renew-lock",
+  "release-lock",
+] as const);
+
+/** Returns the keys that `command` may change, or null if that can be any key. */
+export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly string[] | null {
+  if (KEYLESS_OPS.has(command.type)) return [];
+  if (command.type === "remove-expired" || command.type === "evict")
+    return command.items.map(({ key }) => key);
+  const isKeyed =
+    command.type === "transaction"
+      ? command.steps.every((step) => step.command === null || KEYED_OPS.has(step.command.type))
+      : KEYED_OPS.has(command.type);
+  const keys = isKeyed ? keysOf(command, commands) : null;
+  return keys?.length === 0 ? null : keys;
+}
+
+/**
+ * Returns the keys whose writes can change the reply to `query`, or null if any write can. A write may serve a blocked client that
+ * moves an element to another key, release commands that wait behind a transaction, or remove a load guard.
+ */
+export function keysReadBy(query: Query, cache: CacheMachine): readonly string[] | null {
+  if (cache.waits.count !== 0 || cache.hasTransactions) return null;
+  const keys = query.type === "get" ? [query.key] : keysOf({ type: "ask", query }, cache.commands);
+  return keys === null || keys.some((key) => key.startsWith(GUARD_PREFIX)) ? null : keys;
+}
+
+/** Remembers for each key the position of its last write. Positions are positive, and must not fall. */
+export class WrittenKeys {
+  readonly #positions = new Map<string, number>();
+  #lastUnknown = 0;
+  #last = 0;
+
+  get size(): number {
+    return this.#positions.size;
+  }
+
+  add(sent: SessionOp, position: number, commands: ShardCommands): void {
+    const keys =
+      sent instanceof EncodedSet
+        ? [readLatin1(sent.data, sent.keyStart, sent.keyBytes)]
+        : keysWrittenBy(sent.command, commands);
+    this.#last = position;
+    if (keys === null) this.#lastUnknown = position;
+    else for (const key of keys) this.#positions.set(key, position);
+  }
+
+  /** Notes a write that may change any key. */
+  addUnknown(position: number): void {
+    this.#last = position;
+    this.#lastUnknown = position;
+  }
+
+  /** Returns the position of the last write that may change one of `keys`, or any key if that is null. Returns 0 if there is none. */
+  lastWriteOf(keys: readonly string[] | null): number {
+    if (keys === null) return this.#last;
+    let last = this.#lastUnknown;
+    for (const key of keys) last = Math.max(last, this.#positions.get(key) ?? 0);
+    return last;
+  }
+}

@@ -1,0 +1,58 @@
+/** The leader's duties for the locks of its shards: it ends expired leases, and drops the waiters of processes that are gone. */
+
+import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
+import { type ShardId, shardOfGroup } from "../../foundation/base/ids.ts";
+import { SWEEP_ITEMS_MAX } from "../../storage/shard/locks/lock-table.ts";
+import { ShardMachine } from "./shard-machine.ts";
+import type { ShardService } from "./shard-service.ts";
+
+export class LockSweep {
+  readonly #groups: MultiRaft;
+  readonly #service: ShardService;
+  /** Shards whose last sweep is not decided yet. */
+  readonly #underWay = new Set<ShardId>();
+
+  constructor(groups: MultiRaft, service: ShardService) {
+    this.#groups = groups;
+    this.#service = service;
+  }
+
+  /** Called ten times a second; cheap without locks. */
+  look(): void {
+    for (const group of this.#groups.groups()) {
+      const { machine } = group;
+      if (!(machine instanceof ShardMachine)) continue;
+      const { cache, lockQuestions } = machine;
+      if (lockQuestions.size === 0 && cache.locks.size === 0) continue;
+      if (!group.isReadyLeader) {
+        lockQuestions.drop();
+        continue;
+      }
+      lockQuestions.release(cache, group.machineClock.nowMs());
+      this.#sweep(shardOfGroup(group.id));
+    }
+  }
+
+  #sweep(shard: ShardId): void {
+    const [group, machine] = [this.#service.group(shard), this.#service.machine(shard)];
+    if (group?.isReadyLeader !== true || machine === undefined || this.#underWay.has(shard)) return;
+    const { locks } = machine.cache;
+    const nowMs = group.machineClock.nowMs();
+    const names = locks.due(nowMs);
+    // Owners beyond the limit are reported again later.
+    const missed = machine.lockQuestions.missed(locks.waitingOwners(), nowMs).slice(0, SWEEP_ITEMS_MAX);
+    if (names.length === 0 && missed.length === 0) return;
+    this.#underWay.add(shard);
+    this.#service.sweepLocks(
+      group,
+      { type: "sweep-locks", names, absent: missed.map(({ owner }) => owner) },
+      {
+        answered: () => {
+          this.#underWay.delete(shard);
+          if (names.length === SWEEP_ITEMS_MAX) this.#sweep(shard);
+        },
+        dropped: () => this.#underWay.delete(shard),
+      },
+    );
+  }
+}

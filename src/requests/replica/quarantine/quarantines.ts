@@ -1,0 +1,245 @@
+/**
+ * The halted replicas of a node, what members ask each other about them, and the operator's way past an entry that no replica can apply.
+ * @see docs/decisions/0042-quarantine.md
+ */
+
+import { encodeSkip, type Skip } from "../../../consensus/host/quarantine/skip-record.ts";
+import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
+import type { SnapshotTransfer } from "../../../consensus/host/snapshot-transfer.ts";
+import type { LogStore } from "../../../consensus/log-store/log-store.ts";
+import { holdersIn } from "../../../fleet/cluster/holders.ts";
+import { reportsOf } from "../../../fleet/cluster/report-gathering.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import { SINCE, type VersionGate } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import {
+  type GroupId,
+  groupOfShard,
+  isHex64,
+  type NodeId,
+  nodeId,
+  SHARDS_MAX,
+  type ShardId,
+  SYSTEM_GROUP,
+  shardId,
+  shardOfGroup,
+} from "../../../foundation/base/ids.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import { sleep } from "../../../foundation/ports/clock.ts";
+import type { Background } from "../../../foundation/scheduler/background.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { QuarantinedReplica, SkipOrder, SkipPlan } from "../../../requests/contracts/quarantine.ts";
+import { HaltedReplica } from "./halted-replica.ts";
+import { healthOf, type ReplicaHealth, readHealth } from "./replica-health.ts";
+import { type PlannedSkip, planSkip } from "./skip-plan.ts";
+
+/** Takes a shard and whether details are wanted; without a shard, it reports all halted replicas. */
+const METHOD_HEALTH = "quarantine.health";
+const METHOD_COPY = "quarantine.copy";
+const METHOD_SKIP = "quarantine.skip";
+const CALL = Object.freeze({ timeoutMs: 800, needs: SINCE.skippedEntries });
+/** Until a skip record has taken effect. */
+const SKIP_TIMEOUT_MS = 20_000;
+const LOOK_EVERY_MS = 100;
+
+export interface QuarantineMember extends Member {
+  readonly version: VersionGate;
+  readonly calls: Rpc;
+  readonly transfers: SnapshotTransfer;
+}
+
+export class Quarantines {
+  readonly #node: QuarantineMember;
+  readonly #store: LogStore;
+  readonly #background: Background;
+  readonly #halted = new Map<RaftGroup<unknown>, HaltedReplica>();
+
+  constructor(node: QuarantineMember, store: LogStore, background: Background) {
+    this.#node = node;
+    this.#store = store;
+    this.#background = background;
+    node.calls.handle(METHOD_HEALTH, (params) => {
+      const [shard, hasDetails] = Array.isArray(params) ? params : [];
+      return this.#health(shard === null ? null : shardIn(shard), hasDetails === true);
+    });
+    node.calls.handle(METHOD_COPY, (shard, from) => {
+      node.transfers.sendCopy(groupOfShard(shardIn(shard)), from.node);
+      return null;
+    });
+    node.calls.handle(METHOD_SKIP, (params) => {
+      const [shard, index, step, source] = Array.isArray(params) ? params : [];
+      const isSource = source === null || (typeof source === "string" && isHex64(source));
+      if (!Number.isSafeInteger(index) || !Number.isSafeInteger(step) || !isSource)
+        throw new WireError("malformed skip request: expected an index, a step and a source", 0);
+      this.#propose(shardIn(shard), { index, step, source: source === null ? null : nodeId(source) });
+      return null;
+    });
+  }
+
+  /** Quarantined replicas on this node. */
+  get count(): number {
+    return [...this.#halted.values()].filter(({ isQuarantined }) => isQuarantined).length;
+  }
+
+  /** The machine of `id` has halted. `error`: what was thrown, or null. */
+  halted(id: GroupId, error: unknown): void {
+    const node = this.#node;
+    const group = node.groups.get(id);
+    const halt = group?.guard.halt;
+    if (group === undefined || halt == null) return;
+    const why = error instanceof Error ? (error.stack ?? halt.reason) : halt.reason;
+    node.log("error", `shard ${shardOfGroup(id)} halted at log entry ${halt.entry.index}: ${why}`);
+    if (this.#halted.has(group)) return;
+    const replica = new HaltedReplica(group, {
+      node,
+      store: this.#store,
+      background: this.#background,
+      survey: (shard, nodes) => this.#survey(shard, nodes, false),
+      askForCopy: (shard, from) => {
+        node.calls
+          .call(from, METHOD_COPY, shard, CALL)
+          .catch((failure: unknown) =>
+            node.log("debug", `failed to copy shard ${shard} from ${from}: ${String(failure)}`),
+          );
+      },
+      onOver: () => this.#halted.delete(group),
+    });
+    this.#halted.set(group, replica);
+  }
+
+  /** The quarantined replicas of all members that answer, by shard. */
+  async gather(): Promise<ReadonlyMap<ShardId, readonly QuarantinedReplica[]>> {
+    const found = new Map<ShardId, QuarantinedReplica[]>();
+    for (const [node, { shard, halt }] of await this.#allHalted()) {
+      if (halt?.isQuarantined !== true) continue;
+      found.set(shard, [
+        ...(found.get(shard) ?? []),
+        { nodeId: node, index: halt.index, reason: halt.reason },
+      ]);
+    }
+    return found;
+  }
+
+  /** What {@link skip} would do to each shard that has a halted replica. */
+  async plan(): Promise<readonly SkipPlan[]> {
+    const shards = new Set((await this.#allHalted()).map(([, { shard }]) => shard));
+    const planned = await Promise.all([...shards].sort((a, b) => a - b).map((shard) => this.#planFor(shard)));
+    return planned.flatMap((each) => each?.plan ?? []);
+  }
+
+  /**
+   * Skips what `order` names, if the plan still says the same, and resolves once a replica has got past it. CREMA_RECOVERY_REFUSED: nothing
+   * was done. Any other error: it may yet take effect.
+   */
+  async skip({ shard, index, step }: SkipOrder): Promise<SkipPlan> {
+    const node = this.#node;
+    const planned = await this.#planFor(shard);
+    if (planned?.plan.index !== index || planned.plan.step !== step)
+      throw refused(`shard ${shard} is not quarantined at step ${step} of entry ${index}`);
+    const { plan, leader, source } = planned;
+    if (plan.obstacle !== null || leader === null) throw refused(plan.obstacle ?? "the shard has no leader");
+    if (leader === node.nodeId) this.#propose(shard, { index, step, source });
+    else await node.calls.call(leader, METHOD_SKIP, [shard, index, step, source], CALL);
+    const deadlineMs = node.clock.nowMs() + SKIP_TIMEOUT_MS;
+    const isPast = ({ applied, halt }: ReplicaHealth): boolean =>
+      halt === null
+        ? applied > index
+        : halt.isQuarantined && (applied >= index || (halt.index === index && halt.step !== step));
+    for (;;) {
+      const replicas = await this.#survey(shard, this.#living(), false);
+      // The replica that salvages is the only one that can tell whether the skip has worked.
+      if ([...replicas].some(([at, health]) => (source ?? at) === at && isPast(health))) return plan;
+      if (node.lifecycle.isClosed || node.clock.nowMs() >= deadlineMs) break;
+      await sleep(node.clock, LOOK_EVERY_MS);
+    }
+    const message = `the skip of entry ${index} of shard ${shard} was proposed and has not taken effect yet; see 'crema status'`;
+    throw new CremaError("CREMA_TIMEOUT", message, { ambiguous: true });
+  }
+
+  #propose(shard: ShardId, skip: Skip): void {
+    const { groups, version, log } = this.#node;
+    const group = groups.get(groupOfShard(shard));
+    if (!version.allows(SINCE.skippedEntries))
+      throw refused("the shard's leader has not seen 'crema upgrade' yet");
+    if (group?.isLeader !== true || group.guard.halt?.entry.index !== skip.index)
+      throw refused(`shard ${shard} has changed since the plan was made; try again`);
+    const isSame = ({ index, step, source }: Skip) =>
+      index === skip.index && step === skip.step && source === skip.source;
+    if (group.guard.recordsAhead().some(isSame)) return;
+    if (group.raft.propose([encodeSkip(skip)]).type !== "proposed")
+      throw refused(`the leader of shard ${shard} is not accepting entries; try again`);
+    groups.markDirty(group.id);
+    log("warn", `shard ${shard}: proposed to skip step ${skip.step} of log entry ${skip.index}`);
+  }
+
+  async #planFor(shard: ShardId): Promise<PlannedSkip | null> {
+    const replicas = await this.#survey(shard, this.#living(), true);
+    return planSkip(replicas, this.#node.version.allows(SINCE.skippedEntries));
+  }
+
+  #health(shard: ShardId | null, hasDetails: boolean): readonly ReplicaHealth[] {
+    const groups = shard === null ? [...this.#halted.keys()] : [this.#node.groups.get(groupOfShard(shard))];
+    return groups.flatMap((group) => {
+      if (group === undefined || group.closed || (shard === null && !group.isHalted)) return [];
+      const replica = this.#halted.get(group);
+      // A plan needs to know which state the replica ends up with.
+      const isSettled = replica?.isQuarantined === true && !(hasDetails && replica.isRepairing);
+      return healthOf(group, isSettled, hasDetails);
+    });
+  }
+
+  async #allHalted(): Promise<readonly (readonly [NodeId, ReplicaHealth])[]> {
+    const ask = async (node: NodeId) =>
+      (await this.#ask(node, null, false)).map((health) => [node, health] as const);
+    return (await Promise.all(this.#living().map(ask))).flat();
+  }
+
+  async #survey(
+    shard: ShardId,
+    nodes: readonly NodeId[],
+    hasDetails: boolean,
+  ): Promise<ReadonlyMap<NodeId, ReplicaHealth>> {
+    const answers = await Promise.all(nodes.map((node) => this.#ask(node, shard, hasDetails)));
+    return new Map(nodes.flatMap((node, at) => (answers[at] ?? []).map((health) => [node, health] as const)));
+  }
+
+  /** Empty if `node` does not answer. */
+  async #ask(node: NodeId, shard: ShardId | null, hasDetails: boolean): Promise<readonly ReplicaHealth[]> {
+    const { nodeId: self, calls, gossip } = this.#node;
+    if (node === self) return this.#health(shard, hasDetails);
+    try {
+      const isOlder = (gossip.member(node)?.meta.protocolMax ?? SINCE.skippedEntries) < SINCE.skippedEntries;
+      if (!isOlder) return readHealth(await calls.call(node, METHOD_HEALTH, [shard, hasDetails], CALL));
+      if (shard === null) return [];
+      // In an older release a replica that fails is gone, so one that is reported is healthy.
+      const reports = (await reportsOf(calls, node)).filter(
+        ({ group }) => group !== SYSTEM_GROUP && shardOfGroup(group) === shard,
+      );
+      return reports.map(({ applyIndex: applied, isLeader: leads, voters: members }) => {
+        return { shard, applied, leads, members, canCopy: false, halt: null, details: null };
+      });
+    } catch (error) {
+      if (error instanceof CremaError || error instanceof WireError) return [];
+      throw error;
+    }
+  }
+
+  /** This node among them. */
+  #living(): readonly NodeId[] {
+    const { control, gossip, nodeId: self } = this.#node;
+    const isGone = (node: NodeId) => ["dead", "left"].includes(gossip.member(node)?.state ?? "");
+    return holdersIn(control.map)
+      .map((member) => member.nodeId)
+      .filter((node) => node === self || !isGone(node));
+  }
+}
+
+function shardIn(value: unknown): ShardId {
+  if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value < SHARDS_MAX)
+    return shardId(value);
+  throw new WireError("not a shard", 0);
+}
+
+function refused(message: string): CremaError {
+  return new CremaError("CREMA_RECOVERY_REFUSED", message);
+}

@@ -1,0 +1,97 @@
+/** What one node reports to another about its replica of a shard that may be quarantined. */
+
+import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
+import { isHex64, type NodeId, type ShardId, shardOfGroup } from "../../../foundation/base/ids.ts";
+import { WireError } from "../../../foundation/encoding/wire-error.ts";
+import type { EntryCommand } from "../../../requests/contracts/quarantine.ts";
+import { IGNORE_KEYS } from "../../../storage/shard/execution/command-table.ts";
+import { ShardMachine } from "../shard-machine.ts";
+import { commandsIn, describeCommands, doubtfulKeys, shownKeys } from "./failed-entry.ts";
+
+export interface HaltReport {
+  readonly index: number;
+  readonly step: number;
+  readonly reason: string;
+  /** False while the replica is still rebuilding its state or trying again. */
+  readonly isQuarantined: boolean;
+  /** It holds the state before the entry; or a half-applied one that can be salvaged; or neither. */
+  readonly holds: "exact" | "salvageable" | "nothing";
+}
+
+/** Only for the plan of a skip: it takes decoding the entry. */
+export interface EntryDetails {
+  readonly commandCount: number;
+  readonly commands: readonly EntryCommand[];
+  readonly removedKeys: readonly string[];
+  readonly removedKeyCount: number;
+}
+
+export interface ReplicaHealth {
+  readonly shard: ShardId;
+  readonly applied: number;
+  readonly leads: boolean;
+  readonly canCopy: boolean;
+  /** Voters and learners, as this replica knows them. */
+  readonly members: readonly NodeId[];
+  readonly halt: HaltReport | null;
+  readonly details: EntryDetails | null;
+}
+
+export function healthOf(
+  group: RaftGroup<unknown>,
+  isQuarantined: boolean,
+  hasDetails: boolean,
+): ReplicaHealth {
+  const { guard, raft, machine } = group;
+  const { halt } = guard;
+  const setAside = machine instanceof ShardMachine ? machine.setAside : null;
+  const holds = !guard.isDamaged ? "exact" : setAside === null ? "nothing" : "salvageable";
+  let details: EntryDetails | null = null;
+  if (halt !== null && hasDetails) {
+    const commands = commandsIn(halt.entry.data);
+    const removed = setAside === null ? [] : [...doubtfulKeys(setAside, commands, halt.step)];
+    details = {
+      commandCount: commands.length,
+      commands: describeCommands(
+        commands,
+        halt.step,
+        machine instanceof ShardMachine ? machine.cache.commands : IGNORE_KEYS,
+      ),
+      removedKeys: shownKeys(removed),
+      removedKeyCount: removed.length,
+    };
+  }
+  return {
+    shard: shardOfGroup(group.id),
+    applied: raft.applied,
+    leads: group.isLeader,
+    canCopy: guard.canSnapshot,
+    members: membersOf(group),
+    halt: halt && { index: halt.entry.index, step: halt.step, reason: halt.reason, isQuarantined, holds },
+    details,
+  };
+}
+
+export function membersOf({ raft }: RaftGroup<unknown>): readonly NodeId[] {
+  const { voters, votersOutgoing, learners } = raft.configuration;
+  return [...new Set([...voters, ...votersOutgoing, ...learners])];
+}
+
+/** Checks the fields that decisions rest on. Throws `WireError`. */
+export function readHealth(value: unknown): readonly ReplicaHealth[] {
+  if (Array.isArray(value) && value.every(isHealth)) return value;
+  throw new WireError("malformed replica health reports", 0);
+}
+
+function isHealth(value: Partial<ReplicaHealth> | null): value is ReplicaHealth {
+  if (typeof value !== "object" || value === null) return false;
+  const { shard, applied, members, halt, details } = value;
+  return (
+    [shard, applied].every(Number.isSafeInteger) &&
+    Array.isArray(members) &&
+    members.every((member) => typeof member === "string" && isHex64(member)) &&
+    (halt === null ||
+      ([halt?.index, halt?.step].every(Number.isSafeInteger) && typeof halt?.reason === "string")) &&
+    (details === null || (Array.isArray(details?.commands) && Array.isArray(details.removedKeys)))
+  );
+}

@@ -1,0 +1,580 @@
+/**
+ * What a shard's replica on this node does for requests, wherever they came from: proposes commands, answers reads,
+ * and sees to it that an expired key is gone by a committed entry before anybody is told that it is absent.
+ */
+
+import type { MultiRaft } from "../../consensus/host/multi-raft.ts";
+import type { RaftGroup } from "../../consensus/host/raft-group.ts";
+import type { OutcomeSink, ProposalFailure, ReadSink } from "../../consensus/host/state-machine.ts";
+import { eraOf, wasForced } from "../../consensus/raft/forced.ts";
+import type { ArgumentBytes } from "../../foundation/base/argument-bytes.ts";
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { ShardId } from "../../foundation/base/ids.ts";
+import { groupOfShard, logIndex } from "../../foundation/base/ids.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import { halvingsIn } from "../../foundation/sharding/layout-version.ts";
+import type {
+  AttemptFailure,
+  AttemptSink,
+  BatchSink,
+  EncodedCommands,
+} from "../../requests/contracts/attempt.ts";
+import { type CacheMachine, ExpiredFirst } from "../../storage/shard/cache-machine.ts";
+import type { KeyCopy } from "../../storage/shard/cross-shard/key-copy.ts";
+import type { SweepLocksOp } from "../../storage/shard/locks/lock-ops.ts";
+import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
+import type { DiscardCopyOp, MergeOp } from "../../storage/shard/merge/merge-ops.ts";
+import type { EvictOp } from "../../storage/shard/ops/evict.ts";
+import type { LockNewsQuery, WaitNewsQuery } from "../../storage/shard/queries/long-polls.ts";
+import type { Query } from "../../storage/shard/query.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import { markedShortOfMemory } from "../../storage/shard/scripts/short-of-memory.ts";
+import type { LocalStringSink } from "../../storage/shard/shard-api.ts";
+import type { SplitOp } from "../../storage/shard/split/split-ops.ts";
+import { isRefusedWhenRetired } from "../../storage/shard/split/split-routing.ts";
+import { decodeSessionOp, encodeSessionOp, mayTakeLong } from "../../storage/shard-codec/log-op-codec.ts";
+import type { ExpiryItem } from "../../storage/store/keyspace.ts";
+import { BatchRead, hasLongCommand, isKeyRead, proposeSingly } from "./batched-requests.ts";
+import type { GrowthGate } from "./capacity/growth-gate.ts";
+import { IncrementalQueries } from "./incremental-queries.ts";
+import { LeasedReplica } from "./leases/leased-replica.ts";
+import type { MissedOwner } from "./long-polls.ts";
+import { isMisplacedQuery, refusedAsMisplaced } from "./misplaced-query.ts";
+import { awaitsRepair, isClosed, refusesCommand, refusesQuery } from "./repair-gate.ts";
+import { ShardMachine } from "./shard-machine.ts";
+
+/** What requests need of the replicas on their way. A client has none. */
+export type Replicas = Pick<
+  ShardService,
+  | "answerHere"
+  | "answers"
+  | "appliedIndex"
+  | "canReadLocally"
+  | "group"
+  | "leased"
+  | "onLocalRead"
+  | "machine"
+  | "newestLayout"
+  | "propose"
+  | "proposeBatch"
+  | "read"
+  | "readBatch"
+  | "readString"
+  | "readIfHere"
+  | "readSoon"
+  | "reportsLocalReads"
+  | "sample"
+  | "usesLeases"
+>;
+
+export interface RequestListener {
+  /** Of one log entry. */
+  noteCommands(commands: readonly SessionOp[]): void;
+  noteQuery(query: Query): void;
+}
+
+export class ShardService {
+  readonly #groups: MultiRaft;
+  readonly #clock: Clock;
+  readonly #version: VersionGate | null;
+  readonly #turns: TurnNotes;
+  readonly #writer = new ByteWriter(4_096);
+  readonly #longAnswers: IncrementalQueries;
+  readonly #leased = new WeakMap<RaftGroup<Reply>, LeasedReplica>();
+  /** Who says whether a shard may grow. */
+  gate: GrowthGate | null = null;
+  /** Shards whose writes are refused for now, so that their lanes retry them: a consumer of the change stream is behind. */
+  readonly slowed = new Set<ShardId>();
+  /** The highest layout version that a replica here has, or is about to; after a merge also that of the cluster map. 0 before any change. */
+  newestLayout = 0;
+  /** Hears of the requests that the replicas here serve, while their distribution is being measured. */
+  sample: RequestListener | null = null;
+  /** Whether expired keys are removed before somebody asks for them. */
+  expiresByItself = true;
+  /** The machine time by this node's wall clock, for a replica whose own clock has missed a restart; otherwise null. */
+  suspectedMs: (cache: CacheMachine) => number | null = () => null;
+  /** Hears of every query that a replica here answered by itself. */
+  onLocalRead: ((shard: ShardId, query: Query) => void) | null = null;
+  /** Whether {@link onLocalRead} has a use for them now. */
+  reportsLocalReads: () => boolean = () => true;
+
+  constructor(
+    groups: MultiRaft,
+    clock: Clock,
+    turns: TurnNotes = NO_TURN_NOTES,
+    version: VersionGate | null = null,
+  ) {
+    this.#clock = clock;
+    this.#version = version;
+    this.#groups = groups;
+    this.#turns = turns;
+    this.#longAnswers = new IncrementalQueries(clock, turns);
+  }
+
+  /** Gives up what it still works on. */
+  close(): void {
+    this.#longAnswers.close();
+  }
+
+  group(shard: ShardId): RaftGroup<Reply> | undefined {
+    return this.#groups.get(groupOfShard(shard)) as RaftGroup<Reply> | undefined;
+  }
+
+  machine(shard: ShardId): ShardMachine | undefined {
+    const group = this.group(shard);
+    return group?.machine instanceof ShardMachine && !group.isHalted ? group.machine : undefined;
+  }
+
+  get usesLeases(): boolean {
+    return this.#groups.leases.isEnabled;
+  }
+
+  /** The replica of `shard` for leased reads; undefined if there is none, or leases are off. */
+  leased(shard: ShardId): LeasedReplica | undefined {
+    const group = this.usesLeases ? this.group(shard) : undefined;
+    if (group === undefined) return undefined;
+    let replica = this.#leased.get(group);
+    if (replica === undefined) {
+      replica = new LeasedReplica(group);
+      this.#leased.set(group, replica);
+    }
+    return replica;
+  }
+
+  /** Proposes an encoded session command; the sink learns the outcome of this attempt only. */
+  propose(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted || refusesCommand(group.machine, command)) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    const { machine } = group;
+    const isPaced =
+      group.isLeader && machine instanceof ShardMachine && this.gate?.delays(shard, machine, command);
+    if (isPaced === true || (this.slowed.has(shard) && group.isLeader)) {
+      sink.dropped("out-of-order");
+      return;
+    }
+    if (group.mayNotGrow && machine instanceof ShardMachine && machine.cache.mayGrow(commandIn(command))) {
+      sink.dropped("disk-full");
+      return;
+    }
+    if (this.#awaitsEra(group)) this.#beginTokenEra(group);
+    const asks = this.gate !== null && group.isLeader && machine instanceof ShardMachine;
+    const admitted = asks ? this.gate?.admit(shard, machine, command, sink) : sink;
+    if (admitted == null) this.#proposeWithoutRoom(shard, command, sink);
+    else if (machine instanceof ShardMachine && mayTakeLong(command)) {
+      const decoded = commandIn(command);
+      if (decoded.type === "acquire-lock") this.#beginTokenEra(group);
+      const amplified = machine.cache.amplifiedBytesOf(decoded);
+      const expected = amplified > 0 ? this.gate?.expect(shard, amplified, admitted) : admitted;
+      group.submit(command, expected ?? admitted, machine.cache.entryShareOf(decoded));
+    } else group.submit(command, admitted);
+  }
+
+  /** Refuses a command that does not fit, unless it has scripts, which may turn out to remove data. */
+  #proposeWithoutRoom(shard: ShardId, command: Uint8Array, sink: AttemptSink): void {
+    const sent = decodeSessionOp(new ByteReader(command));
+    const marked = markedShortOfMemory(sent.command);
+    if (marked === null) {
+      sink.dropped("capacity");
+      return;
+    }
+    const writer = new ByteWriter(command.length);
+    encodeSessionOp(writer, { ...sent, command: marked });
+    this.propose(shard, writer.view(), sink);
+  }
+
+  /** As {@link propose} for each of `commands`. */
+  proposeBatch(shard: ShardId, commands: EncodedCommands, sink: BatchSink): void {
+    const group = this.group(shard);
+    const { bytes, count } = commands;
+    const isSubmitted =
+      group !== undefined &&
+      !this.#awaitsEra(group) &&
+      !isClosed(group.machine) &&
+      !this.slowed.has(shard) &&
+      this.gate?.admitsAll(shard) !== false &&
+      !hasLongCommand(bytes, commands) &&
+      group.submitMany(bytes, count, sink);
+    if (!isSubmitted) proposeSingly(this, shard, commands, sink);
+  }
+
+  /** As {@link read} for each of `queries`. */
+  readBatch(shard: ShardId, queries: readonly Query[], sink: BatchSink): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted || awaitsRepair(group.machine) || !queries.every(isKeyRead)) {
+      for (const query of queries) this.read(shard, query, sink.split());
+      return;
+    }
+    new BatchRead(this, shard, queries, sink, (query, own) =>
+      new LeaderRead(this, shard, query, own).granted(),
+    ).start(group);
+  }
+
+  /** The answer to `query` is looked up now. */
+  answers(query: Query): void {
+    this.#turns.begins("query", query.type);
+    this.sample?.noteQuery(query);
+  }
+
+  /** A linearizable read at the leader: a quorum or a lease confirms the leadership first. With `acceptsFollower`, any holder of a lease may answer. */
+  read(shard: ShardId, query: Query, sink: AttemptSink & { readonly acceptsFollower?: boolean }): void {
+    const group = this.group(shard);
+    if (group === undefined || group.isHalted || refusesQuery(group.machine, query)) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    if (query.type === "wait-news" || query.type === "lock-news") {
+      hold(group, query, sink);
+      return;
+    }
+    if (sink.acceptsFollower === true && this.#answerLeased(shard, query, sink)) return;
+    group.read(new LeaderRead(this, shard, query, sink));
+  }
+
+  #answerLeased(shard: ShardId, query: Query, sink: AttemptSink): boolean {
+    const replica = isKeyRead(query) ? this.leased(shard) : undefined;
+    const cache = replica?.open();
+    const reply = cache && replica?.answer(query, cache);
+    if (cache === undefined || reply === undefined) return false;
+    this.answers(query);
+    this.onLocalRead?.(shard, query);
+    sink.answered(reply, cache.appliedIndex);
+    return true;
+  }
+
+  /** Whether this node's replica has ever been filled: before that its state says nothing. */
+  canReadLocally(shard: ShardId): boolean {
+    const group = this.group(shard);
+    return group !== undefined && wasFilled(group);
+  }
+
+  /** The newest entry that this replica has applied; 0 without one. */
+  appliedIndex(shard: ShardId): number {
+    return this.machine(shard)?.cache.appliedIndex ?? 0;
+  }
+
+  /** What this replica holds, as it is; may be stale, never uncommitted. Only if {@link canReadLocally}. */
+  readLocal(shard: ShardId, query: Query): Reply {
+    const reply = this.readIfHere(shard, query, 0);
+    if (reply === undefined)
+      throw new CremaError("CREMA_INTERNAL", `the replica of shard ${shard} on this node has no data yet`);
+    return reply;
+  }
+
+  /**
+   * {@link readLocal} if {@link canReadLocally} and the entry at `floor` is applied here, and what its disk held, with one look for the replica;
+   * else undefined. Likewise for a query that takes long: see {@link answerHere}.
+   */
+  readIfHere(shard: ShardId, query: Query, floor: number): Reply | undefined {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined || cache.takesLong(query)) return undefined;
+    return this.#readNow(shard, group, cache, query);
+  }
+
+  /** As {@link readIfHere} for the state of a key, which nobody is shown before it has been checked. */
+  copyHere(shard: ShardId, key: string, floor: number): KeyCopy | undefined {
+    const group = this.group(shard);
+    const cache = group && this.#machineAt(group, floor)?.cache;
+    if (group === undefined || cache?.fence?.admits(key) === false) return undefined;
+    return cache?.copyOfKey(key, group.machineClock.nowMs());
+  }
+
+  /** As {@link readIfHere} for a GET of the key in argument 1. False, with no effect, unless the key is absent or a string that has not expired. */
+  readString(shard: ShardId, args: ArgumentBytes, floor: number, to: LocalStringSink): boolean {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined) return false;
+    if (cache.fence?.admits(args.stringAt(1)) === false) return false;
+    const nowMs =
+      cache.nextExpiryMs() === null
+        ? 0
+        : Math.max(group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache) ?? 0);
+    if (!cache.readString(args.view, args.startOf(1), args.lengthOf(1), nowMs, to)) return false;
+    if (this.reportsLocalReads()) this.onLocalRead?.(shard, { type: "get", key: args.stringAt(1) });
+    return true;
+  }
+
+  /** Answers as {@link readIfHere}, over several turns if that takes long. */
+  answerHere(shard: ShardId, query: Query, floor: number, sink: AttemptSink): void {
+    const group = this.group(shard);
+    const cache = group === undefined ? undefined : this.#machineAt(group, floor)?.cache;
+    if (group === undefined || cache === undefined) {
+      sink.dropped(refusalBy(group));
+      return;
+    }
+    if (refusedAsMisplaced(cache, query, sink)) return;
+    const nowMs = group.machineClock.nowMs();
+    const long = cache.longAnswerAt(query, nowMs, this.#doubtedUntilMs(group, cache));
+    if (long !== null) {
+      this.#longAnswers.add(long, sink);
+      if (this.onLocalRead !== null) this.onLocalRead(shard, query);
+      return;
+    }
+    const reply = this.#readNow(shard, group, cache, query);
+    if (reply === undefined) sink.dropped("not-leader");
+    else sink.answered(reply, cache.appliedIndex);
+  }
+
+  /** Answers by the committed entries alone, as a linearizable read must: a key that only a clock hides could return under the next leader. */
+  answerCommitted(shard: ShardId, query: Query, sink: AttemptSink): void {
+    const machine = this.machine(shard);
+    if (machine !== undefined && this.answerSpecially(machine, query, null, sink)) return;
+    const reply = machine?.cache.query(query, null);
+    if (reply === undefined || reply instanceof ExpiredFirst) sink.dropped(refusalBy(this.group(shard)));
+    else sink.answered(reply, this.appliedIndex(shard));
+  }
+
+  /** As {@link machineAt}. A replica that has not reached the last merge lacks the keys of its child, and may not know that. */
+  #machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+    const machine = machineAt(group, floor);
+    const halvings = halvingsIn(this.newestLayout);
+    return halvings > 0 && (machine?.cache.merger.state.halvings ?? 0) < halvings ? undefined : machine;
+  }
+
+  /** A local read. Keys that have expired by this replica's clock are absent, committed or not. undefined: only the leader can tell. */
+  #readNow(shard: ShardId, group: RaftGroup<Reply>, cache: CacheMachine, query: Query): Reply | undefined {
+    if (isMisplacedQuery(cache, query)) return undefined;
+    const reply =
+      cache.nextExpiryMs() === null
+        ? cache.query(query, null)
+        : cache.queryAt(query, group.machineClock.nowMs(), this.#doubtedUntilMs(group, cache));
+    if (reply instanceof ExpiredFirst) return undefined;
+    if (this.onLocalRead !== null) this.onLocalRead(shard, query);
+    return reply;
+  }
+
+  /** After a restart, keys that expire before this machine time may be gone already. null: the replica's clock is not in doubt. */
+  #doubtedUntilMs(group: RaftGroup<Reply>, cache: CacheMachine): number | null {
+    const suspectedMs = this.suspectedMs(cache);
+    return suspectedMs === null || group.isReadyLeader ? null : suspectedMs;
+  }
+
+  /** Refuses a misplaced `query`, or begins to answer one that takes long; else returns false, and the sink hears nothing. */
+  answerSpecially(machine: ShardMachine, query: Query, nowMs: number | null, sink: AttemptSink): boolean {
+    if (refusedAsMisplaced(machine.cache, query, sink)) return true;
+    const answer = machine.cache.longAnswer(query, nowMs);
+    if (answer !== null) this.#longAnswers.add(answer, sink);
+    return answer !== null;
+  }
+
+  /**
+   * Answers as {@link readIfHere} once the entry at `floor` is applied here. False, and the sink hears nothing, unless this replica holds
+   * it: then word that it is committed follows at once, as long as there is a leader.
+   */
+  readSoon(shard: ShardId, query: Query, floor: number, sink: AttemptSink): boolean {
+    const group = this.group(shard);
+    if (group === undefined || !wasFilled(group) || group.raft.lastIndex < floor) return false;
+    group.readAfter(logIndex(neededBy(group, floor)), new ReplicaRead(this, shard, query, floor, sink));
+    return true;
+  }
+
+  removeExpired(group: RaftGroup<Reply>, items: readonly ExpiryItem[], sink: OutcomeSink<Reply>): void {
+    this.#submit(group, { type: "remove-expired", items }, sink);
+  }
+
+  /** Has `query` answered in its turn, behind the transactions that claim its keys. The read is lost if the leadership is. */
+  ask(group: RaftGroup<Reply>, query: Query, sink: AttemptSink): void {
+    this.#submit(
+      group,
+      { type: "ask", query },
+      {
+        answered: (reply, index) => sink.answered(reply, index),
+        dropped: (why) => sink.dropped(why === "unknown" ? "not-leader" : why),
+      },
+    );
+  }
+
+  /** Ends the calls that wait on a shard led here for a node that is missed. If that is lost, the leader will miss it again. */
+  dropWaits(shard: ShardId, missed: MissedOwner): void {
+    const group = this.group(shard);
+    if (group !== undefined)
+      this.#submit(group, { type: "drop-waits", ...missed }, { answered: () => {}, dropped: () => {} });
+  }
+
+  sweepLocks(group: RaftGroup<Reply>, command: SweepLocksOp, sink: OutcomeSink<Reply>): void {
+    this.#beginTokenEra(group);
+    this.#submit(group, command, sink);
+  }
+
+  /** This node has begun to lead `shard`. After a forced recovery, watchers should not have to wait for a write to learn of it. */
+  beganLeading(shard: ShardId): void {
+    const group = this.group(shard);
+    if (group !== undefined && this.#awaitsEra(group)) this.#beginTokenEra(group);
+  }
+
+  /** Whether `group` was recovered by force, and its state does not say so yet. */
+  #awaitsEra({ raft, machine }: RaftGroup<Reply>): boolean {
+    if (!wasForced(raft.term) || this.#version?.allows(SINCE.lockTable) !== true) return false;
+    return machine instanceof ShardMachine && machine.cache.locks.tokens.era < eraOf(raft.term);
+  }
+
+  /**
+   * Before the first token of a shard, and the first after a forced recovery, proposes a new era ahead of the command that may draw it.
+   * If the proposal is refused or lost, so is the command behind it.
+   */
+  #beginTokenEra(group: RaftGroup<Reply>): void {
+    const era = eraOf(group.raft.term);
+    if (!(group.machine instanceof ShardMachine) || group.machine.cache.locks.tokens.era >= era) return;
+    const wallMs = Math.max(0, Math.floor(this.#clock.wallMs()));
+    this.#submit(group, { type: "begin-token-era", era, wallMs }, { answered: () => {}, dropped: () => {} });
+  }
+
+  /** Proposes the removal of keys that were chosen, on a shard led here. */
+  evict(shard: ShardId, command: EvictOp, sink: OutcomeSink<Reply>): void {
+    const group = this.group(shard);
+    if (group === undefined) sink.dropped("not-leader");
+    else this.#submit(group, command, sink);
+  }
+
+  /** Proposes a step of a split or a merge, on a shard led here. */
+  reshard(
+    group: RaftGroup<Reply>,
+    command: SplitOp | MergeOp | DiscardCopyOp,
+    sink: OutcomeSink<Reply>,
+  ): void {
+    this.#submit(group, command, sink);
+  }
+
+  /** Proposes that all replicas record the change stream for `forMs`. Resolves when that is applied, or lost. */
+  recordChanges(group: RaftGroup<Reply>, forMs: number): Promise<unknown> {
+    return new Promise((resolve) =>
+      this.#submit(group, { type: "record-changes", forMs }, { answered: resolve, dropped: resolve }),
+    );
+  }
+
+  /** Proposes what needs no session. */
+  #submit(group: RaftGroup<Reply>, command: LogOp, sink: OutcomeSink<Reply>): void {
+    const isRetired = group.machine instanceof ShardMachine && group.machine.cache.merger.state.isRetired;
+    if (isRetired && isRefusedWhenRetired(command)) {
+      sink.dropped("not-leader");
+      return;
+    }
+    this.#writer.reset();
+    encodeSessionOp(this.#writer, { session: 0, sequence: 0, lowWater: 0, command });
+    group.submit(this.#writer.view(), sink);
+  }
+}
+
+/** Has the leader answer when there is news. It needs no majority: news is a hint, and what follows from it goes through the log. */
+function hold(group: RaftGroup<Reply>, query: WaitNewsQuery | LockNewsQuery, sink: AttemptSink): void {
+  const { machine } = group;
+  if (group.isReadyLeader && machine instanceof ShardMachine) {
+    const questions = query.type === "lock-news" ? machine.lockQuestions : machine.questions;
+    questions.ask(machine.cache, query, group.machineClock.nowMs(), sink);
+  } else sink.dropped("not-leader");
+}
+
+/** Why a replica that cannot serve refuses. Only a leader knows that no other replica can. */
+export function refusalBy(group: RaftGroup<Reply> | undefined): "quarantined" | "busy" | "not-leader" {
+  if (group?.isLeader === true && !group.isHalted && awaitsRepair(group.machine)) return "busy";
+  return group?.isLeader === true && group.guard.isStuck ? "quarantined" : "not-leader";
+}
+
+/** The machine of `group`, if it was filled, and has applied the entry at `floor` and what its disk held. */
+function machineAt(group: RaftGroup<Reply>, floor: number): ShardMachine | undefined {
+  const { machine } = group;
+  if (!wasFilled(group) || !(machine instanceof ShardMachine) || machine.repair === "closed")
+    return undefined;
+  const { appliedIndex } = machine.cache;
+  // Nearly always everything is applied that the disk held: the second question costs nothing then.
+  const isBehind =
+    appliedIndex < floor || (appliedIndex < group.heldAtStart && appliedIndex < neededBy(group, floor));
+  return isBehind ? undefined : machine;
+}
+
+function commandIn(encoded: Uint8Array): LogOp {
+  return decodeSessionOp(new ByteReader(encoded)).command;
+}
+
+/** Whether the machine holds what a leader, or the founding of the group, has said that this replica holds. */
+function wasFilled({ raft, isRestoring, isHalted }: RaftGroup<Reply>): boolean {
+  return raft.applied > 0 && raft.configuration.voters.length > 0 && !isRestoring && !isHalted;
+}
+
+/**
+ * What has to be applied for a read by somebody who was told of `floor`. What the disk held when this process began may have been acknowledged
+ * through the one before, unless a leader has replaced it since.
+ */
+function neededBy({ heldAtStart, raft }: RaftGroup<Reply>, floor: number): number {
+  return Math.max(floor, Math.min(heldAtStart, raft.lastIndex));
+}
+
+/** One read that waits for this replica. */
+class ReplicaRead implements ReadSink {
+  readonly #service: ShardService;
+  readonly #shard: ShardId;
+  readonly #query: Query;
+  readonly #floor: number;
+  readonly #sink: AttemptSink;
+
+  constructor(service: ShardService, shard: ShardId, query: Query, floor: number, sink: AttemptSink) {
+    this.#service = service;
+    this.#shard = shard;
+    this.#query = query;
+    this.#floor = floor;
+    this.#sink = sink;
+  }
+
+  granted(): void {
+    this.#service.answers(this.#query);
+    this.#service.answerHere(this.#shard, this.#query, this.#floor, this.#sink);
+  }
+
+  dropped(why: AttemptFailure): void {
+    this.#sink.dropped(why);
+  }
+}
+
+/** One read at the leader, from permission to answer. */
+class LeaderRead implements ReadSink, OutcomeSink<Reply> {
+  readonly #service: ShardService;
+  readonly #shard: ShardId;
+  readonly #query: Query;
+  readonly #sink: AttemptSink;
+
+  constructor(service: ShardService, shard: ShardId, query: Query, sink: AttemptSink) {
+    this.#service = service;
+    this.#shard = shard;
+    this.#query = query;
+    this.#sink = sink;
+  }
+
+  granted(): void {
+    this.#service.answers(this.#query);
+    const group = this.#service.group(this.#shard);
+    const machine = this.#service.machine(this.#shard);
+    if (group === undefined || machine === undefined || !group.isReadyLeader) {
+      this.#sink.dropped("not-leader");
+      return;
+    }
+    if (machine.cache.hasToWait(this.#query)) {
+      this.#service.ask(group, this.#query, this.#sink);
+      return;
+    }
+    const nowMs = group.machineClock.nowMs();
+    if (this.#service.answerSpecially(machine, this.#query, nowMs, this.#sink)) return;
+    const reply = machine.cache.query(this.#query, nowMs);
+    if (reply instanceof ExpiredFirst) this.#service.removeExpired(group, reply.items, this);
+    else this.#sink.answered(reply, machine.cache.appliedIndex);
+  }
+
+  /**
+   * An entry is committed that was stamped after the read was asked. So machine time has passed all that had expired by then, and what
+   * this replica holds now is newer than the question.
+   */
+  answered(): void {
+    this.#service.answerCommitted(this.#shard, this.#query, this.#sink);
+  }
+
+  /** Whatever became of the removal, the read changed nothing: it can be asked again. */
+  dropped(why: ProposalFailure): void {
+    this.#sink.dropped(why === "unknown" ? "not-leader" : why);
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * The RPC methods that a client with a user login may call, and the ACL rules that each needs. Whatever is not listed here is refused.
+ * Parameters are untrusted: a rule must check the type of every value that it relies on.
+ */
+
+import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import type { KeyAccess } from "../../foundation/base/categories.ts";
+import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { groupOfKey } from "../../keyspaces/crdt/group-key.ts";
+import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
+import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../../library/eventual-api/keyspace-calls.ts";
+import type { UserRights } from "../../network/transport/logins.ts";
+import { isClientReport, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
+import { denialOfChanges } from "./change-rights.ts";
+import {
+  type Denial,
+  MALFORMED,
+  needsCommand,
+  needsKey,
+  needsOneOf,
+  needsPrefix,
+  notAvailable,
+} from "./request-rights.ts";
+
+type Rule<Params> = (user: UserRights, params: Params) => Denial;
+
+export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, Rule<unknown>>([
+  [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
+  [METHOD_REPORT, (_user, report) => (isClientReport(report) ? null : MALFORMED)],
+  [METHOD_CHANGES, denialOfChanges],
+  [METHOD_KEYSPACES, denialOfKeyspaceCall],
+  [
+    METHOD_WATCH,
+    (user, params) => {
+      const [, keyspace, prefix] = listOf(params);
+      const name = nameOf(keyspace, prefix);
+      return name === null ? MALFORMED : needsPrefix(user, "get", name, "read");
+    },
+  ],
+]);
+
+export function denialOfMethod(user: UserRights, method: string, params: unknown): Denial {
+  const rule = USER_METHODS.get(method);
+  return rule === undefined ? notAvailable(`'${method}'`) : rule(user, params);
+}
+
+const onKey =
+  (command: string, access: KeyAccess): Rule<readonly unknown[]> =>
+  (user, [keyspace, key]) => {
+    const name = nameOf(keyspace, key);
+    return name === null ? MALFORMED : needsKey(user, command, name, access);
+  };
+const mayPut = onKey("set", "write");
+const mayDelete = onKey("del", "write");
+const mayCount = onKey("incrby", "read-write");
+const mayInclude = onKey("sadd", "write");
+const mayExclude = onKey("srem", "write");
+const mayManage: Rule<unknown> = (user) => needsCommand(user, "crema|manage");
+/** Writes in a single call. A client with a login always prepares and commits instead. */
+const legacy: Rule<unknown> = () => MALFORMED;
+
+const KEYSPACE_RULES: Readonly<Record<Method, Rule<readonly unknown[]>>> = {
+  get: onKey("get", "read"),
+  count: onKey("get", "read"),
+  members: onKey("smembers", "read"),
+  add: (user, given) => (Number.isFinite(given[2]) ? mayCount(user, given) : MALFORMED),
+  entries(user, [keyspace]) {
+    const prefix = nameOf(keyspace, "");
+    return prefix === null ? MALFORMED : needsPrefix(user, "get", prefix, "read");
+  },
+  list: (user) => needsCommand(user, "crema|status"),
+  repair: mayManage,
+  planSettings: mayManage,
+  create: mayManage,
+  drop: mayManage,
+  planExclude: mayExclude,
+  planForgetCounter: mayDelete,
+  reserve: denialOfReservation,
+  commit: denialOfCommit,
+  put: legacy,
+  putMany: legacy,
+  delete: legacy,
+  forgetCounter: legacy,
+  include: legacy,
+  exclude: legacy,
+};
+
+function denialOfKeyspaceCall(user: UserRights, params: unknown): Denial {
+  const [method, ...given] = listOf(params);
+  if (typeof method !== "string" || !Object.hasOwn(KEYSPACE_RULES, method)) return MALFORMED;
+  return given.every(hasValidTimeout) ? KEYSPACE_RULES[method as Method](user, given) : MALFORMED;
+}
+
+/** A reservation changes nothing, but reveals whether its first key exists. */
+function denialOfReservation(user: UserRights, [, id, keys]: readonly unknown[]): Denial {
+  if (typeof id !== "string" || nameOf(id.slice(1), "") === null || !Array.isArray(keys)) return MALFORMED;
+  if (id.startsWith(KINDS.sets)) return keys.length === 0 ? needsCommand(user, "sadd") : MALFORMED;
+  if (!id.startsWith(KINDS.values)) return MALFORMED;
+  // The denial names what is missing for the command that the user has.
+  const [other, preferred] = user.mayRun("del") ? [mayPut, mayDelete] : [mayDelete, mayPut];
+  return firstDenial(keys, (key) => {
+    const name = [id.slice(1), key];
+    return needsOneOf(user, ["del", "set"]) ?? (other(user, name) && preferred(user, name));
+  });
+}
+
+function denialOfCommit(user: UserRights, [write]: readonly unknown[]): Denial {
+  const { id, entries } = (write ?? {}) as { readonly id?: unknown; readonly entries?: unknown };
+  if (id === SETTINGS_ID) return mayManage(user, null);
+  if (typeof id !== "string" || !Array.isArray(entries)) return MALFORMED;
+  const keyspace = id.slice(1);
+  return firstDenial(entries, (entry) => {
+    const [key, value] = listOf(entry);
+    if (!isBinary(key) || (value !== null && !isBinary(value))) return MALFORMED;
+    if (id.startsWith(KINDS.values)) return (value === null ? mayDelete : mayPut)(user, [keyspace, key]);
+    const group = [keyspace, groupOfKey(key)];
+    if (id.startsWith(KINDS.sets)) return (value === null ? mayExclude : mayInclude)(user, group);
+    return id.startsWith(KINDS.counters) && value === null ? mayDelete(user, group) : MALFORMED;
+  });
+}
+
+/** As on the HTTP port, a key of an eventual keyspace counts as `keyspace/key`. A slash in the keyspace would make that ambiguous. */
+function nameOf(keyspace: unknown, key: unknown): string | null {
+  if (!isBinary(keyspace) || !isBinary(key)) return null;
+  const isValid = !keyspace.includes("/") && Math.max(keyspace.length, key.length) <= KEY_BYTES_MAX;
+  return isValid ? `${keyspace}/${key}` : null;
+}
+
+/** Wider code units would be cut to bytes on the way to other members, and name another key there. */
+function isBinary(value: unknown): value is string {
+  return typeof value === "string" && !/[\u0100-\uffff]/.test(value);
+}
+
+/** The last argument of most calls says how long the node waits for other members. */
+function hasValidTimeout(wait: unknown): boolean {
+  const { timeoutMs } = (wait ?? {}) as { readonly timeoutMs?: unknown };
+  return timeoutMs == null || (typeof timeoutMs === "number" && timeoutMs >= 0);
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
+}
+
+function firstDenial(items: readonly unknown[], denialOf: (item: unknown) => Denial): Denial {
+  for (const item of items) {
+    const denial = denialOf(item);
+    if (denial !== null) return denial;
+  }
+  return null;
+}

@@ -1,0 +1,95 @@
+/** Tracks the `CremaClient` programs that are connected to this node, and adds their requests to the node's request meter. */
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
+import { someRules } from "../../foundation/base/selectors.ts";
+import type { Clock } from "../../foundation/ports/clock.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import type { Rpc } from "../../network/transport/rpc.ts";
+import type { RequestTarget } from "../../requests/routing/forwarding.ts";
+import { type ClientReport, isClientReport, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import { RecentRate } from "../../requests/traffic/recent-rate.ts";
+import type { RequestMeter, RequestOrigin } from "../../requests/traffic/request-meter.ts";
+import { ServedRequestMeter } from "./legacy/served-request-meter.ts";
+
+export interface ConnectedClient {
+  /** The client's newest connection. */
+  readonly channel: Channel;
+  readonly connectedAtMs: number;
+  /** The rate of the client's requests that this node has counted. */
+  readonly rate: RecentRate;
+  readonly origin: RequestOrigin;
+}
+
+/**
+ * Wraps the target of a connection's requests so that they are counted. For a client that sends its own reports, it returns the
+ * target unchanged.
+ */
+export type MeterTarget = (target: RequestTarget) => RequestTarget;
+
+export class ConnectedClients {
+  readonly #meter: RequestMeter;
+  readonly #clock: Clock;
+  readonly #clients = new Map<NodeId, ConnectedClient>();
+
+  constructor(meter: RequestMeter, calls: Rpc, clock: Clock) {
+    this.#meter = meter;
+    this.#clock = clock;
+    calls.handle(METHOD_REPORT, (report, from) => {
+      const client = this.#clients.get(from.node);
+      if (client === undefined || !isClientReport(report))
+        throw new CremaError("CREMA_PROTOCOL", "malformed report of a client's requests");
+      this.#record(client, report);
+      return null;
+    });
+  }
+
+  all(): IterableIterator<ConnectedClient> {
+    return this.#clients.values();
+  }
+
+  opened(channel: Channel): MeterTarget {
+    const { remote, remoteHost, terms } = channel;
+    const connectedAtMs = this.#clock.nowMs();
+    const origin = {
+      description: `client ${remote.node} at ${remoteHost}`,
+      address: remoteHost,
+      name: `CremaClient-${remote.node}`,
+    };
+    const rate = new RecentRate(connectedAtMs);
+    this.#clients.set(remote.node, { channel, connectedAtMs, rate, origin });
+    if (terms.protocol >= SINCE.clientReports) return (target) => target;
+    const deps = { recorder: this.#meter.recorder("client", origin), rate, clock: this.#clock };
+    return (target) => new ServedRequestMeter(target, deps);
+  }
+
+  closed(channel: Channel): void {
+    const { node } = channel.remote;
+    if (this.#clients.get(node)?.channel === channel) this.#clients.delete(node);
+  }
+
+  #record({ channel, rate, origin }: ConnectedClient, report: ClientReport): void {
+    const meter = this.#meter;
+    const counts = meter.counts.client;
+    const before = counts.reads.total + counts.writes.total;
+    counts.reads.merge(report.reads.counts, report.reads.totalMs);
+    counts.writes.merge(report.writes.counts, report.writes.totalMs);
+    counts.failures += report.failures;
+    rate.add(counts.reads.total + counts.writes.total - before, this.#clock.nowMs());
+    for (const { name, code, message, tookMs } of report.errors) {
+      // The code needs no check, because the log ignores unknown codes. Control characters are removed, because they could forge
+      // a log line.
+      const error = new CremaError(code as CremaErrorCode, message.replace(/\p{Cc}/gu, " "));
+      meter.logFailure(name, error, tookMs, origin);
+    }
+    for (const slow of report.slowest)
+      if (slow.tookMs >= meter.slowLog.slowMs) meter.keepSlow(slow, slow.tookMs, origin);
+    const user = channel.terms.login?.user;
+    for (const [key, reads, writes] of report.keys)
+      if (
+        user === undefined ||
+        someRules(user, (rules) => rules.mayUse(key, "read") || rules.mayUse(key, "write"))
+      )
+        meter.hotKeys.add(key, reads, writes);
+  }
+}

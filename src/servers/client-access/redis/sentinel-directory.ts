@@ -1,0 +1,185 @@
+/**
+ * Which members answer the Sentinel protocol, and which of them should get clients. A node reports its port and state to each member once
+ * per change, and never polls. Gossip and the links supply liveness. The result is only advice: every member serves every key.
+ */
+
+import type { MapMember } from "../../../fleet/cluster/cluster-map.ts";
+import type { Member } from "../../../fleet/member/member.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../../foundation/base/errors.ts";
+import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import type { KnownSentinel, SentinelApi, SentinelView } from "../../admin/sentinel-api.ts";
+
+const METHOD = "node.sentinel";
+const CALL = { timeoutMs: 1_000, needs: SINCE.sentinels };
+/** Every node is unready during an election. That must not move clients. */
+const UNREADY_GRACE_MS = 3_000;
+/** Members that were lost within this time of each other are presumed to be behind the same partition. */
+const SAME_PARTITION_MS = 15_000;
+
+/** `degraded`: the node has been ready, but is not any more. */
+const STATES = ["starting", "ready", "degraded", "leaving"] as const;
+type State = (typeof STATES)[number];
+
+interface Report {
+  readonly boot: unknown;
+  readonly port: number;
+  readonly runId: string;
+  readonly state: State;
+  /** When gossip last had the member as alive. */
+  aliveAtMs: number;
+}
+
+interface Candidate extends KnownSentinel {
+  /** `unknown`: the member has no Sentinel port for this name. */
+  readonly state: State | "unknown";
+  readonly liveness: string;
+  /** Its link or disk is slow. A slow event loop does not count: Sentinel clients may cause it, and would take it along. */
+  readonly isSlow: boolean;
+  readonly aliveAtMs: number;
+}
+
+export class SentinelDirectory implements SentinelApi {
+  readonly #node: Member;
+  readonly #calls: Rpc;
+  readonly #reports = new Map<string, Report>();
+  /** What each member has acknowledged, with its boot nonce. */
+  readonly #sent = new Map<string, string>();
+  readonly #inFlight = new Set<NodeId>();
+  #readyAtMs: number | null = null;
+
+  constructor(node: Member, calls: Rpc) {
+    this.#node = node;
+    this.#calls = calls;
+    calls.handle(METHOD, (params) => {
+      const [id, boot, name, port, word, runId = ""] = Array.isArray(params) ? params : [];
+      const state = STATES.find((known) => known === word);
+      if (typeof id !== "string" || typeof port !== "number" || state === undefined)
+        throw new CremaError("CREMA_PROTOCOL", "malformed sentinel report");
+      if (node.options.sentinelPort === null || name !== node.options.sentinelName) return true;
+      // The sender repeats its report until this node's map lists it.
+      if (!node.control.map?.members.some(({ nodeId }) => nodeId === id)) return false;
+      this.#reports.set(id, { boot, port, runId: String(runId), state, aliveAtMs: node.clock.nowMs() });
+      return true;
+    });
+  }
+
+  refresh(port: number, isReady: boolean, runId: string): SentinelView {
+    const { nodeId, boot, control, clock } = this.#node;
+    const members = control.map?.members ?? [];
+    const own = { boot, port, runId, state: this.#ownState(isReady), aliveAtMs: clock.nowMs() };
+    this.#reports.set(nodeId, own);
+    const listed = new Set<string>(members.map((member) => member.nodeId));
+    for (const table of [this.#reports, this.#sent])
+      for (const id of table.keys()) if (!listed.has(id)) table.delete(id);
+    for (const member of members) if (member.nodeId !== nodeId) this.#send(member.nodeId, own);
+
+    const all = members.map((member) => this.#candidateOf(member));
+    const primaries = primariesOf(all);
+    const running = all.filter(
+      ({ state, liveness }) =>
+        state !== "leaving" && state !== "unknown" && (liveness === "alive" || liveness === "suspect"),
+    );
+    return {
+      primaries: byMachine(primaries),
+      sentinels: byMachine(
+        [...running, ...primaries].filter(({ isSelf, sentinelPort }) => !isSelf && sentinelPort !== 0),
+      ),
+      known: knownOf(all),
+    };
+  }
+
+  #ownState(isReady: boolean): State {
+    const nowMs = this.#node.clock.nowMs();
+    if (this.#node.lifecycle.isEnding) return "leaving";
+    if (isReady) this.#readyAtMs = nowMs;
+    if (this.#readyAtMs === null) return "starting";
+    return nowMs - this.#readyAtMs < UNREADY_GRACE_MS ? "ready" : "degraded";
+  }
+
+  #send(peer: NodeId, { boot, port, runId, state }: Report): void {
+    const { nodeId, gossip, options, log } = this.#node;
+    const member = gossip.member(peer);
+    if (member?.state !== "alive" || member.meta.protocolMax < CALL.needs) return;
+    const content = `${member.meta.nonce} ${state}`;
+    if (this.#sent.get(peer) === content || this.#inFlight.has(peer)) return;
+    this.#sent.delete(peer);
+    this.#inFlight.add(peer);
+    void this.#calls
+      .call(peer, METHOD, [nodeId, boot, options.sentinelName, port, state, runId], CALL)
+      .then(
+        (isAccepted) => isAccepted === true && this.#sent.set(peer, content),
+        (error: unknown) =>
+          log("debug", `sentinel report to node ${peer} will be repeated: ${String(error)}`),
+      )
+      .finally(() => this.#inFlight.delete(peer));
+  }
+
+  /** A closed link shows a killed process a second before gossip does. Celery gives up publishing in that time. */
+  #livenessOf(member: NodeId): string {
+    const { nodeId, gossip, links } = this.#node;
+    if (member === nodeId) return "alive";
+    const state = gossip.member(member)?.state ?? "dead";
+    return state === "alive" && links.channel(member) === null ? "suspect" : state;
+  }
+
+  #candidateOf({ nodeId, boot, address, respPort, worker, state, slowness, zone }: MapMember): Candidate {
+    const node = this.#node;
+    const latest = this.#reports.get(nodeId);
+    const report = latest?.boot === boot ? latest : undefined;
+    const liveness = this.#livenessOf(nodeId);
+    const nowMs = node.clock.nowMs();
+    if (report !== undefined && liveness === "alive") report.aliveAtMs = nowMs;
+    const current = state === "draining" ? "leaving" : (report?.state ?? "unknown");
+    const id = worker?.machine ?? nodeId;
+    return {
+      id,
+      host: address.host,
+      ...(zone !== "" && node.groups.leases.isConfigured ? { zone } : {}),
+      respPort,
+      // A member that has restarted counts as down until it has reported again.
+      sentinelPort: latest?.port ?? 0,
+      runId: report?.runId ?? "",
+      isDown: liveness !== "alive" || current === "leaving" || current === "unknown",
+      silentMs: Math.round(nowMs - (latest?.aliveAtMs ?? nowMs)),
+      isSelf: nodeId === node.nodeId || id === node.worker?.machine,
+      state: current,
+      liveness,
+      isSlow: slowness !== undefined && slowness.cause !== "event-loop",
+      aliveAtMs: report?.aliveAtMs ?? 0,
+    };
+  }
+}
+
+/** The best class of members that is not empty. */
+function primariesOf(all: readonly Candidate[]): readonly Candidate[] {
+  const alive = all.filter(({ liveness }) => liveness === "alive");
+  const ready = alive.filter(({ state }) => state === "ready");
+  const fast = ready.filter(({ isSlow }) => !isSlow);
+  if (ready.length > 0) return fast.length > 0 ? fast : ready;
+  // This node is in a minority. Its clients may well reach the members that it has lost.
+  const lost = 2 * alive.length <= all.length ? all.filter(({ state }) => state === "ready") : [];
+  const lostAtMs = Math.max(...lost.map(({ aliveAtMs }) => aliveAtMs));
+  if (lost.length > 0) return lost.filter(({ aliveAtMs }) => lostAtMs - aliveAtMs < SAME_PARTITION_MS);
+  // No node is ready, as when one shard has lost its majority. The other shards still serve.
+  const degraded = alive.filter(({ state }) => state === "degraded");
+  if (degraded.length > 0) return degraded;
+  const isLeaving = all.some(({ isSelf, state }) => isSelf && state === "leaving");
+  return isLeaving ? alive.filter(({ state, respPort }) => state === "unknown" && respPort !== 0) : [];
+}
+
+/** A machine is up while one of its workers is. A node without a disk returns under a new id, and replaces the member that had its address. */
+function knownOf(all: readonly Candidate[]): readonly KnownSentinel[] {
+  const downFirst = all
+    .filter(({ sentinelPort }) => sentinelPort !== 0)
+    .sort((left, right) => Number(right.isDown) - Number(left.isDown));
+  return [
+    ...new Map(byMachine(downFirst).map((each) => [`${each.host} ${each.sentinelPort}`, each])).values(),
+  ];
+}
+
+/** The workers of a machine share its ports. The last of them stands for it. */
+function byMachine(members: readonly KnownSentinel[]): readonly KnownSentinel[] {
+  return [...new Map(members.map((member) => [member.id, member])).values()];
+}

@@ -1,0 +1,104 @@
+/** Serves the connections of clients, which use the cluster without being members. */
+
+import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
+import { METHOD_KEYSPACES, METHOD_WATCH } from "../../library/eventual-api/keyspace-calls.ts";
+import type { Channel } from "../../network/transport/channel.ts";
+import {
+  FRAME_CALL,
+  FRAME_MESSAGES,
+  FRAME_REQUESTS,
+  FRAME_WATCH,
+} from "../../network/transport/format/frame-types.ts";
+import type { PeerLinks } from "../../network/transport/peer-links.ts";
+import type { PubSub } from "../../requests/pubsub/pubsub.ts";
+import type { Router } from "../../requests/routing/router.ts";
+import { METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
+import { ClientMessages } from "./client-messages.ts";
+import type { ConnectedClients, MeterTarget } from "./connected-clients.ts";
+import { adaptToOldClient, type OldClientDeps } from "./legacy/old-client-channel.ts";
+import type { OlderClients } from "./older-clients.ts";
+import { type UserServingNode, userFrames } from "./serve-user.ts";
+
+const OPEN_METHODS: ReadonlySet<string> = new Set([
+  METHOD_FETCH,
+  METHOD_KEYSPACES,
+  METHOD_WATCH,
+  METHOD_CHANGES,
+  METHOD_REPORT,
+]);
+
+export interface ServingNode extends OldClientDeps, UserServingNode {
+  readonly links: PeerLinks;
+  readonly turns: TurnWatch;
+  readonly messages: PubSub;
+  readonly connectedClients: ConnectedClients;
+  readonly olderClients: OlderClients;
+  readonly router: UserServingNode["router"] & Pick<Router, "refusal">;
+}
+
+/**
+ * Registers the handler for client connections. A client has one connection to each node that it uses. Clients may send requests,
+ * watch keys, publish and subscribe, use eventual keyspaces and fetch the cluster map; everything else is for members only. A
+ * client that has logged in as a user is further restricted by its ACL rules.
+ */
+export function serveClients(node: ServingNode): void {
+  const { links, turns, forwarding, watches } = node;
+  links.setChannelHandler("client", (channel) => {
+    const { login } = channel.terms;
+    const metered = node.connectedClients.opened(channel);
+    const oldClient =
+      channel.terms.protocol < SINCE.shardSplits ? adaptToOldClient(node, channel, metered) : null;
+    const serve =
+      login === undefined ? trustedFrames(node, channel, metered) : userFrames(node, channel, login, metered);
+    let messages: ClientMessages | undefined;
+    node.olderClients.opened(channel);
+    channel.onFrame = (type, body) => {
+      turns.begins("frame", "of a client");
+      // The cluster is stopping. The client repeats the request elsewhere when this node has closed.
+      if (type === FRAME_REQUESTS && node.router.refusal) return;
+      if (type === FRAME_MESSAGES) {
+        messages ??= new ClientMessages(node.messages, channel);
+        messages.onFrame(body);
+      } else if (!oldClient?.intercept(type, body)) serve(type, body);
+    };
+    channel.onDrain = () => {
+      forwarding.channelDrained(channel);
+      watches.channelDrained(channel);
+      messages?.drained();
+    };
+    channel.onClose = () => {
+      forwarding.channelClosed(channel);
+      watches.channelClosed(channel);
+      messages?.close();
+      oldClient?.close();
+      node.olderClients.closed(channel);
+      node.connectedClients.closed(channel);
+    };
+  });
+}
+
+/** Returns the frame handler for a client that has the cluster secret, or needs none. */
+function trustedFrames(
+  { forwarding, watches, calls, shards }: ServingNode,
+  channel: Channel,
+  metered: MeterTarget,
+): Channel["onFrame"] {
+  const requests = metered(shards);
+  return (type, body) => {
+    if (type === FRAME_REQUESTS) forwarding.onRequestFrame(channel, body, requests);
+    else if (type === FRAME_WATCH) watches.onFrame(channel, body);
+    else if (type === FRAME_CALL) calls.serve(channel, body, refuseMemberMethods);
+    else throw new WireError(`frame ${type} is for members only`, 0);
+  };
+}
+
+function refuseMemberMethods(method: string): CremaError | null {
+  return OPEN_METHODS.has(method)
+    ? null
+    : new CremaError("CREMA_PROTOCOL", `'${method}' is for members only`);
+}

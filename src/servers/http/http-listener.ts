@@ -1,0 +1,300 @@
+/**
+ * HTTP on `node:http`: finds the route of a request, reads its body, and sends what the route answers or how it failed.
+ */
+
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerOptions,
+  type ServerResponse,
+  STATUS_CODES,
+} from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import type { Duplex } from "node:stream";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { keyOf } from "../../foundation/base/databases.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
+import { isFailure, type RequestMeter } from "../../requests/traffic/request-meter.ts";
+import { PagedString } from "../../storage/store/collections/paged-string.ts";
+import type { Logger } from "../redis/logger.ts";
+import type { HttpAccess } from "./http-access.ts";
+import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
+import { clientOf, decoded, HttpRequest, readBody } from "./http-request.ts";
+import type { FoundPath, HttpAnswer, Route, RouteTable } from "./http-route.ts";
+import { REQUEST_ID_HEADER, type RequestIds } from "./request-ids.ts";
+import { ResponseSink } from "./response-sink.ts";
+
+/** A connection may be idle for so long. More than proxies usually keep theirs, so that the proxy closes first. */
+const KEEP_ALIVE_MS = 72_000;
+/** A browser gives no answer to a page that takes it for a script or a picture, and calls nothing a script that is none. */
+const NOT_FOR_PAGES = Object.freeze({
+  "cross-origin-resource-policy": "same-origin",
+  "x-content-type-options": "nosniff",
+});
+
+/** With it a browser asks for a name and a password. */
+const CHALLENGE = 'Basic realm="crema", charset="UTF-8"';
+
+/** A client has this long for the TLS handshake. */
+const HANDSHAKE_MS = 10_000;
+
+/** A certificate in PEM that is renewed while the server runs. */
+const PIECE_BYTES = 1024 * 1024;
+
+export interface RenewedCertificate {
+  readonly current: { readonly cert: Buffer; readonly key: Buffer };
+  /** Calls `listener` after each renewal, until the returned function is called. */
+  onChange(listener: () => void): () => void;
+}
+
+export interface ListenerDeps {
+  /** If set, the listener accepts only HTTPS. */
+  readonly certificate?: RenewedCertificate | null;
+  readonly routes: RouteTable;
+  readonly logger: Logger;
+  readonly turns: TurnNotes;
+  readonly meter: RequestMeter;
+  readonly ids: RequestIds;
+  readonly access: HttpAccess;
+  readonly usersKnown: Promise<void>;
+  /** Of a request's line and headers. */
+  readonly headBytesMax: number;
+  /** A request was answered. `route` is the pattern, never the path: paths have no end. */
+  readonly onAnswered: (route: string, method: string, status: number, seconds: number) => void;
+}
+
+export function createListener(parts: ListenerDeps): Server {
+  const options = { maxHeaderSize: parts.headBytesMax, keepAliveTimeout: KEEP_ALIVE_MS };
+  const { certificate = null } = parts;
+  const onRequest: RequestListener = (message, response) => void serve(parts, message, response);
+  const server =
+    certificate === null
+      ? createServer(options, onRequest)
+      : createHttpsServer(certificate, options, onRequest);
+  // A client may close its sending side once it has asked, and wait for the answer. Without this Node.js closes such a connection.
+  Object.assign(server, { httpAllowHalfOpen: true });
+  server.on("clientError", (error, socket) => answerGarbage(parts.ids.next(), error, socket));
+  return server;
+}
+
+function createHttpsServer(
+  certificate: RenewedCertificate,
+  options: ServerOptions,
+  onRequest: RequestListener,
+): Server {
+  const context = () => ({ cert: certificate.current.cert, key: certificate.current.key });
+  const tls = { ...context(), handshakeTimeout: HANDSHAKE_MS, allowHalfOpen: true };
+  const server = createTlsServer({ ...options, ...tls }, onRequest);
+  // Without a handshake there is no way to send an HTTP error.
+  server.prependListener("tlsClientError", (_error, socket) => socket.destroy());
+  // The certificate ends with the node, and so does this listener.
+  certificate.onChange(() => server.setSecureContext(context()));
+  return server;
+}
+
+async function serve(parts: ListenerDeps, message: IncomingMessage, response: ServerResponse): Promise<void> {
+  const begunMs = performance.now();
+  const method = message.method ?? "";
+  const id = parts.ids.idOf(message.headers);
+  response.setHeader(REQUEST_ID_HEADER, id);
+  for (const [name, value] of Object.entries(NOT_FOR_PAGES)) response.setHeader(name, value);
+  const [path = "", query = ""] = splitAtFirst(message.url ?? "", "?");
+  const found = parts.routes.find(path);
+  const route = found?.routes.get(method);
+  response.on("close", () => {
+    const seconds = (performance.now() - begunMs) / 1_000;
+    parts.onAnswered(route?.path ?? "unknown", method, response.statusCode, seconds);
+  });
+  try {
+    if (route !== undefined && route.right !== "nothing") await parts.usersKnown;
+    let caller = await parts.access.callerOf(message, route?.isForOtherPages);
+    if (found === null || route === undefined) {
+      refuseRoute(parts, found, id, response);
+      return;
+    }
+    // Of a stream without an end nobody waits for the rest with his own side closed: he has gone.
+    if (route.streams === true) message.socket.once("end", () => response.destroy());
+    const parameter = decoded(found.parameter);
+    caller.check(route.right, parameter);
+    checkType(route, message);
+    const body = await readBody(
+      message,
+      route.bodyBytesMax ?? Number.POSITIVE_INFINITY,
+      route.takesLongValue,
+    );
+    // Users may have changed while the body arrived.
+    if (!caller.isCurrent()) caller = await parts.access.callerOf(message, route.isForOtherPages);
+    caller.check(route.right, parameter);
+    parts.turns.begins(method, route.path);
+    const request = new HttpRequest({ id, message, response, parameter, query, body, caller });
+    const answer = await run(parts, route, request);
+    parts.turns.begins(method, route.path);
+    if (answer?.body instanceof PagedString) await sendInPieces(response, answer, answer.body);
+    else if (answer !== null) send(response, answer);
+  } catch (error) {
+    fail(parts, route, id, response, error);
+  }
+}
+
+/** Runs `route`, and records the request in the meter. */
+async function run({ meter }: ListenerDeps, route: Route, request: HttpRequest): Promise<HttpAnswer | null> {
+  const name = `${request.method} ${route.path}`;
+  const describe = () => `${name} with ${REQUEST_ID_HEADER} ${request.id}`;
+  const key = route.keyOf?.(request);
+  if (key !== undefined)
+    meter.httpCallers.record(request.caller.userName, request.response.req.socket.remoteAddress ?? "");
+  const readMs = performance.now();
+  try {
+    return await route.run(request);
+  } catch (error) {
+    if (!(error instanceof CremaError)) throw error;
+    meter.notes.failed(error, readMs, describe);
+    if (key !== undefined && isFailure(error)) meter.counts.http.failures++;
+    throw error;
+  } finally {
+    if (key !== undefined) {
+      const tookMs = performance.now() - readMs;
+      const isWrite = route.method !== "GET";
+      meter.counts.http.record(isWrite, tookMs);
+      if (meter.sampler.isDue()) meter.sampler.sample([key], isWrite);
+      if (tookMs >= meter.slowLog.slowMs) {
+        meter.notes.slow(tookMs, describe, () => route.shardOf?.(request) ?? null);
+        const address = clientOf(request.response.req.socket);
+        meter.slowLog.keep({ atMs: Date.now(), tookMs, args: [name, keyOf(key)], address, name: "http" });
+      }
+    }
+  }
+}
+
+function checkType(route: Route, { headers }: IncomingMessage): void {
+  if (route.method !== "POST") return;
+  const type = headers["content-type"]?.split(";")[0]?.trim().toLowerCase();
+  if (type === route.takes) return;
+  throw new HttpFailure(415, "UNSUPPORTED_MEDIA_TYPE", `content-type must be ${route.takes}`);
+}
+
+function refuseRoute(
+  { routes }: ListenerDeps,
+  found: FoundPath | null,
+  requestId: string,
+  response: ServerResponse,
+): void {
+  const failure = { retryable: false, ambiguous: false, requestId };
+  if (found === null) {
+    const body = { code: "NOT_FOUND", message: "no such route", ...failure, routes: routes.names };
+    send(response, { status: 404, body });
+    return;
+  }
+  const allow = [...found.routes.keys()].join(", ");
+  const body = {
+    code: "METHOD_NOT_ALLOWED",
+    message: `method not allowed; this path accepts ${allow}`,
+    ...failure,
+  };
+  send(response, { status: 405, headers: { allow }, body });
+}
+
+function send(response: ServerResponse, { status, headers = {}, body }: HttpAnswer): void {
+  const [type, bytes] = encoded(body);
+  response.statusCode = status ?? (bytes === null ? 204 : 200);
+  if (type !== null) response.setHeader("content-type", type);
+  for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
+  // 204 and 304 have no body, and no length of one.
+  if (bytes !== null) response.setHeader("content-length", bytes.length);
+  response.end(bytes ?? undefined);
+}
+
+/** Copies a long string only as fast as the client reads it. */
+async function sendInPieces(
+  response: ServerResponse,
+  { status = 200, headers }: HttpAnswer,
+  value: PagedString,
+): Promise<void> {
+  const sink = new ResponseSink(response, () => {});
+  response.writeHead(status, {
+    ...headers,
+    "content-type": "application/octet-stream",
+    "content-length": value.length,
+  });
+  for (const piece of value.split(PIECE_BYTES)) {
+    if (response.destroyed) return;
+    await sink.write(piece.toBytes());
+    // A socket that takes a piece at once reports its drain within the same turn.
+    await nextTurn();
+  }
+  response.end();
+}
+
+function encoded(body: unknown): readonly [type: string | null, bytes: Buffer | null] {
+  if (body === undefined) return [null, null];
+  if (Buffer.isBuffer(body)) return ["application/octet-stream", body];
+  if (typeof body === "string") return ["text/plain; charset=utf-8", Buffer.from(body)];
+  return ["application/json; charset=utf-8", Buffer.from(JSON.stringify(body))];
+}
+
+function fail(
+  { logger }: ListenerDeps,
+  route: Route | undefined,
+  requestId: string,
+  response: ServerResponse,
+  error: unknown,
+): void {
+  // The client has gone, or a stream broke off in the middle: there is nobody to tell, or no way to tell it.
+  if (response.destroyed || response.headersSent) {
+    response.destroy();
+    return;
+  }
+  let answer = failureAnswer(error);
+  if (answer === null) {
+    logger.error({ error, route: route?.path, requestId }, "HTTP request failed");
+    answer = INTERNAL_FAILURE;
+  }
+  const { status, body, retryAfterSeconds } = answer;
+  const sent: SentFailure = { ...body, requestId };
+  send(response, {
+    status,
+    body: sent,
+    headers: {
+      ...(retryAfterSeconds === null ? {} : { "retry-after": String(retryAfterSeconds) }),
+      ...(status === 401 ? { "www-authenticate": CHALLENGE } : {}),
+    },
+  });
+}
+
+/** What came is no HTTP, or its head is too long: there is no request that could be answered in the usual way. */
+function answerGarbage(requestId: string, error: Error & { readonly code?: string }, socket: Duplex): void {
+  if (error.code === "ECONNRESET" || !socket.writable) {
+    socket.destroy();
+    return;
+  }
+  const status = GARBAGE_STATUSES[error.code ?? ""] ?? 400;
+  const message = STATUS_CODES[status] ?? "";
+  const body = JSON.stringify({
+    code: "BAD_REQUEST",
+    message,
+    retryable: false,
+    ambiguous: false,
+    requestId,
+  });
+  const head = [
+    `HTTP/1.1 ${status} ${message}`,
+    "content-type: application/json; charset=utf-8",
+    `content-length: ${body.length}`,
+    "connection: close",
+    `${REQUEST_ID_HEADER}: ${requestId}`,
+  ];
+  socket.end(`${head.join("\r\n")}\r\n\r\n${body}`);
+}
+
+const GARBAGE_STATUSES: Readonly<Record<string, number>> = {
+  HPE_HEADER_OVERFLOW: 431,
+  ERR_HTTP_REQUEST_TIMEOUT: 408,
+};
+
+function splitAtFirst(text: string, mark: string): readonly [string, string] {
+  const at = text.indexOf(mark);
+  return at < 0 ? [text, ""] : [text.slice(0, at), text.slice(at + mark.length)];
+}

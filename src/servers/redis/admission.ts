@@ -1,0 +1,165 @@
+/**
+ * What becomes of a request when its turn has come: it is refused, waits for EXEC, or runs. Nothing has to be looked up for nearly all.
+ */
+
+import {
+  type CommandFacts,
+  forEachKey,
+  hasKeys,
+  hasOneKey,
+  keyListOf,
+} from "../../execution/commands/command-facts.ts";
+import { refusalOfKey } from "../../execution/commands/database-arguments.ts";
+import {
+  needsRelease,
+  SHORT_OF_MEMORY,
+  valueTooLarge,
+  wrongArguments,
+} from "../../execution/commands/replies/error-text.ts";
+import { findSubcommand } from "../../execution/commands/subcommands.ts";
+import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
+import { nameIn } from "../../foundation/base/databases.ts";
+import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
+import type { AdminApi } from "../admin/admin-api.ts";
+import { refusalOfAccess } from "./access-check.ts";
+import type { ServerCommand } from "./command-table.ts";
+import type { Request } from "./request.ts";
+import { setsImportCheckpoint } from "./transactions/import-checkpoint.ts";
+import { runLoggedRead } from "./transactions/logged-read.ts";
+
+/** A client that has asked for another database may believe to have it, for libraries send on without looking at the answer. */
+const IN_DATABASE =
+  "ERR not executed: SELECT failed on this connection. Send SELECT 0 or RESET to return to database 0";
+
+/** Begins `request`; it may settle before this returns. */
+export function admit(request: Request): void {
+  const { client, entry } = request;
+  const { transaction } = client;
+  const database = transaction?.database ?? client.database;
+  const refusal = refusalOf(request, database);
+  if (refusal !== null) {
+    refuse(request, refusal);
+    return;
+  }
+  if (entry.usesData && client.services.meter.sampler.isDue()) sampleKeys(request, database);
+  if (transaction?.holdsBack(entry) === true)
+    transaction.queue(request, entry, request.argumentBytes, request.longArguments);
+  else {
+    request.enter(database);
+    client.tracking?.starts(request);
+    if (!request.writes && request.footprint.path === "log") runLoggedRead(request);
+    else request.run();
+  }
+  const { monitors, shardApi } = client.services;
+  // Who has left them by this request is not told of it.
+  if (monitors.size !== 0 && entry.index >= 0) monitors.tell(request, shardApi.wallMs());
+}
+
+function sampleKeys({ client, spec, sent, countsAsWrite }: Request, database: number): void {
+  const keys = hasKeys(spec) ? keyListOf(spec, sent).map((key) => nameIn(database, key)) : [];
+  client.services.meter.sampler.sample(keys, countsAsWrite);
+}
+
+function refuse(request: Request, refusal: string): void {
+  request.isRejected = true;
+  const { client, entry } = request;
+  client.transaction?.spoil();
+  if (entry.spec.name !== "exec") {
+    request.refuse(refusal);
+    return;
+  }
+  client.endTransaction();
+  request.refuse(`EXECABORT Transaction discarded because of: ${refusal.replace(/^ERR /, "")}`);
+}
+
+/** Why `request` must not run; null when it may. */
+function refusalOf(request: Request, database: number): string | null {
+  const { client, args } = request;
+  const { spec } = request.entry;
+  const denied = client.user.isUnrestricted ? null : refusalOfAccess(request);
+  if (denied !== null) return denied;
+  const { subscriber } = client;
+  const misplaced = subscriber === null || request.entry.index < 0 ? null : subscriber.refusalOf(spec);
+  if (misplaced !== null) return misplaced;
+  if (client.wantsDatabase && (hasKeys(spec) || spec.family === "keyspace")) return IN_DATABASE;
+  if (!arityAllows(spec.arity, args.length)) return wrongArguments(spec.name);
+  const tooLong = request.longArguments === null ? null : refusalOfLongArguments(request);
+  if (tooLong !== null) return tooLong;
+  const unavailable = client.services.admin.replica === undefined ? null : refusalOnReplica(spec, args);
+  if (unavailable !== null) return unavailable;
+  if (spec.since !== undefined && !client.services.shardApi.allows(spec.since))
+    return notJoined(client.services.admin) ?? needsRelease("this command needs", spec.since);
+  const refusal = hasKeys(spec) ? refusalOfKeys(spec, args, database, client.services.shardApi) : null;
+  return refusal ?? (isShortOfMemory(request) ? SHORT_OF_MEMORY : null);
+}
+
+/**
+ * Whether a full node refuses `request` before it is looked at: what belongs to a transaction, and libraries. Any other write is refused by its
+ * shard, and only if it adds something.
+ */
+function isShortOfMemory({ client, entry, args }: Request): boolean {
+  const { transaction, services } = client;
+  if (transaction === null && entry.spec.subcommands === undefined) return false;
+  if (!services.tuning.isFull) return false;
+  const isExec = entry.spec.name === "exec";
+  if (isExec && transaction !== null)
+    return transaction.commands.some((queued) => needsMemory(queued.entry.spec, queued.args));
+  return needsMemory(entry.spec, args);
+}
+
+function needsMemory({ flags, subcommands }: ServerCommand, args: readonly string[]): boolean {
+  return (
+    (flags.includes("denyoom") && !setsImportCheckpoint(args)) ||
+    (subcommands !== undefined && findSubcommand(subcommands(), args[1] ?? "")?.needsMemory === true)
+  );
+}
+
+/** No command may run with the stand-in of an argument, unless it reads the value behind it. */
+function refusalOfLongArguments({ client, spec, longArguments }: Request): string | null {
+  const isAllowed = client.services.shardApi.allows(SINCE.wholeLongStrings);
+  for (const [index, { length }] of longArguments ?? [])
+    if (!isAllowed || spec.takesLongValue?.(index) !== true) return valueTooLarge(length);
+  return null;
+}
+
+/** A node without a cluster does not know yet what the members run. */
+function notJoined(admin: AdminApi): string | null {
+  const reason = admin.clusterId === null ? admin.notReadyReason() : null;
+  return reason === null ? null : `CLUSTERDOWN ${reason}`;
+}
+
+/** All keys have to be legal. */
+function refusalOfKeys(
+  spec: CommandFacts,
+  args: readonly string[],
+  database: number,
+  gate: VersionGate,
+): string | null {
+  if (hasOneKey(spec)) return refusalOfKey(args[1] as string, database, gate);
+  let refusal: string | null = null;
+  forEachKey(spec, args, (key) => {
+    refusal ??= refusalOfKey(key, database, gate);
+  });
+  return refusal;
+}
+
+// The commands that a read replica refuses before they run. Other writes, as in a script, are refused when they reach the copy.
+
+const READ_ONLY = "READONLY You can't write against a read only replica.";
+/** They need events, messages or the members, which a replica does not have. */
+const MEMBERS_ONLY: ReadonlySet<string> = new Set(["cluster", "psync", "sync", "wait", "waitaof"]);
+const MEMBER_PARAMETERS =
+  /^(?:(?:max-entries|maxmemory-policy|notify-keyspace-events) |cluster-enabled yes$)/i;
+
+/** The error for `args` on a read replica; null if it may run. */
+function refusalOnReplica({ name, flags, group }: ServerCommand, args: readonly string[]): string | null {
+  if (flags.includes("write")) return READ_ONLY;
+  const needsMember =
+    group === "pubsub" ||
+    MEMBERS_ONLY.has(name) ||
+    (name === "client" && /^(?:tracking on$|(?:un)?pause )/i.test(`${args[1]} ${args[2]}`)) ||
+    (name === "config" &&
+      args[1]?.toLowerCase() === "set" &&
+      args.some((arg, at) => at % 2 === 0 && MEMBER_PARAMETERS.test(`${arg} ${args[at + 1]}`)));
+  return needsMember ? "ERR not available on a read replica: connect to a node of the cluster" : null;
+}

@@ -1,0 +1,16 @@
+/** Who may follow the change stream over HTTP and the TCP export. */
+import type { User } from "../../execution/access/user.ts";
+import { someRules } from "../../foundation/base/selectors.ts";
+import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
+
+/** Why `user` may not follow the change stream, or no longer; null if they may. Slowing the writers affects all users. */
+export function changeRefusal(user: User, slowsWriters: boolean): string | null {
+  const lacking = !someRules(user, (rules) => rules.mayRun("sync"))
+    ? "sync"
+    : slowsWriters && !someRules(user, (rules) => rules.mayRun("crema", "manage"))
+      ? "crema|manage"
+      : null;
+  return (
+    lacking && `permission denied for user ${textFromBinary(user.name)}: the ACL rule +${lacking} is required`
+  );
+}

@@ -1,0 +1,107 @@
+/** Which member cluster clients are sent to for each slot, and the part of a SCAN that follows from it. */
+import { keyOf } from "../../../foundation/base/databases.ts";
+import { type NodeId, nodeId } from "../../../foundation/base/ids.ts";
+import { slotOf } from "../../../foundation/base/slots.ts";
+import type { RequestApi } from "../../../requests/contracts/request-api.ts";
+import type { AdminApi } from "../../admin/admin-api.ts";
+import type { MemberStatus } from "../../admin/status.ts";
+import type { Logger } from "../logger.ts";
+import type { ServerSettings } from "../server-settings.ts";
+import { rangesOfShards, type SlotRange, spreadSlots } from "./slots.ts";
+
+interface Services {
+  readonly admin: AdminApi;
+  readonly shardApi: RequestApi;
+  readonly settings: ServerSettings;
+  readonly logger: Logger;
+}
+
+const NARROWED_SCAN =
+  "SCAN returns only the keys of this node's slots to a client in cluster mode. If your programs expect one Redis server, they miss keys: " +
+  "run 'crema config set cluster-enabled no'. If they expect a Redis Cluster, set it to yes";
+
+/** The servers that have logged {@link NARROWED_SCAN}. */
+const warnedServers = new WeakSet<Services>();
+
+interface ScanningClient {
+  readonly services: Services;
+  readonly knowsSlots: boolean;
+  scannedSlots: readonly { readonly first: number; readonly last: number }[];
+}
+
+/** This member, and the other workers of its machine. */
+export function workersOfSelf(members: readonly MemberStatus[]): readonly NodeId[] {
+  const machine = members.find(({ self }) => self)?.worker?.machine;
+  const own = members.filter(
+    ({ self, worker }) => self || (machine !== undefined && worker?.machine === machine),
+  );
+  return own.map(({ nodeId }) => nodeId);
+}
+
+/** By node id, the node that cluster clients see. The workers of a machine share its Redis port, so they are one node with the machine's id. */
+export function asMachines(members: readonly MemberStatus[]): ReadonlyMap<NodeId, MemberStatus> {
+  const own = workersOfSelf(members);
+  const machines = new Map<string, MemberStatus>();
+  const machineOf = (member: MemberStatus): MemberStatus => {
+    if (member.worker === undefined) return member;
+    const { machine } = member.worker;
+    const found = machines.get(machine) ?? {
+      ...member,
+      nodeId: nodeId(machine),
+      self: own.includes(member.nodeId),
+    };
+    machines.set(machine, found);
+    return found;
+  };
+  const byNumber = members.toSorted(
+    (left, right) => (left.worker?.number ?? 0) - (right.worker?.number ?? 0),
+  );
+  return new Map(byNumber.map((member) => [member.nodeId, machineOf(member)]));
+}
+
+/**
+ * Living members with an open Redis port, and the slots for which they are asked. Where shards are ranges of slots it is the leader of each; while nobody
+ * knows it, any other.
+ */
+export function rangesOf({ admin, shardApi }: Services): readonly SlotRange<MemberStatus>[] {
+  const byId = asMachines(
+    admin
+      .members()
+      .filter(({ state, respPort }) => respPort !== 0 && (state === "alive" || state === "suspect")),
+  );
+  const living = [...new Set(byId.values())].sort((left, right) => (left.nodeId < right.nodeId ? -1 : 1));
+  // There are no leaders, and no shard map, until the node belongs to a cluster.
+  const leaders = living.length === 0 ? [] : admin.leaders();
+  if (leaders.length === 0 || shardApi.shardMap.hashName === "xxhash64") return spreadSlots(living);
+  return rangesOfShards(shardApi.shardMap, (shard) => {
+    const leader = leaders[shard] ?? null;
+    return (
+      (leader === null ? undefined : byId.get(leader)) ?? (living[shard % living.length] as MemberStatus)
+    );
+  });
+}
+
+/**
+ * Selects the keys that a SCAN of `client` returns; null: all. A cluster client scans every primary, so each returns only the keys of its slots.
+ * Those that it had when the scan began are included, so that a change of the slots repeats keys rather than hiding them.
+ */
+export function scanFilter(client: ScanningClient, isFirstPage: boolean): ((key: string) => boolean) | null {
+  const { services } = client;
+  const { scanScope, clusterEnabled } = services.settings;
+  if (clusterEnabled === "no") return null;
+  if (scanScope === "cluster" || (scanScope === "auto" && !client.knowsSlots)) return null;
+  const all = rangesOf(services);
+  const own = all.filter(({ owner }) => owner.self);
+  if (isFirstPage) client.scannedSlots = own;
+  const ranges = [...own, ...client.scannedSlots];
+  // No client is sent here for any slot, as to a read replica.
+  if (ranges.length === 0) return null;
+  if (clusterEnabled === "auto" && own.length < all.length && !warnedServers.has(services)) {
+    warnedServers.add(services);
+    services.logger.warn({}, NARROWED_SCAN);
+  }
+  return (key) => {
+    const slot = slotOf(keyOf(key));
+    return ranges.some(({ first, last }) => first <= slot && slot <= last);
+  };
+}

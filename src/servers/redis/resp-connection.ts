@@ -1,0 +1,509 @@
+/**
+ * One client's socket: bytes to requests, and replies to bytes. It applies backpressure: reading stops while too many
+ * requests are pending or the client does not read its replies. The replies of one turn leave in one write.
+ *
+ * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
+ */
+
+import { shardOfCall } from "../../execution/commands/shared/scatter-gather.ts";
+import { fullName } from "../../execution/commands/subcommands.ts";
+import type { LongArguments } from "../../execution/resp/long-arguments.ts";
+import { RespRequestParser } from "../../execution/resp/resp-request-parser.ts";
+import { type RespVersion, RespWriter } from "../../execution/resp/resp-writer.ts";
+import { CremaError } from "../../foundation/base/errors.ts";
+import type { Timer } from "../../foundation/ports/clock.ts";
+import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
+import type { StringValue } from "../../storage/store/value-table.ts";
+import { admit } from "./admission.ts";
+import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
+import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
+import type { ClientSocket, SocketOpener } from "./client-socket.ts";
+import { isHeldByPause } from "./commands/client-pause.ts";
+import type { Logger } from "./logger.ts";
+import { LongAnswer } from "./long-answer.ts";
+import { type RequestHandler, RequestQueue } from "./pipeline/request-queue.ts";
+import { Request } from "./request.ts";
+import type { RespLimits } from "./resp-options.ts";
+import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
+import { queuedForm } from "./transactions/transaction.ts";
+import type { TurnAllowance } from "./turn-allowance.ts";
+
+/** How long a client may keep its side open after this one has closed. */
+const LINGER_MS = 1_000;
+/** Bytes that one connection gives to its socket in one turn of the event loop, and one piece more. */
+const SENT_PER_TURN_MAX = 4 * 1024 * 1024;
+
+/** Reading stops while this many bytes wait behind a deferred request. */
+const DEFERRED_BYTES_MAX = 64 * 1024;
+const NO_BYTES = new Uint8Array(0);
+
+/** More than that a client need not wait for while its transaction is carried out. */
+const WITHHELD_BYTES_MAX = 4 * 1024;
+
+/** A request that is this large has to come from somebody known, as in Redis: strangers could fill the memory. */
+const UNAUTHENTICATED_ARGUMENTS_MAX = 10;
+const UNAUTHENTICATED_BULK_BYTES_MAX = 16_384;
+
+/** What the server does for its connections. */
+export interface ConnectionOwner {
+  readonly services: ClientServices;
+  readonly limits: RespLimits;
+  readonly logger: Logger;
+  /** What all of them may do in one turn of the event loop. */
+  readonly allowance: TurnAllowance;
+  /** Calls {@link RespConnection.flush} at the end of this turn of the event loop. */
+  flushSoon(connection: RespConnection): void;
+  closed(connection: RespConnection): void;
+}
+
+/** A connection of the RESP door. Lives until its socket closes. */
+export class RespConnection implements RequestHandler, ClientConnection, BytePathOwner {
+  readonly client: Client;
+  readonly remoteAddress: string;
+  readonly localAddress: string;
+  /** Waiting for its flush; the owner's own mark. */
+  flushPending = false;
+  readonly #owner: ConnectionOwner;
+  readonly #socket: ClientSocket;
+  readonly #parser: RespRequestParser;
+  readonly #queue: RequestQueue;
+  readonly #bytePath: BytePath;
+  readonly #writer = new RespWriter();
+  /** Written, and not given to the socket, which copies what it gets. */
+  #unsent: StringValue[] = [];
+  #unsentBytes = 0;
+  /** What is written in part; nothing may be written behind it. */
+  #longAnswer: LongAnswer | null = null;
+  /** Who has more to write once the client has read. */
+  #awaitingRoom: (() => void)[] = [];
+  #pendingBytes = 0;
+  #arrivedMs = 0;
+  #reading = true;
+  /** No more requests are taken; the socket ends once everything taken is answered. */
+  #finishing = false;
+  /** The blocked command that {@link release} has interrupted. */
+  #interrupted: ClientRequest | null = null;
+  #dead = false;
+  #linger: Timer | null = null;
+
+  constructor(id: number, open: SocketOpener, owner: ConnectionOwner) {
+    this.#owner = owner;
+    const socket = open((chunk) => this.#onData(chunk));
+    this.#socket = socket;
+    this.remoteAddress = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.localAddress = `${socket.localAddress}:${socket.localPort}`;
+    this.#parser = new RespRequestParser(
+      (args) => this.#take(args),
+      owner.limits,
+      (args) => (this.#finishing ? "declined" : this.#bytePath.take(args)),
+      { onLong: (args, long) => this.#take(args, long), onSkipped: (reason) => this.#refuseSkipped(reason) },
+    );
+    this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
+    this.client = new Client(id, owner.services, this);
+    this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
+    socket.on("drain", () => this.#onDrain());
+    socket.on("end", () => this.#onEnd());
+    socket.on("error", (error) => this.#owner.logger.debug({ client: id, error }, "RESP connection failed"));
+    socket.on("close", () => this.#onClose());
+  }
+
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  get outputBytes(): number {
+    return this.#writer.length + this.#unsentBytes + this.#socket.writableLength;
+  }
+
+  get outputFull(): boolean {
+    return this.#longAnswer !== null || this.#socketFull;
+  }
+
+  get writerBytesMax(): number {
+    if (this.#longAnswer !== null) return -1;
+    return this.#owner.limits.outputHighWaterBytes - this.#unsentBytes - this.#socket.writableLength;
+  }
+
+  get writesInPart(): boolean {
+    return this.#longAnswer !== null;
+  }
+
+  get #socketFull(): boolean {
+    return this.outputBytes > this.#owner.limits.outputHighWaterBytes;
+  }
+
+  setVersion(version: RespVersion): void {
+    this.#writer.version = version;
+  }
+
+  closeAfterReplies(): void {
+    this.#queue.dropWaiting();
+    this.finish();
+  }
+
+  release(): void {
+    const blocked = this.client.waitingRequest;
+    if (blocked !== null && blocked !== this.#interrupted) {
+      this.#interrupted = blocked;
+      // A blocked command runs alone, so no later request has started.
+      this.#queue.dropWaiting();
+      if (this.#finishing) this.client.waiting?.stop();
+    }
+    this.finish();
+  }
+
+  /** Takes no more requests, answers those it has, then closes. Idempotent. */
+  finish(): void {
+    while (this.#hasDeferred) {
+      this.#bytePath.handOver();
+      this.#parse(NO_BYTES);
+    }
+    if (this.#finishing) return;
+    this.#finishing = true;
+    this.#bytePath.handOver();
+    this.client.waiting?.stop();
+    this.#owner.flushSoon(this);
+  }
+
+  /** Closes at once. */
+  destroy(): void {
+    this.#socket.destroy();
+  }
+
+  holdsBack(request: Request): boolean {
+    const { pause } = this.#owner.services;
+    if (!pause.isActive || !isHeldByPause(request)) return false;
+    // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.
+    if (this.#finishing) this.#queue.dropWaiting();
+    else pause.waiting.add(this);
+    return true;
+  }
+
+  /** The pause has ended or changed. */
+  resume(): void {
+    this.#queue.restartTiming(this.#owner.services.clock.nowMs());
+    this.#owner.flushSoon(this);
+  }
+
+  hasRunningWrite(): boolean {
+    this.#bytePath.handOver();
+    return this.#queue.runningWrites().some((request) => request !== this.client.waitingRequest);
+  }
+
+  start(request: Request): void {
+    const { client } = this;
+    const { spec } = request.entry;
+    this.#owner.services.turns.begins("command", spec.name);
+    client.lastCommand = spec.subcommands === undefined ? spec.name : fullName(spec, request.args);
+    if (client.replyMode !== "on") {
+      request.silent = true;
+      if (client.replyMode === "skip-next") client.replyMode = "on";
+    }
+    request.attempt(admit);
+  }
+
+  later(request: ClientRequest, step: () => void): void {
+    this.#owner.services.clock.defer(() => {
+      // A write is finished for whoever reads its keys.
+      if (this.#dead && !request.entry.writes) return;
+      this.#owner.services.turns.begins("command", request.entry.spec.name);
+      request.attempt(step);
+    });
+  }
+
+  write(text: string): void {
+    if (this.#dead) return;
+    this.#writer.encoded(text);
+    this.#owner.flushSoon(this);
+  }
+
+  drained(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#socketFull) this.#awaitingRoom.push(resolve);
+      else resolve();
+    });
+  }
+
+  brokenBy({ entry }: Pick<ClientRequest, "entry">, error: unknown): CremaError {
+    const command = entry.spec.name;
+    this.#owner.logger.error({ client: this.client.id, command, error }, "command failed");
+    return new CremaError("CREMA_INTERNAL", "internal error; see the node's log", { cause: error });
+  }
+
+  advanceLater(): void {
+    this.#owner.flushSoon(this);
+  }
+
+  adopt(request: Request): void {
+    this.#pendingBytes += request.argumentBytes;
+    this.#queue.adopt(request);
+  }
+
+  deliver(request: Request): void {
+    this.#write(request);
+    if (request.holdsPushes) this.client.subscriber?.line.answerWritten();
+    this.client.tracking?.answered(request);
+  }
+
+  #write(request: Request): void {
+    const { stats, slowLog, latency, times, clock } = this.#owner.services;
+    this.#pendingBytes -= request.argumentBytes;
+    if (request.entry !== PROTOCOL_ERROR && request.form !== queuedForm) {
+      const nowMs = clock.nowMs();
+      const tookMs = nowMs - request.startedMs - request.waitedMs;
+      stats.record(request, tookMs);
+      this.client.rate.add(1, nowMs);
+      if (request.entry.usesData) this.#count(request, tookMs);
+      if (request.entry.index >= 0) times.record(request.entry.spec, request.args, tookMs);
+      if (tookMs >= latency.thresholdMs) latency.note("command", tookMs);
+      if (tookMs >= slowLog.slowMs) this.#deliverLate(request, nowMs);
+    }
+    if (this.#dead) return;
+    this.#owner.flushSoon(this);
+    if (request.errorText !== null) stats.recordError(request.errorText);
+    if (request.silent) return;
+    if (request.errorText !== null) {
+      this.#writer.error(request.errorText);
+      return;
+    }
+    if (request === this.#interrupted && request.value === null) return;
+    try {
+      this.#longAnswer = LongAnswer.of(request);
+      if (this.#longAnswer === null) request.form(this.#writer, request.value);
+      else this.#goOn();
+    } catch (error) {
+      // Half a reply may be written: nothing that follows could be understood.
+      const command = request.entry.spec.name;
+      this.#owner.logger.error({ client: this.client.id, command, error }, "failed to write a reply");
+      this.destroy();
+    }
+  }
+
+  /** A request that was rejected for its arguments or its user's rights is neither a read nor a write. */
+  #count(request: Request, tookMs: number): void {
+    const counts = this.#owner.services.meter.counts.redis;
+    const { isFailure } = request;
+    if (isFailure) counts.failures++;
+    if (isFailure || !request.isRejected) counts.record(request.countsAsWrite, tookMs);
+  }
+
+  /** The answer of `request` is written late. It is not slow if it only waited for those before it, or for its client to read them. */
+  #deliverLate(request: Request, nowMs: number): void {
+    const { shardApi, requests, slowLog } = this.#owner.services;
+    const { entry, sent, answeredMs, startedMs, waitedMs } = request;
+    const tookMs = (answeredMs === 0 ? nowMs : answeredMs) - startedMs - waitedMs;
+    if (tookMs < slowLog.slowMs || entry.index < 0) return;
+    requests.slow(
+      tookMs,
+      () => request.describe(),
+      () => (arityAllows(entry.spec.arity, sent.length) ? shardOfCall(request) : null),
+    );
+    slowLog.keep({
+      atMs: shardApi.wallMs(),
+      tookMs,
+      args: entry.spec.redact?.(sent) ?? sent,
+      address: this.remoteAddress,
+      name: this.client.name,
+    });
+  }
+
+  /** Writes some more of the long answer. */
+  #goOn(): void {
+    const { outputHighWaterBytes } = this.#owner.limits;
+    if (this.#longAnswer?.writeSome(this.#writer, outputHighWaterBytes) === true) {
+      this.#longAnswer = null;
+      this.client.subscriber?.line.resume();
+    }
+    this.#owner.flushSoon(this);
+  }
+
+  overflow(): void {
+    if (this.#dead) return;
+    this.#owner.services.stats.slowReaders++;
+    this.#owner.logger.warn(
+      {
+        client: this.client.id,
+        address: this.remoteAddress,
+        outputBytesMax: this.#owner.limits.outputBytesMax,
+      },
+      "closed a client that is not reading its replies",
+    );
+    this.destroy();
+  }
+
+  /** Writes what has gathered, in one write, or what one turn has time for; ends the connection when that was the last of it. */
+  flush(): void {
+    if (this.#dead) return;
+    this.#owner.services.turns.begins("reply to", this.client.lastCommand);
+    this.#bytePath.deliver();
+    if (!this.#answersSoon) {
+      const written = this.#writer.take();
+      this.#send(this.#unsentBytes === 0 ? written : [...this.#unsent, ...written]);
+    }
+    if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
+    if (!this.outputFull) this.#queue.beginTurn();
+    if (this.#hasDeferred) this.#parse(NO_BYTES);
+    if (this.#awaitingRoom.length > 0 && !this.#socketFull)
+      for (const goOn of this.#awaitingRoom.splice(0)) goOn();
+    this.#applyBackpressure();
+    if (this.#finishing && this.#queue.size === 0 && this.#writer.length === 0 && !this.#hasMore) this.#end();
+  }
+
+  /** A transaction is being carried out: that its commands were queued can be told with their answers, which saves half of the writes. */
+  get #answersSoon(): boolean {
+    return this.#queue.oldestRunning?.entry.name === "exec" && this.#writer.length < WITHHELD_BYTES_MAX;
+  }
+
+  /** Some of what is answered is not given to the socket yet. */
+  get #hasMore(): boolean {
+    return this.#longAnswer !== null || this.#unsentBytes > 0;
+  }
+
+  #send(pieces: readonly StringValue[]): void {
+    this.#unsent = [];
+    this.#unsentBytes = 0;
+    if (pieces.length === 0) return;
+    const { stats } = this.#owner.services;
+    stats.socketWrites++;
+    if (pieces.length > 1) this.#socket.cork();
+    let sent = 0;
+    // The pieces of a long string take no memory of their own until the socket has them, so they wait for its `drain`.
+    const isBackedUp = this.#socket.writableLength >= SENT_PER_TURN_MAX;
+    let awaitsDrain = false;
+    for (const piece of pieces) {
+      awaitsDrain ||= isBackedUp && typeof piece !== "string";
+      if (awaitsDrain || sent >= SENT_PER_TURN_MAX) {
+        this.#unsent.push(piece);
+        this.#unsentBytes += piece.length;
+        continue;
+      }
+      sent += piece.length;
+      stats.bytesWritten += piece.length;
+      this.#socket.write(typeof piece === "string" ? piece : piece.slice(0, piece.length), "latin1");
+    }
+    if (pieces.length > 1) this.#socket.uncork();
+    if (this.#unsentBytes > 0 && !awaitsDrain) this.#owner.flushSoon(this);
+  }
+
+  /** Says goodbye. What the client still sends is read and dropped for a while, so that it gets to read its answers. */
+  #end(): void {
+    if (this.#linger !== null) return;
+    this.#socket.end();
+    this.#linger = this.#owner.services.clock.setTimer(LINGER_MS, () => this.destroy());
+  }
+
+  #onData(chunk: Buffer): void {
+    const { services } = this.#owner;
+    services.stats.bytesRead += chunk.length;
+    if (this.#finishing) return;
+    this.#arrivedMs = services.clock.nowMs();
+    this.client.lastRequestAtMs = services.shardApi.wallMs();
+    this.#parse(chunk);
+    this.#applyBackpressure();
+  }
+
+  get #hasDeferred(): boolean {
+    return this.#parser.deferredBytes > 0 && !this.#finishing && !this.#dead;
+  }
+
+  #parse(chunk: Uint8Array): void {
+    this.#bytePath.beginInput(this.#arrivedMs, this.#parser.deferredBytes > 0);
+    const error = this.#parser.push(chunk) ?? this.#unauthenticatedSizeError();
+    this.#bytePath.endInput();
+    if (error !== null && !this.#finishing) this.#rejectProtocol(error);
+  }
+
+  /** Nobody knows who sends, nor has any answer to wait for that could change this. */
+  #unauthenticatedSizeError(): string | null {
+    const isTooMuch =
+      this.#isUnauthenticated &&
+      this.#queue.size === 0 &&
+      this.#parser.expectsMoreThan(UNAUTHENTICATED_ARGUMENTS_MAX, UNAUTHENTICATED_BULK_BYTES_MAX);
+    return isTooMuch ? "Protocol error: a request of this size needs authentication first" : null;
+  }
+
+  get #isUnauthenticated(): boolean {
+    return this.client.user === this.#owner.services.users.nobody;
+  }
+
+  #onDrain(): void {
+    this.#queue.advance();
+    this.#owner.flushSoon(this);
+  }
+
+  /** The client sends nothing more. It may read the answers to what it has asked; but one that waits has most likely gone. */
+  #onEnd(): void {
+    if (this.client.waiting === null) this.finish();
+    else this.destroy();
+  }
+
+  #onClose(): void {
+    this.#dead = true;
+    this.#linger?.cancel();
+    this.#bytePath.handOver();
+    this.#queue.dropWaiting();
+    this.#owner.closed(this);
+  }
+
+  /** One request from the parser. */
+  #take(args: string[], long: LongArguments | null = null): void {
+    if (this.#finishing) return;
+    const name = args[0] as string;
+    const entry = this.#owner.services.commands.find(name);
+    if (entry === undefined && isHttp(name)) {
+      // A browser was lured into speaking to this port: close before it gets to the lines that look like requests.
+      this.#owner.services.stats.protocolErrors++;
+      this.#owner.logger.warn(
+        { address: this.remoteAddress },
+        "closed a connection that sent HTTP to the RESP port",
+      );
+      this.#finishing = true;
+      this.destroy();
+      return;
+    }
+    this.#push(new Request(this.client, entry ?? UNKNOWN_COMMAND, args, this.#arrivedMs, this.#queue, long));
+  }
+
+  #refuseSkipped(reason: string): void {
+    if (!this.#finishing)
+      this.#push(new Request(this.client, PROTOCOL_ERROR, [reason], this.#arrivedMs, this.#queue));
+  }
+
+  #push(request: Request): void {
+    this.#bytePath.handOver();
+    this.#pendingBytes += request.argumentBytes;
+    this.#queue.push(request);
+  }
+
+  /** The error takes its turn behind the answers of the requests before it; then the connection ends. */
+  #rejectProtocol(error: string): void {
+    this.#owner.services.stats.protocolErrors++;
+    this.#owner.logger.debug(
+      { client: this.client.id, address: this.remoteAddress, error },
+      "protocol error",
+    );
+    this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
+    this.finish();
+  }
+
+  #applyBackpressure(): void {
+    const { limits } = this.#owner;
+    const wanted =
+      this.#queue.size < limits.pendingRequestsMax &&
+      this.#pendingBytes < limits.pendingBytesMax &&
+      this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
+      !this.outputFull &&
+      // A stranger has every answer before more is read.
+      (this.#queue.size === 0 || !this.#isUnauthenticated);
+    if (wanted === this.#reading || this.#dead) return;
+    this.#reading = wanted;
+    if (wanted) this.#socket.resume();
+    else this.#socket.pause();
+  }
+}
+
+/** The first words of an HTTP request that a browser can be made to send. */
+function isHttp(name: string): boolean {
+  const word = name.toLowerCase();
+  return word === "post" || word === "host:";
+}

@@ -1,0 +1,181 @@
+/**
+ * The encoding of commands. The node that receives a request encodes its session command once. The leader
+ * joins these bytes into a batch without decoding them (`batch-builder.ts`), and each replica decodes the
+ * batch when it applies it.
+ *
+ * A session command consists of session, sequence, low water (varints), a tag, and the fields that the
+ * command declares for this tag in `shard/ops`. The format is part of the log and of the protocol.
+ */
+
+import { CLUSTER_VERSION_MAX, SINCE } from "../../foundation/base/cluster-version.ts";
+import type { FieldWriter } from "../../foundation/base/field-codec.ts";
+import { listFor } from "../../foundation/base/short-list.ts";
+import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
+import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { WireError } from "../../foundation/encoding/wire-error.ts";
+import { type EntryRules, UNVERSIONED_RULES } from "../../storage/shard/current-entry.ts";
+import { LIMIT_SCALE_MAX } from "../../storage/shard/limit-scale.ts";
+import type { SessionOp } from "../../storage/shard/log-op.ts";
+import { logOpSpec, logOpSpecOfTag } from "../../storage/shard/log-op-table.ts";
+import { hasEntryShare } from "../../storage/shard/metering/entry-share.ts";
+import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
+import { COMMAND, QUERY } from "../../storage/shard/transactions/step.ts";
+import { TRANSACTION } from "../../storage/shard/transactions/transaction.ts";
+import type { ClockMarks } from "../../storage/store/clock-marks.ts";
+import { decodeClockMarks } from "./clock-marks-codec.ts";
+
+/** Three varints and a tag. */
+const COMMAND_BYTES_MIN = 4;
+
+/** The change history keeps the entries of encoded SETs alive, so these must not be much larger than the SETs themselves. */
+const PINNED_BYTES_PER_SET_MAX = 1_024;
+const PINNED_BYTES_MAX = 1024 * 1024;
+
+/** What a log entry of a shard holds. */
+export interface Batch {
+  /** The leader's machine time when it was proposed. */
+  readonly stampMs: number;
+  readonly commands: readonly SessionOp[];
+  /** They follow the commands, from `SINCE.meteredEntries` on. */
+  readonly rules: EntryRules;
+  /** They follow the rules, in the first entries of a term and then every few seconds. */
+  readonly marks?: ClockMarks;
+}
+
+/**
+ * Decodes a whole entry. Empty bytes (a new leader's first entry) are an empty batch with stamp 0. It keeps no view of `bytes`, unless
+ * `keepsSets` allows SETs to stay encoded; then the bytes must never change.
+ */
+export function decodeBatch(bytes: Uint8Array, keepsSets = false): Batch {
+  if (bytes.length === 0) return { stampMs: 0, commands: [], rules: UNVERSIONED_RULES };
+  const reader = new ByteReader(bytes);
+  const stampMs = reader.f64();
+  if (!(stampMs >= 0 && stampMs <= Number.MAX_SAFE_INTEGER)) {
+    throw new WireError(`stamp ${stampMs} is not a time`, reader.offset);
+  }
+  const count = reader.count(COMMAND_BYTES_MIN);
+  const commands = readCommands(reader, count, keepsSets && bytes.length <= PINNED_BYTES_MAX ? bytes : null);
+  const rules = reader.offset === bytes.length ? UNVERSIONED_RULES : decodeRules(reader);
+  if (reader.offset === bytes.length) return { stampMs, commands, rules };
+  const marks = decodeClockMarks(reader);
+  reader.expectEnd();
+  return { stampMs, commands, rules, marks };
+}
+
+/** `entry`: the bytes of `reader`, if SETs may stay encoded. */
+function readCommands(reader: ByteReader, count: number, entry: Uint8Array | null): SessionOp[] {
+  const commands = listFor<SessionOp>(count);
+  let pinnedBytesMax = 0;
+  for (let done = 0; done < count; done++) {
+    const command = decodeSessionOp(reader, entry);
+    commands[done] = command;
+    if (command instanceof EncodedSet) pinnedBytesMax += command.valueBytes + PINNED_BYTES_PER_SET_MAX;
+  }
+  if (pinnedBytesMax === 0 || entry === null || entry.length <= pinnedBytesMax) return commands;
+  return commands.map(({ session, sequence, lowWater, command }) => ({
+    session,
+    sequence,
+    lowWater,
+    command,
+  }));
+}
+
+/** Set in the version byte if the rules end with an excess, which only a full node has. */
+const HAS_EXCESS = 0x80;
+
+/** Writes what follows the commands of an entry. Needs `SINCE.meteredEntries`. */
+export function encodeRules(
+  writer: ByteWriter,
+  { version, scriptSteps, limitScale, bytesMax, keysMax, replyBytesMax, excess }: EntryRules,
+): void {
+  const hasExcess = excess !== undefined && version >= SINCE.removalsAtLimit;
+  writer.u8(hasExcess ? version | HAS_EXCESS : version);
+  // 0 stands for no limit.
+  for (const limit of [bytesMax, keysMax, replyBytesMax])
+    writer.varint(Number.isFinite(limit) ? Math.floor(limit) + 1 : 0);
+  if (version >= SINCE.largerScripts) writer.varint(scriptSteps);
+  if (version >= SINCE.scaledLimits) writer.u8(limitScale);
+  if (!hasExcess) return;
+  writer.varint(excess.bytes);
+  writer.varint(excess.entries);
+}
+
+function decodeRules(reader: ByteReader): EntryRules {
+  const first = reader.u8();
+  const version = first & ~HAS_EXCESS;
+  const hasExcess = first !== version;
+  if (version < (hasExcess ? SINCE.removalsAtLimit : SINCE.meteredEntries) || version > CLUSTER_VERSION_MAX)
+    reader.fail(`entry of cluster version ${version}`);
+  const readLimit = (): number => {
+    const encoded = reader.varint();
+    return encoded === 0 ? Number.POSITIVE_INFINITY : encoded - 1;
+  };
+  return {
+    version,
+    bytesMax: readLimit(),
+    keysMax: readLimit(),
+    replyBytesMax: readLimit(),
+    scriptSteps: version >= SINCE.largerScripts ? reader.varint() : UNVERSIONED_RULES.scriptSteps,
+    limitScale: version >= SINCE.scaledLimits ? readLimitScale(reader) : 1,
+    excess: hasExcess ? { bytes: reader.varint(), entries: reader.varint() } : undefined,
+  };
+}
+
+function readLimitScale(reader: ByteReader): number {
+  const scale = reader.u8();
+  return scale >= 1 && scale <= LIMIT_SCALE_MAX ? scale : reader.fail(`invalid scale of limits ${scale}`);
+}
+
+export function encodeSessionOp(writer: ByteWriter, command: SessionOp): void {
+  encodeSessionHeader(writer, command.session, command.sequence, command.lowWater);
+  logOpSpec(command.command).write(writer, command.command);
+}
+
+/** Begins a session command. Its operation follows. */
+export function encodeSessionHeader(
+  writer: ByteWriter,
+  session: number,
+  sequence: number,
+  lowWater: number,
+): void {
+  writer.varint(session);
+  writer.varint(sequence);
+  writer.varint(lowWater);
+}
+
+/** Begins a transaction without conditions. Its steps follow. */
+export function encodeTransactionHeader(writer: FieldWriter, stepCount: number): void {
+  writer.u8(TRANSACTION);
+  writer.varint(0);
+  writer.varint(stepCount);
+}
+
+/** Begins a step of a transaction. Its operation or query follows. */
+export function encodeStepHeader(writer: FieldWriter, isCommand: boolean): void {
+  writer.u8(isCommand ? COMMAND : QUERY);
+}
+
+/** Whether the encoded session command may take long although it is short. Reads its first bytes only. */
+export function mayTakeLong(encoded: Uint8Array, start = 0): boolean {
+  let at = start;
+  // Behind three varints, whose last bytes are below 128.
+  for (let left = 3; left > 0; at++) if ((encoded[at] ?? 0) < 0x80) left--;
+  const spec = logOpSpecOfTag(encoded[at] ?? 0);
+  return spec !== undefined && hasEntryShare(spec);
+}
+
+/** `source`: the bytes of `reader`, if a SET may stay encoded and refer to them. */
+export function decodeSessionOp(reader: ByteReader, source: Uint8Array | null = null): SessionOp {
+  const session = reader.varint();
+  const sequence = reader.varint();
+  const lowWater = reader.varint();
+  const set = source === null ? null : EncodedSet.read(session, sequence, lowWater, source, reader.offset);
+  if (set !== null) {
+    reader.skipTo(set.end);
+    return set;
+  }
+  const tag = reader.u8();
+  const spec = logOpSpecOfTag(tag);
+  if (spec === undefined) reader.fail(`command with unknown tag ${tag}`);
+  return { session, sequence, lowWater, command: spec.read(reader, tag) };
+}

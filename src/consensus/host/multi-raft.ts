@@ -22,7 +22,7 @@ import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import { readGroupId } from "../../foundation/encoding/id-codec.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
-import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
+import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import type {
   CheckpointWriter,
   DamagedGroup,
@@ -51,18 +51,37 @@ import {
 } from "./group-beginning.ts";
 import { GroupCheckpoints, type TakenCheckpoint } from "./group-checkpoints.ts";
 import { GroupSplits } from "./group-splits.ts";
-import { GroupTurns } from "./group-turns.ts";
+import { type FrameFlush, GroupTurns } from "./group-turns.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { LeasePolicy } from "./lease-policy.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
-import type { MultiRaftParts } from "./multi-raft-parts.ts";
 import type { HostOptions } from "./options.ts";
-import { countedOn, PeerWatch } from "./peer-watch.ts";
+import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
 import type { ApplyJournal } from "./quarantine/apply-journal.ts";
 import { type GroupObserver, RaftGroup } from "./raft-group.ts";
 import type { Standing } from "./standing.ts";
 import type { SnapshotSink, StateMachine } from "./state-machine.ts";
 import { WriteWatch } from "./write-watch.ts";
+
+/** How Raft frames leave this node, and when its peers were last heard. */
+export interface RaftTransport extends FrameFlush, PeerEar {}
+
+export interface MultiRaftParts {
+  readonly self: NodeId;
+  readonly clock: Clock;
+  readonly turns?: TurnNotes | undefined;
+  readonly background: Background;
+  readonly random: Random;
+  readonly store: LogStore;
+  readonly transport: RaftTransport;
+  readonly raftOptions: RaftOptions;
+  readonly options: HostOptions;
+  readonly events: MultiRaftEvents;
+  /** Default: this node neither requests nor grants read leases. */
+  readonly leases?: LeasePolicy;
+  readonly probe?: HostProbe | undefined;
+  readonly journal?: ApplyJournal | null;
+}
 
 /** Election timeouts without a late write before a store that stalled is believed again. */
 const CALM_ELECTION_TIMEOUTS = 5;

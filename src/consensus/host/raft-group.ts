@@ -5,8 +5,13 @@
  * entry (same index AND same term) is applied. A waiter is never answered by another leader's entry.
  */
 
-import type { GroupId, LogIndex, NodeId } from "../../foundation/base/ids.ts";
-import { logIndex, SYSTEM_GROUP } from "../../foundation/base/ids.ts";
+import {
+  type GroupId,
+  type LogIndex,
+  logIndex,
+  type NodeId,
+  SYSTEM_GROUP,
+} from "../../foundation/base/ids.ts";
 import type { LateResult } from "../../foundation/base/late-result.ts";
 import { ByteSlab } from "../../foundation/encoding/byte-slab.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
@@ -15,7 +20,6 @@ import type { Entry } from "../raft/entry.ts";
 import type { SnapshotMetadata } from "../raft/messages.ts";
 import type { Raft } from "../raft/raft.ts";
 import type { Leadership, Ready } from "../raft/ready.ts";
-import { ApplyQueue } from "./apply-queue.ts";
 import { EntryBatches } from "./entry-batches.ts";
 import { EntryWaiters } from "./entry-waiters.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
@@ -30,6 +34,49 @@ import { RepeatedAcks } from "./repeated-acks.ts";
 import { isShortOfSpace, type Standing } from "./standing.ts";
 import type { OutcomeSink, ProposalFailure, ReadSink, SnapshotSink, StateMachine } from "./state-machine.ts";
 import { Succession } from "./succession.ts";
+
+/** A replayed log is queued whole, and its applied entries must not stay in memory until the last one is applied. */
+const DROPPED_MAX = 64;
+
+/** Committed entries of one replica that wait to be applied, oldest first. */
+class ApplyQueue {
+  #entries: Entry[] = [];
+  #head = 0;
+
+  get first(): Entry | undefined {
+    return this.#head < this.#entries.length ? this.#entries[this.#head] : undefined;
+  }
+
+  /** A copy takes just the room it needs; an array that grows takes that for seventeen at once, in each turn of each group. */
+  add(entries: readonly Entry[]): void {
+    if (entries.length === 0) return;
+    if (this.#entries.length === 0) this.#entries = [...entries];
+    else for (const entry of entries) this.#entries.push(entry);
+  }
+
+  /** The entry at `index`, if it is queued. */
+  at(index: number): Entry | undefined {
+    const { first } = this;
+    return first === undefined || index < first.index
+      ? undefined
+      : this.#entries[this.#head + index - first.index];
+  }
+
+  /** Removes the first `count` entries. */
+  drop(count: number): void {
+    this.#head += count;
+    if (this.#head >= this.#entries.length) this.clear();
+    else if (this.#head >= DROPPED_MAX && 8 * this.#head >= this.#entries.length) {
+      this.#entries = this.#entries.slice(this.#head);
+      this.#head = 0;
+    }
+  }
+
+  clear(): void {
+    this.#entries.length = 0;
+    this.#head = 0;
+  }
+}
 
 export type GroupObserver = Observer<RaftGroup<unknown>>;
 

@@ -11,9 +11,11 @@ import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import { LimitExceeded, rolledBack } from "../../storage/shard/metering/limit-replies.ts";
 import { copySteps, STEPS_PER_LOOKUP } from "../../storage/shard/metering/prices.ts";
+import { withReserve } from "../../storage/shard/metering/reserve.ts";
 import type { CallOp } from "../../storage/shard/ops/call.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
 import type { ScriptOrder } from "../../storage/shard/scripts/script-runner.ts";
+import type { ShardState } from "../../storage/shard/shard-state.ts";
 import { detached } from "../../storage/store/flat-string.ts";
 import { forEachKey } from "../commands/command-facts.ts";
 import type { CommandSpec } from "../commands/command-spec.ts";
@@ -42,7 +44,6 @@ import {
   isRedisCommand,
   type ScriptCommand,
 } from "./script-commands.ts";
-import { ScriptRation } from "./script-ration.ts";
 import type { ScriptRights } from "./script-rights.ts";
 import { OtherShardsNeeded, type ScriptShardApi } from "./script-shard-api.ts";
 
@@ -483,4 +484,34 @@ function sizeRefusalOf(
     refusal ??= refusalOfKey(key, database, gate);
   });
   return refusal;
+}
+
+/**
+ * Limits the growth of a script that began on a full shard. The script may always use the memory that it has freed. After it has removed or
+ * moved data it may also use the reserve, so that a worker of a job queue can complete its job.
+ * Needs `SINCE.removalsAtLimit`.
+ */
+class ScriptRation {
+  readonly #shard: ShardState;
+  /** The size of the shard when the script began. */
+  readonly #bytes: number;
+  readonly #keys: number;
+  #hasRemoved = false;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+    this.#bytes = shard.accountedBytes;
+    this.#keys = shard.keyspace.size;
+  }
+
+  /** Sets the limits for `command`, which the script is about to run. */
+  limit({ spec, needsMemory }: ScriptCommand): void {
+    const { accountedBytes, entry, entryMeter } = this.#shard;
+    this.#hasRemoved ||= accountedBytes < this.#bytes || spec.inShard?.moves === true;
+    const reserve = this.#hasRemoved || !needsMemory ? withReserve(entry.rules) : null;
+    entryMeter.limitScript({
+      bytesMax: Math.max(this.#bytes, reserve?.bytesMax ?? 0),
+      keysMax: Math.max(this.#keys, reserve?.keysMax ?? 0),
+    });
+  }
 }

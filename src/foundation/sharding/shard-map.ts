@@ -3,15 +3,45 @@
  * Other code never counts up to the number of shards or divides by it.
  * For a given layout the results must never change: they decide where stored data is found.
  */
-import { assert } from "../../foundation/base/assert.ts";
-import { GUARD_PREFIX, guardedKeyOf } from "../../foundation/base/computed-keys.ts";
-import { keyOf, keyStart } from "../../foundation/base/databases.ts";
-import { type GroupId, SHARDS_MAX, type ShardId, shardId } from "../../foundation/base/ids.ts";
-import { type KeyHashName, SLOTS, slotOf } from "../../foundation/base/slots.ts";
+import { assert } from "../base/assert.ts";
+import { GUARD_PREFIX, guardedKeyOf } from "../base/computed-keys.ts";
+import { keyOf, keyStart } from "../base/databases.ts";
+import { type GroupId, groupOfShard, SHARDS_MAX, type ShardId, SYSTEM_GROUP, shardId } from "../base/ids.ts";
+import { type KeyHashName, SLOTS, slotOf } from "../base/slots.ts";
 import { KeyRules } from "./key-rules.ts";
 import { layoutVersionOf } from "./layout-version.ts";
-import { shardLists } from "./shard-lists.ts";
-import { isDoubled, rootCountOf } from "./shard-tree.ts";
+import { isDoubled, rootCountOf, treeOrder } from "./shard-tree.ts";
+
+/** A process needs a few layouts at a time. */
+const CACHED_LAYOUTS_MAX = 16;
+
+/** @see ShardSet, ShardMap */
+interface ShardLists {
+  readonly ids: readonly ShardId[];
+  readonly groups: readonly GroupId[];
+  readonly allGroups: readonly GroupId[];
+  readonly ordered: readonly ShardId[];
+  /** By shard, its position in `ordered`. */
+  readonly ranks: readonly number[];
+}
+
+const kept = new Map<string, ShardLists>();
+
+/** The lists that enumerate the shards of a layout. Every replica has a shard map, so copies would take memory in the square of the shards. */
+function shardLists(founding: number, count: number): ShardLists {
+  const name = `${founding} ${count}`;
+  const known = kept.get(name);
+  if (known !== undefined) return known;
+  const ids = Array.from({ length: count }, (_, shard) => shardId(shard));
+  const groups = ids.map(groupOfShard);
+  const ordered = treeOrder(founding, count);
+  const ranks: number[] = [...ids];
+  for (const [rank, shard] of ordered.entries()) ranks[shard] = rank;
+  const lists = { ids, groups, allGroups: [SYSTEM_GROUP, ...groups], ordered, ranks };
+  if (kept.size >= CACHED_LAYOUTS_MAX) kept.clear();
+  kept.set(name, lists);
+  return lists;
+}
 
 /** The stored form of a shard map: fields of the cluster map, and of a script's log entry. */
 export interface ShardLayout {

@@ -8,13 +8,17 @@ import { CLUSTER_VERSION_MAX } from "../../foundation/base/cluster-version.ts";
 import { keyOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ANY_SHARD, type ShardId } from "../../foundation/base/ids.ts";
+import type { Random } from "../../foundation/base/random.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { NO_TURN_NOTES } from "../../foundation/scheduler/turn-watch.ts";
 import type { ShardMap } from "../../foundation/sharding/shard-map.ts";
 import type { EmbeddedApi } from "../../requests/contracts/request-api.ts";
 import { IncrementalQueries } from "../../requests/replica/incremental-queries.ts";
 import { queryLimitError } from "../../requests/replica/request-limits.ts";
+import type { Interpreters } from "../../storage/shard/cross-shard/scratch.ts";
 import { waitForStreams } from "../../storage/shard/cross-shard/stream-waits.ts";
+import type { KeySource } from "../../storage/shard/cross-shard/task.ts";
+import { Trial } from "../../storage/shard/cross-shard/trial.ts";
 import type { ShardCommand } from "../../storage/shard/execution/shard-command.ts";
 import type { LogOp } from "../../storage/shard/log-op.ts";
 import type { Query } from "../../storage/shard/query.ts";
@@ -34,7 +38,7 @@ import {
 import type { SingleOp } from "../../storage/shard/transactions/step.ts";
 import { textFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Conditions } from "./conditions.ts";
-import { type CrossShardReadDeps, readAcrossCopy } from "./cross-shard-reads.ts";
+import type { ReplicaCopy } from "./replica-copy.ts";
 
 export interface RequestDeps extends CrossShardReadDeps {
   readonly clock: Clock;
@@ -310,4 +314,45 @@ function isHeld(prefixes: readonly string[], query: Query): boolean {
     for (const at of SHARD_COMMANDS.find(query.args[0] ?? "")?.findPatterns?.(query.args) ?? [])
       names.push(query.args[at]?.split("*", 1)[0] ?? "");
   return names.every(holds);
+}
+
+interface CrossShardReadDeps {
+  readonly copy: ReplicaCopy;
+  readonly random: Random;
+  readonly scripts: Interpreters["runner"];
+}
+
+/**
+ * Cross-shard commands and scripts on a read replica. They run to their end at once, so they see one position and need no check.
+ *
+ * `steps` must not write. Throws `CremaError` at a limit.
+ */
+function readAcrossCopy(
+  { copy, random, scripts }: CrossShardReadDeps,
+  shardMap: ShardMap,
+  steps: readonly TransactionStep[],
+  nowMs: number,
+): Reply {
+  const source: KeySource = {
+    shardMap,
+    hasReplica: () => true,
+    copyHere: (shard, key) => copy.shard(shard).copyOfKey(key, nowMs),
+  };
+  const deps = {
+    commands: SHARD_COMMANDS,
+    runner: scripts,
+    random,
+    source,
+    wallMs: nowMs,
+    version: CLUSTER_VERSION_MAX,
+    growthBytesMax: 0,
+    holdsAllShards: true,
+  };
+  const task = new Trial(deps).run({ steps, conditions: [] });
+  let next = task.next([]);
+  while (next.done !== true)
+    next = task.next(
+      next.value.map(({ shard, query }) => copy.shard(shard).queryAt(query, nowMs, null) as Reply),
+    );
+  return next.value;
 }

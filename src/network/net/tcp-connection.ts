@@ -5,10 +5,30 @@
 import type { Socket } from "node:net";
 import { type Address, formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import type { Connection } from "../transport/network.ts";
-import { handshakeFailure } from "./secret/handshake-failure.ts";
 import type { SecureDial, SecureLinks } from "./secret/secure-links.ts";
 import type { SharedInput } from "./shared-input.ts";
 import type { UserTlsAcceptor } from "./user-tls.ts";
+
+/** Errors of OpenSSL that say nothing about keys or certificates. */
+const PROTOCOL_ERRORS = /^ERR_SSL_.*(VERSION|PROTOCOL|RECORD|PACKET|LENGTH|UNEXPECTED|DECODE|HTTP|TOO_L)/;
+
+/**
+ * Separates TLS handshakes that failed over credentials from those that failed for another reason.
+ *
+ * Why a handshake ended with `error`. `mistrust` describes rejected credentials.
+ */
+function handshakeFailure(
+  error: (Error & { code?: string; reason?: string }) | null,
+  mistrust: string,
+): string {
+  if (error === null) return mistrust;
+  const { code = "", reason = error.message } = error;
+  // A node without TLS closes the connection too.
+  if (code === "ECONNRESET" || code === "EPIPE")
+    return `it closed the connection during the TLS handshake: it is stopping or overloaded, or ${mistrust}`;
+  const isOtherCause = code === "" || "syscall" in error || PROTOCOL_ERRORS.test(code);
+  return isOtherCause ? `the TLS handshake failed: ${reason}` : mistrust;
+}
 
 /** How every connection begins that is encrypted by TLS. No frame of a node does. */
 const TLS_HANDSHAKE = 0x16;

@@ -10,7 +10,6 @@ import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { Claims } from "./claims.ts";
 import { newSwimCounters, type SwimCounters } from "./counters.ts";
-import { EarlyRumours } from "./early-rumours.ts";
 import { EventThrottle } from "./event-throttle.ts";
 import { ExchangeSchedule } from "./exchange-schedule.ts";
 import { LocalHealth } from "./local-health.ts";
@@ -28,7 +27,35 @@ import { Rumours, rumourOf } from "./rumours.ts";
 import { Self } from "./self.ts";
 import { Sequences } from "./sequences.ts";
 import { Suspicions } from "./suspicions.ts";
-import { viewChecksum } from "./view-checksum.ts";
+
+/** What is not kept arrives with a later state exchange. */
+const CLUSTERS_MAX = 4;
+
+/**
+ * Broadcasts that a member hears before it has a cluster. Its seeds may belong to several, and the leaders and map versions of another
+ * cluster would displace those of its own. So they are kept by cluster, and neither used nor spread until it has entered one.
+ */
+class EarlyRumours {
+  readonly #keysMax: number;
+  readonly #byCluster = new Map<ClusterId | null, Rumours>();
+
+  constructor(keysMax: number) {
+    this.#keysMax = keysMax;
+  }
+
+  keep(cluster: ClusterId, rumour: Rumour): void {
+    if (!this.#byCluster.has(cluster) && this.#byCluster.size < CLUSTERS_MAX)
+      this.#byCluster.set(cluster, new Rumours(this.#keysMax));
+    this.#byCluster.get(cluster)?.accept(rumour);
+  }
+
+  /** Returns those of `cluster`, the oldest first, and forgets all. */
+  take(cluster: ClusterId | null): readonly Rumour[] {
+    const kept = this.#byCluster.get(cluster)?.latest(Number.POSITIVE_INFINITY) ?? [];
+    this.#byCluster.clear();
+    return kept.reverse();
+  }
+}
 
 export interface SwimStart {
   /** This member's metadata: id, nonce, address and the rest. */
@@ -502,4 +529,18 @@ function soughtBy(sender: NodeId, messages: readonly SwimMessage[], self: NodeId
     if (message.type === "ping" && message.target !== self && message.target !== sender)
       return message.target;
   return null;
+}
+
+/**
+ * A short text for a view of the group. Members that agree on who lives have the same one.
+ *
+ * FNV-1a, 32 bit, over the sorted `id:incarnation` of the living, as 8 hexadecimal digits.
+ */
+function viewChecksum(members: readonly Member[]): string {
+  const lines = members.filter(isLiving).map((member) => `${member.id}:${member.incarnation}\n`);
+  let hash = 0x811c9dc5;
+  for (const line of lines.sort()) {
+    for (let at = 0; at < line.length; at++) hash = Math.imul(hash ^ line.charCodeAt(at), 0x01000193);
+  }
+  return (hash >>> 0).toString(16).padStart(8, "0");
 }

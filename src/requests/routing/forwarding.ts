@@ -6,7 +6,7 @@
 
 import type { LeaderTable } from "../../fleet/cluster/leader-table.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
-import { groupOfShard, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
+import { groupOfShard, logIndex, type NodeId, type ShardId } from "../../foundation/base/ids.ts";
 import { COMMAND_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { listFor } from "../../foundation/base/short-list.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
@@ -36,7 +36,6 @@ import { NOT_TOLD } from "./read-floor.ts";
 import { partsOf } from "./response-parts.ts";
 import { type Answer, LARGE_ANSWER_BYTES_MIN, ResponseQueue } from "./response-queue.ts";
 import { NO_ROUND, RoundFences } from "./round-fences.ts";
-import { admitZoneRead } from "./zone-read-admission.ts";
 
 const KINDS: readonly RequestKind[] = ["write", "read", "local-read", "zone-read", "leased-read"];
 /** Added to the kind of a request that says to which trace it belongs. Needs `SINCE.tracing`. */
@@ -511,4 +510,24 @@ class RemoteAnswer implements AttemptSink, Answer {
     this.span?.ended(why);
     this.#forwarding.respond(this.#channel, this);
   }
+}
+
+/**
+ * The replica's side of a read that stays in its zone. @see zone-reads.ts
+ *
+ * Calls `answer` once the entry at `floor` is applied, or else refuses through `sink`. A replica without a leader
+ * refuses, because it may be cut off from the writes.
+ */
+function admitZoneRead(
+  shards: Replicas,
+  { shard, floor, layoutVersion }: { shard: ShardId; floor: number; layoutVersion: number },
+  sink: AttemptSink,
+  answer: () => void,
+): void {
+  const group = shards.group(shard);
+  const hasLayout = layoutVersion === 0 || shards.machine(shard)?.cache.layoutVersion === layoutVersion;
+  if (group === undefined || group.raft.leader === null || group.raft.lastIndex < floor || !hasLayout)
+    sink.dropped("not-leader");
+  else if (shards.appliedIndex(shard) >= floor) answer();
+  else group.readAfter(logIndex(floor), { granted: answer, dropped: (why) => sink.dropped(why) });
 }

@@ -14,7 +14,7 @@ import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { NodeId, ShardId } from "../../foundation/base/ids.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
-import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import type { CacheMachine } from "../../storage/shard/cache-machine.ts";
 import type { Query } from "../../storage/shard/query.ts";
 import { ErrorReply, FAULTS, type Reply } from "../../storage/shard/reply.ts";
@@ -25,6 +25,7 @@ import { isKeyRead } from "../replica/batched-requests.ts";
 import { keysReadBy } from "../replica/leases/written-keys.ts";
 import { replySizeError } from "../replica/request-limits.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
+import type { Replicas } from "../replica/shard-service.ts";
 import { takeAppliedReplies } from "./applied-replies.ts";
 import { BatchQueue } from "./batches/batch-queue.ts";
 import { type BatchLane, OpenBatches } from "./batches/open-batches.ts";
@@ -32,7 +33,6 @@ import { RequestBatch } from "./batches/request-batch.ts";
 import type { RequestEncoder } from "./forwarding.ts";
 import type { LaneDeps } from "./lane-deps.ts";
 import { LeaderSearch } from "./leader-search.ts";
-import { attemptLocally } from "./local-attempt.ts";
 import { LocalReads } from "./local-reads.ts";
 import {
   busyError,
@@ -43,14 +43,45 @@ import {
   diskFullError,
   failsWithoutQuorum,
   noQuorumError,
-  type PendingRequest,
+  PendingRequest,
+  type RequestOwner,
   resentError,
 } from "./pending-request.ts";
 import { ReplicaReads } from "./replica-reads/replica-reads.ts";
 import { NO_ROUND } from "./round-fences.ts";
 import { SenderSession } from "./sender-session.ts";
-import { sessionRequest } from "./session-request.ts";
 import { ZoneReads } from "./zone-reads.ts";
+
+const NO_SINK = Object.freeze({ reply: () => {}, fail: () => {} });
+
+/** The request that opens the session of `lane`, which takes the reply itself. */
+function sessionRequest(
+  lane: RequestOwner & { readonly shard: ShardId; readonly routedBy: number },
+  { self, boot }: Pick<LaneDeps, "self" | "boot">,
+): PendingRequest {
+  const routing = lane.routedBy === 0 ? {} : { layoutVersion: lane.routedBy };
+  const command = { type: "open-session", node: self, boot, ...routing } as const;
+  return new PendingRequest(lane, "write", lane.shard, command, null, Number.POSITIVE_INFINITY, NO_SINK);
+}
+
+const writer = new ByteWriter(4_096);
+
+/** An attempt of a request at the replica on this node. */
+function attemptLocally(
+  shards: Replicas,
+  shard: ShardId,
+  request: PendingRequest,
+  encoder: RequestEncoder,
+): void {
+  if (request.query !== null) {
+    shards.read(shard, request.query, request);
+    return;
+  }
+  writer.reset();
+  encoder.encode(request, writer);
+  // A copy, because a callback may send another request, and so reuse the writer, before the shard has taken this one.
+  shards.propose(shard, writer.copy(), request);
+}
 
 /** A longer lane is not searched for the keys of its writes. */
 const SEARCHED_BATCHES_MAX = 128;

@@ -15,12 +15,14 @@ import { type LogEntry, type LogLevel, type NodeEvent, NodeEvents } from "../../
 import { formatAddress, isLoopbackHost } from "../../foundation/base/address.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { checkRestoreTime } from "../../foundation/config/backup-options.ts";
 import {
   DEFAULT_CLUSTER_PORT,
   fixedSeeds,
   type GivenNodeOptions,
   type NodeOptions,
 } from "../../foundation/config/options.ts";
+import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
 import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../foundation/logging/request-log.ts";
 import type { DataBounds } from "../../foundation/ports/machine.ts";
@@ -45,10 +47,10 @@ import { Listeners } from "../../requests/pubsub/listeners.ts";
 import { RequestMeter } from "../../requests/traffic/request-meter.ts";
 import { DEFAULT_RESP_LIMITS } from "../../servers/redis/resp-options.ts";
 import type { BackupStores } from "../../streams/backup/object-store.ts";
+import { loadAtStart } from "./accepted-files.ts";
 import type { CertificateFiles } from "./certificate-files.ts";
 import type { FollowedSecret } from "./followed-secret.ts";
 import type { NodeLog } from "./node-log.ts";
-import { openBackupStores } from "./open-backup-stores.ts";
 import { openReplica } from "./open-replica.ts";
 import type { Promotion } from "./promotion.ts";
 import { RecentPast } from "./recent-past.ts";
@@ -274,5 +276,45 @@ class MemberNames {
     for (const member of this.node.control.map?.members ?? [])
       members.set(member.nodeId, { ...member, address: formatAddress(member.address) });
     return new NodeLabels(members.keys(), [...members.values()]).within(text);
+  }
+}
+
+/**
+ * Opens the locations of `--backup-to` and `--restore-from`. Their code is loaded only if one is set.
+ *
+ * Rejects with `TypeError` for an unusable key file, a missing SDK or a time in the future.
+ */
+async function openBackupStores(
+  options: NodeOptions,
+  log: NodeLog,
+  resources: CloseStack,
+): Promise<BackupStores> {
+  const { backupTo, restoreFrom, backupEndpoint, backupKeyFile } = options;
+  checkRestoreTime(options, Date.now());
+  if (backupTo === "" && restoreFrom === "") return { backupTo: null, restoreFrom: null };
+  const { openLocation } = await import("../../streams/buckets/open-location.ts");
+  const keys = backupKeyFile === null ? [] : await readKeys(backupKeyFile, log);
+  const open = (location: string) =>
+    location === "" ? null : resources.add(openLocation(location, backupEndpoint, keys));
+  const { HistorySpool } = await import("../../streams/buckets/history-spool.ts");
+  const target = open(backupTo);
+  return {
+    backupTo: target && { ...target, openSpool: () => new HistorySpool() },
+    restoreFrom: open(restoreFrom),
+  };
+}
+
+async function readKeys(path: string, log: NodeLog): Promise<readonly Buffer[]> {
+  const { KeyRing } = await import("../../network/net/secret/key-ring.ts");
+  const { warnIfOthersRead } = await import("./followed-files.ts");
+  try {
+    await warnIfOthersRead(path, log);
+    return await loadAtStart([path], ([content = Buffer.alloc(0)]) => {
+      const ring = KeyRing.parse(content);
+      if (ring.opensPlain) throw new Error("it contains 'plain'; only keys are allowed");
+      return ring.keys.map(({ backup }) => backup);
+    });
+  } catch (cause) {
+    throw new UnusableSetting(`the key file ${path} cannot be used: ${(cause as Error).message}`, { cause });
   }
 }

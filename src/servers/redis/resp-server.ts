@@ -4,11 +4,14 @@
  */
 
 import { createServer, type Server, type Socket } from "node:net";
+import type { RuleSet } from "../../execution/access/rule-set.ts";
+import type { User } from "../../execution/access/user.ts";
 import type { UserStore } from "../../execution/access/user-store.ts";
 import { Users } from "../../execution/access/users.ts";
 import { AbsoluteExpiries } from "../../execution/commands/keys/absolute-expiries.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";
+import { someRules } from "../../foundation/base/selectors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import { Accepting } from "../../network/net/accepting.ts";
@@ -22,6 +25,7 @@ import type { KeyspaceEvents } from "../../streams/changes/keyspace-events.ts";
 import type { AdminApi, RuntimeConfig } from "../admin/admin-api.ts";
 import type { ServedClientsApi } from "../admin/member-clients-api.ts";
 import type { OtherWorkers } from "../admin/other-workers.ts";
+import { refusalOfAccess } from "./access-check.ts";
 import { AccessLog } from "./access-log.ts";
 import type { Client, ClientServices } from "./client.ts";
 import type { SocketOpener } from "./client-socket.ts";
@@ -46,10 +50,55 @@ import { RespStats } from "./resp-stats.ts";
 import { type TlsCertificate, type TlsHandler, TlsListener } from "./resp-tls.ts";
 import { KnownScripts } from "./scripts/known-scripts.ts";
 import { type NodeFacts, ServerSettings } from "./server-settings.ts";
-import { enforceUsers } from "./sign-out.ts";
 import { TrackingTable } from "./tracking/tracking-table.ts";
 import { TurnAllowance, WRITE_STEPS } from "./turn-allowance.ts";
 import { WorkerCallHandlers } from "./workers/worker-calls.ts";
+
+const SUBSCRIBE_COMMANDS = {
+  channel: "subscribe",
+  pattern: "psubscribe",
+  "shard-channel": "ssubscribe",
+} as const;
+
+/**
+ * Ends what a change of users no longer allows on Redis connections, wherever the change came from.
+ *
+ * Closes the connections of `signedOut` and those with a stream that is now forbidden, and fails forbidden blocked commands.
+ */
+function enforceUsers(clients: Iterable<Client>, signedOut: readonly User[]): void {
+  for (const client of clients) {
+    const isSignedOut = signedOut.includes(client.user);
+    if (!isSignedOut && mayKeepStreams(client)) {
+      unblockIfForbidden(client);
+      continue;
+    }
+    if (isSignedOut) client.user = client.services.users.nobody;
+    if (client.isChangingUsers) client.connection.closeAfterReplies();
+    else client.connection.destroy();
+  }
+}
+
+/** These send data without further requests, so no later access check would stop them. */
+function mayKeepStreams(client: Client): boolean {
+  const { user, replica, tracking, subscriber, services } = client;
+  const may = (allows: (rules: RuleSet) => boolean): boolean => user.isOn && someRules(user, allows);
+  if (user.isOn && (user.isUnrestricted || services.mode === "sentinel")) return true;
+  if (replica !== null && !may((rules) => rules.mayRun(replica.command) && rules.mayReadAll)) return false;
+  if (services.monitors.has(client) && !may((rules) => rules.mayRun("monitor"))) return false;
+  if (tracking !== null && !may((rules) => rules.mayRun("client", "tracking"))) return false;
+  return (
+    subscriber?.hearsOnly((name, kind) =>
+      may((rules) => rules.mayRun(SUBSCRIBE_COMMANDS[kind], name) && rules.mayHear(name, kind === "pattern")),
+    ) ?? true
+  );
+}
+
+function unblockIfForbidden(client: Client): void {
+  const refusal = client.waitingRequest && refusalOfAccess(client.waitingRequest);
+  if (refusal === null) return;
+  client.unblockedWith = refusal;
+  client.waiting?.stop();
+}
 
 export interface RespServerOptions {
   readonly host: string;

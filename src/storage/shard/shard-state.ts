@@ -1,7 +1,7 @@
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { TAG_MARK_MS, TAG_MARK_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { databaseOf, nameIn } from "../../foundation/base/databases.ts";
-import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { SCRIPTS_KEPT_MAX, VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { versionFloor } from "../../foundation/base/version-floor.ts";
 import { layoutVersionOf } from "../../foundation/sharding/layout-version.ts";
 import { type ClockMarks, NO_MOMENT } from "../store/clock-marks.ts";
@@ -24,7 +24,6 @@ import { LockTable } from "./locks/lock-table.ts";
 import { PinnedStrings } from "./long-strings/pinned-strings.ts";
 import { type CopyProgress, type MergeState, NO_MERGES } from "./merge/merge-state.ts";
 import { EntryMeter } from "./metering/entry-meter.ts";
-import { ScriptCosts } from "./metering/script-costs.ts";
 import { ObserverList } from "./observers/observer-list.ts";
 import type { CacheOptions } from "./options.ts";
 import { KeyFence } from "./placement/key-fence.ts";
@@ -35,7 +34,50 @@ import { ScriptStore } from "./scripts/script-store.ts";
 import { WINDOW_SCALE } from "./sessions/session.ts";
 import { SessionTable } from "./sessions/session-table.ts";
 import { NO_SPLITS, type SplitState } from "./split/split-state.ts";
-import { type LockedKeys, NOTHING_LOCKED } from "./transactions/locked-keys.ts";
+
+/** Keys that undecided transactions claim, or that somebody waits for behind them. What leaders remove by themselves leaves those alone. */
+interface LockedKeys {
+  /** How many claims there are. Nearly always none: ask this first. */
+  readonly count: number;
+  /** A prepared transaction holds every key of the shard, as one with a script does. */
+  readonly holdsAll: boolean;
+  /** A script is running that has not locked the whole shard. */
+  readonly isGuarding: boolean;
+  has(key: string): boolean;
+  /** Whether that script may use `keys` now; null: all of the shard. If not, it must be rolled back, and runs again later. */
+  admits(keys: readonly string[] | null): boolean;
+}
+
+const NOTHING_LOCKED: LockedKeys = Object.freeze({
+  count: 0,
+  holdsAll: false,
+  isGuarding: false,
+  has: () => false,
+  admits: () => true,
+});
+
+/** How much of an expensive run is remembered after each further one. */
+const SCRIPT_COST_DECAY = 0.99;
+
+/** The steps that scripts have taken lately on this replica. A leader batches scripts by them; they are no replicated state. */
+class ScriptCosts {
+  readonly #steps = new Map<string, { steps: number }>();
+
+  /** `name`: of the script or function. undefined: it has not run here. */
+  stepsOf(name: string): number | undefined {
+    return this.#steps.get(name)?.steps;
+  }
+
+  note(name: string, steps: number): void {
+    const known = this.#steps.get(name);
+    if (known !== undefined) {
+      known.steps = Math.max(steps, known.steps * SCRIPT_COST_DECAY);
+      return;
+    }
+    if (this.#steps.size >= SCRIPTS_KEPT_MAX) this.#steps.clear();
+    this.#steps.set(name, { steps });
+  }
+}
 
 /** A node that holds the shard is at its memory limit, or the key was not used for long. */
 export type EvictionReason = "memory" | "idle";

@@ -118,7 +118,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = Object.freeze([
     },
   ),
   mutant("deleted-user-stays-connected", "The connections of a deleted user keep their rights.", "redis", {
-    file: "src/servers/redis/sign-out.ts",
+    file: "src/servers/redis/resp-server.ts",
     find: "const isSignedOut = signedOut.includes(client.user);",
     replace: "const isSignedOut = signedOut.length < 0;",
   }),

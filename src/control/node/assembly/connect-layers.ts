@@ -8,11 +8,19 @@ import { timelineOf } from "../../../fleet/cluster/recovery/timeline.ts";
 import { servingVersion } from "../../../fleet/cluster/split-commands.ts";
 import { formatAddress } from "../../../foundation/base/address.ts";
 import { SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
+import { serveKeyspaces } from "../../../library/eventual-api/keyspace-calls.ts";
+import type { EventualSource } from "../../../library/eventual-api/local-keyspaces.ts";
+import { serveServices } from "../../../library/services/service.ts";
+import type { ServiceRegistry } from "../../../library/services/service-registry.ts";
+import type { Rpc } from "../../../network/transport/rpc.ts";
+import { type ExpiringMember, serveExpirySwitch } from "../../../requests/replica/expiry-switch.ts";
+import { type ServingNode, serveClients } from "../../../servers/client-access/serve-clients.ts";
+import { serveEventualPages } from "../../../streams/backup/eventual-pages.ts";
 import { missingDataMembers } from "../../status/health/data-members.ts";
 import { lostSystemMajority } from "../../status/loss-advice.ts";
+import { dispatchFrames, type LinkedMember } from "../frame-dispatch.ts";
 import { onGossipEvent } from "../membership/gossip-listener.ts";
 import type { NodePorts } from "../node-ports.ts";
-import { servePeers } from "../peer-services.ts";
 import type { BaseLayer, BaseListener } from "./base-layer.ts";
 import type { ConsensusLayer, ConsensusListener } from "./consensus-layer.ts";
 import type { DataLayer } from "./data-layer.ts";
@@ -140,4 +148,20 @@ function controlListener(node: NodeLayers, initial: InitialShards): ConsensusLis
     },
     lostMajority: () => lostSystemMajority(node),
   };
+}
+
+type ServingMember = LinkedMember &
+  ServingNode &
+  ExpiringMember &
+  EventualSource & { readonly calls: Rpc; readonly services: ServiceRegistry };
+
+/** The services that a node offers on its cluster port: to other members, to clients, and to programs that make service calls. */
+function servePeers(node: ServingMember): void {
+  const { calls, services } = node;
+  dispatchFrames(node);
+  serveClients(node);
+  serveServices(calls, services);
+  serveExpirySwitch(node);
+  serveKeyspaces(calls, node);
+  serveEventualPages(node);
 }

@@ -15,7 +15,8 @@ import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
-import { DEFAULT_CLUSTER_PORT, fixedSeeds } from "../../../foundation/config/options.ts";
+import { NODE_OPTIONS } from "../../../foundation/config/option-table.ts";
+import { DEFAULT_CLUSTER_PORT, fixedSeeds, type NodeOptions } from "../../../foundation/config/options.ts";
 import { VolatileNoteFile } from "../../../foundation/ports/note-file.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
@@ -25,7 +26,6 @@ import type { Router } from "../../../requests/routing/router.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
-import { ignoredFoundingOptions } from "../joining/founding-options.ts";
 import type { Encounter } from "../joining/other-clusters.ts";
 import { SeedWatch } from "../joining/seed-watch.ts";
 import type { Lifecycle } from "../lifecycle/lifecycle.ts";
@@ -336,4 +336,29 @@ export class Membership {
     if (event.type === "log") node.log(event.level, event.message);
     else node.events.emit(event);
   }
+}
+
+/**
+ * Options that apply when a cluster is founded have no effect on a node that joins it.
+ *
+ * A warning for each such option that differs both from its default and from the cluster.
+ */
+function ignoredFoundingOptions(options: NodeOptions, map: ClusterMap): readonly string[] {
+  const founded = {
+    shards:
+      options.shards === "auto" || options.shards === map.foundingShards || map.halvings !== undefined
+        ? options.shards
+        : map.shardCount,
+    replicationFactor: map.replicationFactor,
+    keyHash: map.keyHash ?? "xxhash64",
+  };
+  return (["shards", "replicationFactor", "keyHash"] as const)
+    .filter((name) => options[name] !== NODE_OPTIONS[name].default && options[name] !== founded[name])
+    .map((name) => {
+      const reason =
+        name !== "keyHash"
+          ? `has ${founded[name]}, which 'crema reshard' changes`
+          : `was founded with ${founded[name]}`;
+      return `--${NODE_OPTIONS[name].flag} ${options[name]} has no effect: the cluster ${reason}`;
+    });
 }

@@ -3,7 +3,7 @@ import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import type { Message } from "../../../foundation/base/message.ts";
 import type { Change, KeyNote } from "../../../storage/shard/change.ts";
 import type { SetSpans, ShardObserver } from "../../../storage/shard/observers/shard-observer.ts";
-import { HeldMessages } from "../held-messages.ts";
+import { detached } from "../../../storage/store/flat-string.ts";
 
 /** What the changes of one entry may hold beyond the entry's own size. Beyond it they are dropped, and watchers catch up from the history. */
 const HELD_BYTES_MAX = 32 * 1024 * 1024;
@@ -141,5 +141,28 @@ export class HeldChanges implements ShardObserver {
     this.#count = 0;
     this.#overflow = null;
     if (this.#paged.size !== 0) this.#paged.clear();
+  }
+}
+
+/** The messages of the entry that is being applied. Subscribers get them only once the whole entry has succeeded. */
+class HeldMessages {
+  readonly #messages: Message[] = [];
+
+  get count(): number {
+    return this.#messages.length;
+  }
+
+  /** Adds a message. Its strings are copied, because they may be slices that keep a much larger string of a script alive. */
+  add({ kind, channel, text }: Message): void {
+    this.#messages.push({ kind, channel: detached(channel), text: detached(text) });
+  }
+
+  /** Drops all but the first `count` messages. */
+  rollBack(count: number): void {
+    this.#messages.length = count;
+  }
+
+  take(): readonly Message[] {
+    return this.#messages.splice(0);
   }
 }

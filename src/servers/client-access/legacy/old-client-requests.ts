@@ -42,9 +42,32 @@ import {
 import { ANY_SHARD_COUNT } from "../../../storage/shard/sessions/session.ts";
 import { isRouted } from "../../../storage/shard/split/split-routing.ts";
 import { decodeSessionOp, encodeSessionOp } from "../../../storage/shard-codec/log-op-codec.ts";
-import { whenLeaderKnown } from "./leader-wait.ts";
-import { RelayOrder } from "./relay-order.ts";
 import { type Outcome, RelayedWrites } from "./relayed-writes.ts";
+
+const LEADER_POLL_MS = 5;
+const LEADER_WAIT_MS_MAX = 3_000;
+
+interface LeaderWaitDeps extends Pick<Member, "clock" | "leaders" | "nodeId"> {
+  readonly shards: Replicas;
+}
+
+/**
+ * Delays a `not-leader` refusal until it can name the next leader. A client of release 0.2.0 needs that for a shard that its map no
+ * longer lists: it knows no other replica to ask.
+ *
+ * Calls `refuse` once this node knows who leads `shard`, or has waited in vain.
+ */
+function whenLeaderKnown(node: LeaderWaitDeps, shard: ShardId, refuse: () => void): void {
+  const { clock, leaders, nodeId, shards } = node;
+  const deadlineMs = clock.nowMs() + LEADER_WAIT_MS_MAX;
+  const check = (): void => {
+    const { leader } = leaders.get(groupOfShard(shard));
+    const isKnown = leader === nodeId ? shards.group(shard)?.isLeader === true : leader !== null;
+    if (isKnown || clock.nowMs() >= deadlineMs) refuse();
+    else clock.setTimer(LEADER_POLL_MS, check);
+  };
+  check();
+}
 
 /** Such a client fetches the map every 5 s. */
 const MAP_REFRESH_MS = 6_000;
@@ -330,4 +353,29 @@ export class OldClientRequests implements RequestTarget {
 /** Whether the request concerns all keys of its shard, so that the client sends it to every shard that it knows. */
 function concernsShard(command: LogOp | null, query: Query | null): boolean {
   return query?.type === "scan" || mergeOf({ command, query }) !== undefined;
+}
+
+/** Keeps the relays of a shard in the order of its log when its leader changes: none begins before those of former leaders have ended. */
+class RelayOrder {
+  /** By shard, what the next relay has to wait for. */
+  readonly #tails = new Map<ShardId, Promise<unknown>>();
+
+  /** Later relays of `shard` wait for `foreign`, which must not reject. */
+  waitFor(shard: ShardId, foreign: Promise<unknown>): void {
+    this.#extend(shard, Promise.all([this.#tails.get(shard), foreign]));
+  }
+
+  /** Calls `begin` at once, unless it has to wait. */
+  inTurn(shard: ShardId, begin: () => void): void {
+    const tail = this.#tails.get(shard);
+    if (tail === undefined) begin();
+    else this.#extend(shard, tail.then(begin));
+  }
+
+  #extend(shard: ShardId, tail: Promise<unknown>): void {
+    this.#tails.set(shard, tail);
+    void tail.then(() => {
+      if (this.#tails.get(shard) === tail) this.#tails.delete(shard);
+    });
+  }
 }

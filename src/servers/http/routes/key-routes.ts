@@ -13,7 +13,6 @@ import type { Reply } from "../../../storage/shard/reply.ts";
 import type { Consistency } from "../../../storage/shard/shard-api.ts";
 import { binaryFromText } from "../../../storage/shard-codec/binary-text.ts";
 import { isString } from "../../../storage/store/value-table.ts";
-import { type ByteRange, EMPTY_RANGE, parseRange, resolveRange } from "../byte-range.ts";
 import { badRequest, HttpFailure } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { HttpAnswer, Route } from "../http-route.ts";
@@ -21,6 +20,35 @@ import type { HttpServices } from "../http-services.ts";
 import { entityTag, KeyConditions, preconditionFailed } from "../key-conditions.ts";
 import { KeyRequests } from "../key-requests.ts";
 import { awaitFreshness } from "./replica-routes.ts";
+
+/** A range of bytes. As in GETRANGE, both ends are included, and negative positions count from the end. */
+interface ByteRange {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** A range that selects nothing, because it begins after the end of any string. */
+const EMPTY_RANGE: ByteRange = Object.freeze({ first: 2 ** 32, last: 2 ** 32 });
+
+/**
+ * Parses the `Range` header of a request for a value. @see RFC 9110 §14
+ *
+ * Returns null for a header that a server may ignore: a malformed one, or one with another unit or several ranges.
+ */
+function parseRange(header: string | undefined): ByteRange | null {
+  const [, from = "", to = ""] = /^bytes=\s*(\d*)-(\d*)\s*$/i.exec(header ?? "") ?? [];
+  const first = Math.min(Number(from), EMPTY_RANGE.first);
+  const last = Math.min(Number(to), EMPTY_RANGE.last);
+  if (to === "") return from === "" ? null : { first, last: -1 };
+  if (from === "") return last === 0 ? EMPTY_RANGE : { first: -last, last: -1 };
+  return first <= last ? { first, last } : null;
+}
+
+/** The positions of `range` in a value of `length` bytes, or null if it selects none. */
+function resolveRange({ first, last }: ByteRange, length: number): ByteRange | null {
+  const start = first < 0 ? Math.max(0, length + first) : first;
+  return start >= length ? null : { first: start, last: last < 0 ? length - 1 : Math.min(last, length - 1) };
+}
 
 /** Response headers: the version that compare-and-set compares, and what remains of the time to live. */
 const VERSION_HEADER = "crema-version";

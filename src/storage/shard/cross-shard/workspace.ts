@@ -40,10 +40,54 @@ import { carryStep, isScript, runStep, type SingleOp, type Step } from "../trans
 import type { Condition } from "../transactions/transaction.ts";
 import { asListing, enlarged, list } from "./listings.ts";
 import { createScratchWith, type Interpreters } from "./scratch.ts";
-import { ignoresValue, partialCallOf } from "./string-steps.ts";
 import { type Assumption, type KeySource, Restart, type Task } from "./task.ts";
 import { TrialRation } from "./trial-ration.ts";
 import { tooLargeToCopy, WorkingSet } from "./working-set.ts";
+
+const IGNORING_VALUES: ReadonlySet<string> = new Set([
+  "delete",
+  "exists",
+  "expire",
+  "expiry",
+  "persist",
+  "set-many",
+  "ttl",
+  "type-of",
+  "versions",
+]);
+
+/**
+ * Cross-shard execution does not copy long strings. Returns whether the step can run without the value, because it has the same
+ * effect on a placeholder.
+ */
+function ignoresValue({ command, query }: Step): boolean {
+  return command?.type === "set" ? !command.returnOld : IGNORING_VALUES.has((command ?? query)?.type ?? "");
+}
+
+/**
+ * Returns the Redis command with which a replica can try a step on a part of a string, or null if the step has no such form.
+ *
+ * @see tried-call.ts
+ */
+function partialCallOf({ command, query }: Step): CommandInvocation | null {
+  const op = command ?? query;
+  switch (op?.type) {
+    case "append":
+      return typeof op.value === "string" ? { args: ["APPEND", op.key, op.value] } : null;
+    case "set-range":
+      return typeof op.value === "string"
+        ? { args: ["SETRANGE", op.key, String(op.offset), op.value] }
+        : null;
+    case "set-bit":
+      return { args: ["SETBIT", op.key, String(op.offset), String(op.bit)] };
+    case "get-range":
+      return { args: ["GETRANGE", op.key, String(op.first), String(op.last)] };
+    case "length":
+      return { args: ["STRLEN", op.key] };
+    default:
+      return null;
+  }
+}
 
 /** What a step or a condition takes in a log entry besides its keys and values, at most. */
 const FIELD_BYTES = 32;

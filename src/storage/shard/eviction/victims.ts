@@ -16,15 +16,61 @@ import type { VolatilePolicy } from "../../../foundation/base/eviction-policy.ts
 import { isCheckpointKey } from "../../../foundation/base/import-keys.ts";
 import { isTagRecord } from "../../store/computed-index.ts";
 import { cooled, USES_MAX, usesOf, withoutUses } from "../../store/heat.ts";
-import type { Entry, KeyCursor, Keyspace } from "../../store/keyspace.ts";
+import type { Entry, ExpiryItem, KeyCursor, Keyspace } from "../../store/keyspace.ts";
 import { entryBytes } from "../../store/memory-cost.ts";
 import { isKeyLease } from "../locks/key-leases.ts";
 import type { EvictItem } from "../ops/evict.ts";
 import type { ShardState } from "../shard-state.ts";
-import { ClockHand } from "./clock-hand.ts";
-import { ExpiringHand } from "./expiring-hand.ts";
 import { MAIN_HAND, PROBATION_HAND } from "./ghosts.ts";
 import { RECENT_EPOCHS } from "./key-usage.ts";
+
+/** A prime above any number of keys: a lap visits every position once, in an order that has nothing to do with the expiries. */
+const STRIDE = 2_654_435_761;
+/** The keys at the top of the expiry index that are sorted for one proposal. */
+const SOONEST_MAX = 2_048;
+
+/** A clock hand over only the keys that have an expiry, so that a step costs the same however few they are. */
+class ExpiringHand {
+  readonly #shard: ShardState;
+  #position = 0;
+  /** The keys that are left to visit, the soonest last; null: the hand strides. */
+  #soonest: ExpiryItem[] | null = null;
+  key = "";
+  entry: Entry | undefined = undefined;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+  }
+
+  /** Begins a choice of victims. `bySoonest`: visits keys in the order of their expiry. */
+  begin(bySoonest: boolean): void {
+    const { keyspace } = this.#shard;
+    const length = Math.min(keyspace.expiring, SOONEST_MAX);
+    this.#soonest = bySoonest
+      ? Array.from({ length }, (_, at) => keyspace.expiringAt(at)).sort(
+          (a, b) => b.expiresAtMs - a.expiresAtMs,
+        )
+      : null;
+  }
+
+  /** Moves to the next key, and sets `key` and `entry`. Returns false if there is none. */
+  next(): boolean {
+    const { keyspace } = this.#shard;
+    if (keyspace.expiring === 0) return false;
+    this.#position = (this.#position + STRIDE) % keyspace.expiring;
+    const item = this.#soonest === null ? keyspace.expiringAt(this.#position) : this.#soonest.pop();
+    if (item === undefined) return false;
+    this.key = item.key;
+    this.entry = keyspace.get(item.key);
+    return true;
+  }
+
+  /** Drops its references to the keys. */
+  end(): void {
+    this.#soonest = null;
+    this.entry = undefined;
+  }
+}
 
 /** Keys that a volatile policy compares for one victim. */
 const SAMPLE_KEYS_MAX = 32;
@@ -299,5 +345,53 @@ class ProbationHand {
   /** Forgets its place, so that keys which another leader or policy has kept are not put on probation again. */
   reset(): void {
     this.#passedRevision = null;
+  }
+}
+
+/**
+ * A clock hand that walks around the keys of a shard in order of creation, also while they change. It keeps
+ * its place between calls, so a step costs the same in a shard of any size.
+ *
+ * A lap ends at the keys that were created after it started. Otherwise the hand would follow the newest keys
+ * and never return to the old ones.
+ */
+class ClockHand {
+  readonly #shard: ShardState;
+  #keyspace: Keyspace | null = null;
+  #cursor: KeyCursor | null = null;
+  #lapRevision = 0;
+  key = "";
+  entry: Entry | undefined = undefined;
+
+  constructor(shard: ShardState) {
+    this.#shard = shard;
+  }
+
+  /**
+   * Moves to the next key, or from the last one to the first, and sets `key` and `entry`. Returns false if
+   * there is none.
+   */
+  next(): boolean {
+    const { keyspace, revision } = this.#shard;
+    if (keyspace === this.#keyspace && this.#cursor !== null && this.#step(this.#cursor)) return true;
+    this.#keyspace = keyspace;
+    this.#lapRevision = revision;
+    this.#cursor = keyspace.cursor();
+    return this.#step(this.#cursor);
+  }
+
+  /** Drops the reference to a keyspace that has been replaced, so that its memory is freed. Called after every applied entry. */
+  sweep(): void {
+    if (this.#cursor === null || this.#shard.keyspace === this.#keyspace) return;
+    this.#cursor = null;
+    this.#keyspace = null;
+    this.entry = undefined;
+  }
+
+  #step(cursor: KeyCursor): boolean {
+    if (!cursor.next() || cursor.entry.createdRevision > this.#lapRevision) return false;
+    this.key = cursor.key;
+    this.entry = cursor.entry;
+    return true;
   }
 }

@@ -8,12 +8,13 @@
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
+import { libraryText } from "../../../storage/rdb/libraries-dump.ts";
+import { PIECE_BYTES, RdbKeys } from "../../../storage/rdb/rdb-file.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { Effect, EffectListener, EffectSetting } from "../../../storage/shard/effects/effect.ts";
 import type { ShardSnapshotSource } from "../../../storage/shard/snapshot/snapshot-source.ts";
 import type { FeedContent } from "../redis-feed/feed.ts";
 import { BACKLOG_BYTES_MAX, FeedBacklog } from "../redis-feed/feed-backlog.ts";
-import { shardPieces } from "./shard-pieces.ts";
 
 /** Of one answer. */
 const READ_BYTES_MAX = 512 * 1024;
@@ -137,5 +138,30 @@ export class ServedFeed implements EffectListener {
   #answer(): void {
     this.#wake?.();
     this.#wake = null;
+  }
+}
+
+interface DumpSetting {
+  readonly tellsLibraries: boolean;
+  /** Converts a machine time into milliseconds since 1970. */
+  readonly wallMsOf: (machineMs: number) => number;
+}
+
+/**
+ * Encodes the snapshot of one shard as part of an RDB file, for clusters that have no change stream yet.
+ *
+ * Yields one shard's part of the file, in pieces that are quick to produce and may be empty. `snapshot` must deliver each
+ * collection in one record.
+ */
+function* shardPieces(snapshot: ShardSnapshotSource, setting: DumpSetting): Generator<string, void> {
+  const keys = new RdbKeys(false);
+  for (let chunk = snapshot.next(PIECE_BYTES); chunk !== null; chunk = snapshot.next(PIECE_BYTES)) {
+    for (const record of chunk.records) {
+      if (record.type === "library" && setting.tellsLibraries) yield keys.take() + libraryText(record.source);
+      if (record.type !== "entry") continue;
+      const { key, value, expiresAtMs, momentMs } = record;
+      yield* keys.add(key, value, expiresAtMs === null ? null : (momentMs ?? setting.wallMsOf(expiresAtMs)));
+    }
+    yield keys.take();
   }
 }

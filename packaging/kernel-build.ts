@@ -1,6 +1,6 @@
 /**
  * `npm run build:kernel` compiles the kernel of the embedded store to `kernel-binaries.ts`. That file is committed, so that
- * the sources run without a build. `test/local/kernel.test.ts` checks that it is current.
+ * the sources run without a build. `test/library/local/kernel.test.ts` checks that it is current.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

@@ -8,7 +8,7 @@
 import { bench, describe } from "vitest";
 import { Replica } from "../../src/keyspaces/eventual/replica.ts";
 import { EventualFleet } from "../../src/sim/eventual-fleet/eventual-fleet.ts";
-import { writer } from "../crdt/stamps.ts";
+import { writer } from "../keyspaces/crdt/stamps.ts";
 
 const KEYS = [10_000, 100_000, 1_000_000];
 const DIFFERENCES = [1, 100, 1_000];

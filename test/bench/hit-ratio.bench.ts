@@ -6,7 +6,13 @@
  * prints the table of docs/decisions/0012-eviction.md. Equal in every run, except for the times.
  */
 import { bench, describe } from "vitest";
-import { type Cache, exactLru, hitRatio, PATTERNS, shardOf } from "../shard/eviction/access-patterns.ts";
+import {
+  type Cache,
+  exactLru,
+  hitRatio,
+  PATTERNS,
+  shardOf,
+} from "../storage/shard/eviction/access-patterns.ts";
 
 const ACCESSES = 1_000_000;
 const KEYS_MAX = [1_000, 10_000];

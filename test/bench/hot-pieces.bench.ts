@@ -25,7 +25,7 @@ import type { SessionOp } from "../../src/storage/shard/log-op.ts";
 import type { SnapshotChunk } from "../../src/storage/shard/snapshot/snapshot-record.ts";
 import { decodeSessionOp, encodeSessionOp } from "../../src/storage/shard-codec/log-op-codec.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../src/storage/shard-codec/snapshot-codec.ts";
-import { outside, setCommand } from "../shard/shard-driver.ts";
+import { outside, setCommand } from "../storage/shard/shard-driver.ts";
 import { KEY_COUNT, keyText, scattered, valueText } from "./job.ts";
 
 const COUNT = 1_000;

@@ -1,6 +1,6 @@
 /** A member of a cluster and a program that is none offer the same collections. */
 import { beforeAll, describe, test } from "vitest";
-import { SharedCache } from "../api/shared-cache.ts";
+import { SharedCache } from "../library/api/shared-cache.ts";
 import { connected } from "../support/virtual-client.ts";
 import { VirtualCluster, type VirtualMember } from "../support/virtual-cluster.ts";
 import { COLLECTION_CLAIMS, type CollectionSubject } from "./collections.ts";

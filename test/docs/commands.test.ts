@@ -42,7 +42,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     /^npx crema(-node)? .*(--backup-to|--from|backup list|backup verify) s3:/,
     "needs an S3 server; test/integration/durability/automatic-backups.test.ts runs it",
   ],
-  [/^npx crema import/, "needs a Redis or its file; the tests in test/import run each mode"],
+  [/^npx crema import/, "needs a Redis or its file; the tests in test/streams/import run each mode"],
   [/^npx crema local/, "test/integration/local-command.test.ts runs it"],
   [/^npx crema sim/, "test/cli/sim-*.test.ts run it, with fewer seeds"],
   [/^npm run example/, "test/examples/examples.test.ts runs each"],
@@ -54,7 +54,7 @@ const NOT_HERE: readonly (readonly [lines: RegExp, reason: string])[] = [
     /^redis-server |^redis-cli .*--(rdb|replica)/,
     "needs Redis' own programs; test/integration/redis-replicas.test.ts asks as they do",
   ],
-  [/^(helm|kubectl) /, "needs Kubernetes; test/discovery/platforms.test.ts installs the chart"],
+  [/^(helm|kubectl) /, "needs Kubernetes; test/network/discovery/platforms.test.ts installs the chart"],
   [/^perf /, "needs perf, and the right to use it"],
 ];
 

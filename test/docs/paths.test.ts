@@ -74,15 +74,19 @@ describe("a source comment", () => {
 
 describe("the check for paths", () => {
   it("covers the pages in the root, in docs and in test", () => {
-    const pages = ["CHANGELOG.md", "docs/guides/scenarios.md", "test/raft/vectors/etcd-raft/README.md"];
+    const pages = [
+      "CHANGELOG.md",
+      "docs/guides/scenarios.md",
+      "test/consensus/raft/vectors/etcd-raft/README.md",
+    ];
     expect(MARKDOWN_FILES).toEqual(expect.arrayContaining(pages));
   });
 
   it.each([
     "src/nothing.ts",
     "test/nothing/",
-    "npx vitest run test/raft/nothing.test.ts",
-    "test/raft/nothing-*.test.ts",
+    "npx vitest run test/consensus/raft/nothing.test.ts",
+    "test/consensus/raft/nothing-*.test.ts",
     "src/nothing/<name>.ts",
     ".ci/nothing",
     "nothing.test.ts",
@@ -93,7 +97,7 @@ describe("the check for paths", () => {
 
   it.each([
     "src/consensus/raft/",
-    "test/raft/paper-*.test.ts",
+    "test/consensus/raft/paper-*.test.ts",
     "src/<module>/",
     "package.json",
     "crema-node/local",

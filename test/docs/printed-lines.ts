@@ -9,7 +9,7 @@ import { RequestLog } from "../../src/foundation/logging/request-log.ts";
 import { describeEvent } from "../../src/index.ts";
 import { capacityError, noQuorumError } from "../../src/requests/routing/pending-request.ts";
 import { strangerText } from "../../src/servers/redis/sign-in.ts";
-import { HandClock } from "../host/hand-clock.ts";
+import { HandClock } from "../consensus/host/hand-clock.ts";
 
 const outage = { shards: [0, 1, 2, 3, 4, 9].map(shardId), system: true };
 

@@ -121,7 +121,7 @@ describe("the check for commands", () => {
     "npm run bench -- scael",
     "npm run bench -- scale --olny nodes",
     "npx vitest run test/nothing.test.ts",
-    "npx vitest run test/raft/log.test.ts -t 'no such title'",
+    "npx vitest run test/consensus/raft/log.test.ts -t 'no such title'",
     "npm run sim:mutants -- --mutant nothing",
     "npm run fuzz -- --target nothing",
     "node --nothing dist/cli/crema.js",

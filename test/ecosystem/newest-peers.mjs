@@ -8,15 +8,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 const TESTS = {
-  "@aws-sdk/client-ec2": "discovery/platforms",
-  "@aws-sdk/client-s3": "backup/s3-store",
+  "@aws-sdk/client-ec2": "network/discovery/platforms",
+  "@aws-sdk/client-s3": "streams/buckets/s3-store",
   "@fastify/session": "ecosystem/adapters",
-  "@opentelemetry/api": "contracts/tracing",
+  "@opentelemetry/api": "requests/contracts/tracing",
   "express-rate-limit": "ecosystem/adapters",
   "express-session": "ecosystem/adapters",
   keyv: "ecosystem/keyv",
-  libsql: "disk/eventual-storages",
-  lmdb: "disk/eventual-storages",
+  libsql: "keyspaces/eventual-disk/eventual-storages",
+  lmdb: "keyspaces/eventual-disk/eventual-storages",
   next: "ecosystem/next-sites",
   "rate-limiter-flexible": "ecosystem/adapters",
   unstorage: "ecosystem/adapters",

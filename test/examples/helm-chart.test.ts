@@ -1,4 +1,4 @@
-/** The Helm chart. `kubernetes.test.ts` checks the manifests that it renders, and `test/discovery` installs it on an API server. */
+/** The Helm chart. `kubernetes.test.ts` checks the manifests that it renders, and `test/network/discovery` installs it on an API server. */
 import { execFileSync } from "node:child_process";
 import { dirname } from "node:path";
 import { parse as parseToml } from "smol-toml";

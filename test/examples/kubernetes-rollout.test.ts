@@ -81,7 +81,7 @@ class Pods {
     // One machine stands for many: a pod takes its own address only, and its own folder.
     environment.CREMA_HOST = address;
     environment.CREMA_SECRET_FILE = this.#secret.path;
-    // A file stands in for the API server, which test/discovery covers.
+    // A file stands in for the API server, which test/network/discovery covers.
     if (environment.CREMA_SEED?.startsWith("k8s:")) environment.CREMA_SEED = `file:${hosts}.pods`;
     if (environment.CREMA_DATA_DIR !== undefined)
       environment.CREMA_DATA_DIR = join(this.root, `data-${name}`);

@@ -7,7 +7,7 @@ import { parseByteSize } from "../../cli/byte-size.ts";
 import { parseDurationMs } from "../../cli/duration.ts";
 import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { openHttpDoor } from "../http/http-fixture.ts";
+import { openHttpDoor } from "../servers/http/http-fixture.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { memoryNeededBy, settingsOf } from "./example-settings.ts";
 import { readYaml, type Yaml } from "./read-yaml.ts";

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { tmpdir } from "node:os";
-import { RespTestClient } from "../server/resp-client.ts";
+import { RespTestClient } from "../servers/redis/resp-client.ts";
 import { freePorts } from "../support/free-ports.ts";
 
 export function hasRedis72(): boolean {

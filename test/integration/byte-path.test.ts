@@ -5,7 +5,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Random } from "../../src/foundation/base/random.ts";
 import { pick } from "../fuzz/commands/generator.ts";
-import { encodeRequest, RespTestClient } from "../server/resp-client.ts";
+import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
 import { sharedCluster, TestCluster } from "./harness.ts";
 
 const loneNode = sharedCluster(1, { "slow-request": "0" });

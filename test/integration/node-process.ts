@@ -7,9 +7,9 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { ClusterStatus, NodeEvent } from "../../src/index.ts";
 import { ROOT } from "../architecture/imports.ts";
-import { LONG } from "../chaos/figures.ts";
 import { SHORT_LIFE } from "../support/short-life.ts";
 import { slowdown } from "../support/slowdown.ts";
+import { LONG } from "./chaos/figures.ts";
 import { packageProgram } from "./package-program.ts";
 import { waitUntil } from "./wait-until.ts";
 

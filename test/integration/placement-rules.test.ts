@@ -3,7 +3,7 @@
 import { expect, it, onTestFinished } from "vitest";
 import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
 import { ShardMap } from "../../src/foundation/sharding/shard-map.ts";
-import { http, newFolder, openNode, openReplica, redisOf } from "../read-replica/sources.ts";
+import { http, newFolder, openNode, openReplica, redisOf } from "../library/read-replica/sources.ts";
 import { waitUntil } from "./wait-until.ts";
 
 const KEYS = Array.from({ length: 12 }, (_, at) => `q:a:${at}`);

@@ -4,7 +4,7 @@ import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaClient } from "../../src/client-index.ts";
-import { newFolder } from "../read-replica/sources.ts";
+import { newFolder } from "../library/read-replica/sources.ts";
 import { TestCluster } from "./harness.ts";
 import { NodeProcess } from "./node-process.ts";
 import { packageProgram } from "./package-program.ts";

@@ -1,6 +1,6 @@
 /** What cluster clients and monitoring tools ask of nodes in this process. */
 import { expect, it } from "vitest";
-import { newFolder, openNode, redisOf } from "../read-replica/sources.ts";
+import { newFolder, openNode, redisOf } from "../library/read-replica/sources.ts";
 import { waitUntil } from "./wait-until.ts";
 
 async function scan(redis): Promise<string[]> {

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../src/index.ts";
-import { clientAt, startRedis } from "../import/redis-process.ts";
+import { clientAt, startRedis } from "../streams/import/redis-process.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { testFolder } from "./durability/backup-process.ts";

@@ -5,11 +5,11 @@ import { matches } from "./tiers.ts";
 
 /** Entries as in `tiers.ts`, by elapsed time. */
 export const LONGEST = `
-  sim/seeds sim/scenarios fuzz/quick shard/metering/entry-meter
-  discovery/local-providers integration/durability/backup-restore integration/durability/durable-restart integration/processes
-  integration/workers/lifecycle upgrade/rolling import/follow integration/redis-replicas ecosystem/next-sites chaos/unattended-fleet
-  upgrade/data-directories examples/kubernetes-rollout soak/soak integration/durability/automatic-backups upgrade/mixed-fleet
-  integration/durability/quarantine upgrade/backups platforms/runtimes integration/workers/combinations ecosystem/libraries
+  sim/seeds sim/scenarios fuzz/quick storage/shard/metering/entry-meter
+  network/discovery/local-providers integration/durability/backup-restore integration/durability/durable-restart integration/processes
+  integration/workers/lifecycle upgrade/rolling streams/import/follow integration/redis-replicas ecosystem/next-sites integration/chaos/unattended-fleet
+  upgrade/data-directories examples/kubernetes-rollout integration/soak/soak integration/durability/automatic-backups upgrade/mixed-fleet
+  integration/durability/quarantine upgrade/backups ecosystem/platforms/runtimes integration/workers/combinations ecosystem/libraries
 `
   .trim()
   .split(/\s+/);

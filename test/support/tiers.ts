@@ -23,23 +23,23 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
   "main-compute": [
     // The simulator, and clusters in virtual time.
     ...entries(
-      "api/ changes/stream/ eventual/ logging/ node/ placement-rules/ reshard/ services/ sim/ status/",
+      "library/api/ streams/changes/stream/ keyspaces/eventual/ foundation/logging/ control/node/ control/placement-rules/ control/reshard/ library/services/ sim/ control/status/",
     ),
     // Compilers and other child processes that only compute.
     ...entries(
-      "architecture/changed architecture/purity architecture/tiers cli/sim-run docs/snippets lua/stack",
+      "architecture/changed architecture/purity architecture/tiers cli/sim-run docs/snippets execution/lua/stack",
     ),
   ],
   "main-timing": [
     // Servers and clients on loopback, and short-lived child processes.
     ...entries(`
-      backup/automatic-backups backup/partial-restore bench/bare/ bench/load/resp-load cli/ client/ conformance/package-export
-      discovery/local-providers disk/block-size docs/ http/ local/persistence net/ read-replica/ run/ server/
-      commands/bitmap/ commands/hash/expiry commands/hash/hgetdel commands/keys/ commands/server/ commands/stream/xread commands/string/
+      streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/load/resp-load cli/ library/client/ conformance/package-export
+      network/discovery/local-providers consensus/disk/block-size docs/ servers/http/ library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/
+      execution/commands/bitmap/ execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/server/ execution/commands/stream/xread execution/commands/string/
     `),
     // The main job of each feature on real processes.
     ...entries(`
-      ecosystem/adapters platforms/three-nodes integration/changes-command integration/client integration/collections
+      ecosystem/adapters ecosystem/platforms/three-nodes integration/changes-command integration/client integration/collections
       integration/durability/backup-restore integration/durability/durable-restart integration/eventual
       integration/local-command integration/membership/fourth-joins-under-load integration/messages integration/placement-rules
       integration/processes integration/request-meter integration/security/users integration/splits integration/workers/workers
@@ -50,26 +50,26 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     ...entries("fuzz/ upgrade/same-results upgrade/split-relays"),
     // Too slow for the tier that they would otherwise have.
     ...entries(`
-      changes/stream/change-stream cluster/founding-schedules commands/set/set local/kernel local/model node/faults node/growing-fleet
-      node/lifecycle/restart node/storm read-replica/splits replica/backups replica/capacity/capacity reshard/split-calls
-      reshard/split-faults reshard/split-losses scripts/bounds shard/eviction/hit-ratio shard/execution/precomputations
-      shard/metering/entry-meter sim/checkers/mutants sim/checkers/quiet-cluster sim/scenarios sim/swim-fleet/ status/port-watch
-      store/collections/sorted-set swim/large-group
+      streams/changes/stream/change-stream fleet/cluster/founding-schedules execution/commands/set/set library/local/kernel library/local/model control/node/faults control/node/growing-fleet
+      control/node/lifecycle/restart control/node/storm library/read-replica/splits streams/backup/backups requests/replica/capacity/capacity control/reshard/split-calls
+      control/reshard/split-faults control/reshard/split-losses execution/scripts/bounds storage/shard/eviction/hit-ratio storage/shard/execution/precomputations
+      storage/shard/metering/entry-meter sim/checkers/mutants sim/checkers/quiet-cluster sim/scenarios sim/swim-fleet/ control/status/port-watch
+      storage/store/collections/sorted-set network/swim/large-group
     `),
   ],
   "full-timing": [
     // Real processes, other programs, earlier releases and privileges.
     ...entries(`
-      chaos/ ecosystem/ examples/ import/ integration/ packaging/ platforms/ soak/ upgrade/
-      backup/location backup/rdb-cut backup/s3-store discovery/aws-settings discovery/platforms disk/eventual-storages net/datagrams web/large-cluster
+      integration/chaos/ ecosystem/ examples/ streams/import/ integration/ packaging/ ecosystem/platforms/ integration/soak/ upgrade/
+      streams/backup/location streams/backup/rdb-cut streams/buckets/s3-store network/discovery/aws-settings network/discovery/platforms keyspaces/eventual-disk/eventual-storages network/net/datagrams web/large-cluster
     `),
     // These create certificates with openssl.
     ...entries(`
-      changes/feed/change-reader client/user-limits client/user-logins client/same-rights client/call-rights client/withdrawn-rights
-      client/long-strings export/export net/secret/link-proof read-replica/reads
+      streams/changes/feed/change-reader library/client/user-limits library/client/user-logins library/client/same-rights library/client/call-rights library/client/withdrawn-rights
+      library/client/long-strings servers/export/export network/net/secret/link-proof library/read-replica/reads
     `),
     // Too slow for the main tier.
-    ...entries("local/kill local/threads server/split-pipelines"),
+    ...entries("library/local/kill library/local/threads servers/redis/split-pipelines"),
   ],
 };
 

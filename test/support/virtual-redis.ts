@@ -2,9 +2,9 @@
 import { Duplex } from "node:stream";
 import { setImmediate } from "node:timers/promises";
 import { openRespServer } from "../../src/servers/redis/resp-server.ts";
-import { FakeAdmin, FakeDoor, FakeTuning } from "../server/fake-door.ts";
-import { loneMessages } from "../server/lone-messages.ts";
-import { encodeRequest, RespTestClient } from "../server/resp-client.ts";
+import { FakeAdmin, FakeDoor, FakeTuning } from "../servers/redis/fake-door.ts";
+import { loneMessages } from "../servers/redis/lone-messages.ts";
+import { encodeRequest, RespTestClient } from "../servers/redis/resp-client.ts";
 
 /** Returns a function that opens a connection. A connection is a function that sends commands in one write, and resolves to their replies. */
 export async function redisOf(node) {

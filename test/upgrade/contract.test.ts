@@ -9,7 +9,7 @@ import { FLAGS } from "../../cli/daemon/flags.ts";
 import { COMMANDS } from "../../cli/operator/command-line.ts";
 import { CREMA_ERROR_CODES } from "../../src/foundation/base/errors.ts";
 import { COMMAND_SPECS } from "../../src/servers/redis/command-specs.ts";
-import { openHttpDoor } from "../http/http-fixture.ts";
+import { openHttpDoor } from "../servers/http/http-fixture.ts";
 import { runProgram } from "./program-of-0.1.0.ts";
 import * as first from "./release-0.1.0.ts";
 import * as second from "./release-0.2.0.ts";

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { LocalStore } from "../../src/library/local/index.ts";
-import { fillWithAllTypes } from "../local/all-types.ts";
-import { contentsOfStore } from "../local/model.ts";
+import { fillWithAllTypes } from "../library/local/all-types.ts";
+import { contentsOfStore } from "../library/local/model.ts";
 import { oldRelease, releasesSince } from "./old-release.ts";
 
 const OPTIONS = [{}, { part: { index: 0, count: 1 } }];

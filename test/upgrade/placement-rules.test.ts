@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
 import { formatAddress } from "../../src/foundation/base/address.ts";
-import { openNode } from "../read-replica/sources.ts";
+import { openNode } from "../library/read-replica/sources.ts";
 import { oldReleaseWithPlainLinks } from "./old-release.ts";
 
 it("a client of 0.2.0 is refused the keys that a rule has moved, and keeps all others", async (context) => {

@@ -11,7 +11,7 @@ import { UNVERSIONED_RULES, unlimitedRules } from "../../src/storage/shard/curre
 import { generate, pick, TEMPLATES } from "../fuzz/commands/generator.ts";
 import { ReplicaPair } from "../fuzz/commands/replica-pair.ts";
 import { fillCommands, OrdinaryValues } from "../fuzz/commands/values.ts";
-import { openRespDoor } from "../server/resp-fixture.ts";
+import { openRespDoor } from "../servers/redis/resp-fixture.ts";
 import { amount } from "../support/amount.ts";
 import { oldRelease, releasesSince, VERSION_OF } from "./old-release.ts";
 

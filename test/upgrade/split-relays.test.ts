@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
 import { groupOfShard } from "../../src/foundation/base/ids.ts";
-import { fleet, KEYS } from "../reshard/split-fleet.ts";
+import { fleet, KEYS } from "../control/reshard/split-fleet.ts";
 import { amount } from "../support/amount.ts";
 import { oldRelease } from "./old-release.ts";
 

@@ -2,8 +2,8 @@
  * The dashboard of the largest cluster, in a real browser on a small telephone.
  */
 import { expect, it, onTestFinished } from "vitest";
-import { openHttpDoor } from "../http/http-fixture.ts";
 import { waitUntil } from "../integration/wait-until.ts";
+import { openHttpDoor } from "../servers/http/http-fixture.ts";
 import { DrivenPage } from "../support/driven-page.ts";
 import { lacksPrograms } from "../support/requirements.ts";
 import { faintTexts } from "./contrast.ts";

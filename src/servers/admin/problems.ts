@@ -4,7 +4,7 @@
  * problem by itself.
  *
  * A new kind needs an entry here, a finding in `status/problems/own-problems.ts`, a row in docs/guides/monitoring.md, and a provocation in
- * test/status/problems/every-problem.test.ts.
+ * test/control/status/problems/every-problem.test.ts.
  */
 
 /** `critical`: requests fail or data is at risk. `warning`: that may follow. `info`: the state may be intended. */

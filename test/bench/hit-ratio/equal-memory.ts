@@ -1,6 +1,6 @@
 /** A real node with a memory limit, and then a redis-server whose process may take as much memory as the node's did. */
 import { Random } from "../../../src/foundation/base/random.ts";
-import { zipfRanks } from "../../shard/eviction/access-patterns.ts";
+import { zipfRanks } from "../../storage/shard/eviction/access-patterns.ts";
 import { CremaProcess } from "../clusters/crema-process.ts";
 import { table } from "../table.ts";
 import { CacheServer, withRedis } from "./cache-server.ts";

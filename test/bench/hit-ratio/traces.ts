@@ -2,7 +2,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { type Cache, exactLru, shardOf } from "../../shard/eviction/access-patterns.ts";
+import { type Cache, exactLru, shardOf } from "../../storage/shard/eviction/access-patterns.ts";
 import { plotSvg } from "../plots/plot.ts";
 import { table } from "../table.ts";
 import { type CacheServer, withRedis } from "./cache-server.ts";

@@ -1,6 +1,6 @@
 /** Workloads in the shapes that applications have. Each is a seeded sequence of operations, which the load repeats. */
 import { Random } from "../../../src/foundation/base/random.ts";
-import { zipfRanks } from "../../shard/eviction/access-patterns.ts";
+import { zipfRanks } from "../../storage/shard/eviction/access-patterns.ts";
 import { valueText } from "../job.ts";
 import { LIMITER } from "./deeds.ts";
 

@@ -29,7 +29,7 @@ import {
   OTHER_CLUSTER,
   type ShardBlocks,
   sectionParts,
-} from "../../wire/backup-support.ts";
+} from "../../streams/backup/format/backup-support.ts";
 
 type Answer = (request: IncomingMessage, response: ServerResponse, body: Buffer) => void;
 

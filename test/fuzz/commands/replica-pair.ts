@@ -18,7 +18,7 @@ import type { Query } from "../../../src/storage/shard/query.ts";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
 import { encodeClockMarks } from "../../../src/storage/shard-codec/clock-marks-codec.ts";
 import { encodeRules, encodeSessionOp } from "../../../src/storage/shard-codec/log-op-codec.ts";
-import type { ShardUnderTest } from "../../server/fake-door.ts";
+import type { ShardUnderTest } from "../../servers/redis/fake-door.ts";
 
 /** Processor time that an entry may take: for each weighted step, for each of its bytes, and for compilation and garbage collection. */
 const STEP_NS = 40;

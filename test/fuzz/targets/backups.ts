@@ -10,8 +10,8 @@ import {
   encodeBackupBlock,
 } from "../../../src/streams/backup/format/backup-codec.ts";
 import { BackupFault, BackupReader } from "../../../src/streams/backup/format/backup-reader.ts";
-import { entry, fileParts } from "../../wire/backup-support.ts";
-import { collections } from "../../wire/command-arbitraries.ts";
+import { collections } from "../../storage/shard-codec/command-arbitraries.ts";
+import { entry, fileParts } from "../../streams/backup/format/backup-support.ts";
 import { survives } from "../inputs/checks.ts";
 import { bytesOf, Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

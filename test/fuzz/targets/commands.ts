@@ -7,7 +7,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { Random } from "../../../src/foundation/base/random.ts";
 import { UNVERSIONED_RULES } from "../../../src/storage/shard/current-entry.ts";
-import { openRespDoor } from "../../server/resp-fixture.ts";
+import { openRespDoor } from "../../servers/redis/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { DiscardingClient } from "../commands/discarding-client.ts";
 import { describe, generate, mutate, pick, TEMPLATES, type Template } from "../commands/generator.ts";

@@ -8,7 +8,7 @@ import { LimitError, LuaError } from "../../../src/execution/lua/runtime/lua-err
 import { LuaSyntaxError } from "../../../src/execution/lua/syntax/syntax-error.ts";
 import { CurrentEntry } from "../../../src/storage/shard/current-entry.ts";
 import { EntryMeter } from "../../../src/storage/shard/metering/entry-meter.ts";
-import { DEEP_SOURCES } from "../../lua/heavy-programs.ts";
+import { DEEP_SOURCES } from "../../execution/lua/heavy-programs.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { createRunner } from "../../support/script-replica.ts";
 import { survives } from "../inputs/checks.ts";

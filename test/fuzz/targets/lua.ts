@@ -2,7 +2,7 @@
 import { deepStrictEqual, ok } from "node:assert";
 import { isDeepStrictEqual } from "node:util";
 import type { Reply } from "../../../src/storage/shard/reply.ts";
-import { DEEP, ENDLESS } from "../../lua/heavy-programs.ts";
+import { DEEP, ENDLESS } from "../../execution/lua/heavy-programs.ts";
 import { createRunner, ScriptReplica } from "../../support/script-replica.ts";
 import { shown, timed } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";

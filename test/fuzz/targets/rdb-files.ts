@@ -8,7 +8,7 @@ import { Dice, textOf } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";
 
 /** The fuzzer runs in the root of the project. */
-const FOLDER = "test/rdb/files";
+const FOLDER = "test/storage/rdb/files";
 const FILES = readdirSync(FOLDER)
   .sort()
   .map((name) => readFileSync(`${FOLDER}/${name}`, "latin1"))

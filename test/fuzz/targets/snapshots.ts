@@ -5,7 +5,7 @@ import { ByteWriter } from "../../../src/foundation/encoding/byte-writer.ts";
 import { crc32 } from "../../../src/foundation/encoding/crc32.ts";
 import { WireError } from "../../../src/foundation/encoding/wire-error.ts";
 import { decodeSnapshotChunk, encodeSnapshotChunk } from "../../../src/storage/shard-codec/snapshot-codec.ts";
-import { loaded, slicesOf, variedShard } from "../../shard/snapshot/varied-shard.ts";
+import { loaded, slicesOf, variedShard } from "../../storage/shard/snapshot/varied-shard.ts";
 import { survives } from "../inputs/checks.ts";
 import { Dice } from "../inputs/dice.ts";
 import type { Target } from "../target.ts";

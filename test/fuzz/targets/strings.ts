@@ -6,7 +6,7 @@ import { deepStrictEqual, equal, match } from "node:assert/strict";
 import { VALUE_BYTES_MAX } from "../../../src/foundation/base/limits.ts";
 import { CacheMachine } from "../../../src/storage/shard/cache-machine.ts";
 import { PAGE_BYTES } from "../../../src/storage/store/collections/paged-string.ts";
-import { openRespDoor } from "../../server/resp-fixture.ts";
+import { openRespDoor } from "../../servers/redis/resp-fixture.ts";
 import { NEWEST_RULES } from "../../support/entry-rules.ts";
 import { describe } from "../commands/generator.ts";
 import { IS_TRACED, ReplicaPair } from "../commands/replica-pair.ts";

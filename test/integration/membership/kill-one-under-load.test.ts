@@ -8,7 +8,7 @@ import { WriteLoad } from "../load.ts";
 import { RespClient } from "../resp-client.ts";
 import { waitUntil } from "../wait-until.ts";
 
-/** How soon it is is a matter of virtual time (test/node/faults.test.ts): here it only has to come. */
+/** How soon it is is a matter of virtual time (test/control/node/faults.test.ts): here it only has to come. */
 const SERVICE_WITHIN_MS = 30_000;
 
 it.each([1, 4])("kill -9 of node %i of four under load loses no acknowledged write", async (victimNumber) => {

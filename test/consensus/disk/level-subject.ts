@@ -1,0 +1,233 @@
+/**
+ * The LevelDB store as the conformance suite takes it: on a real folder, behind a database in whose way faults can be put. A
+ * process that dies asks nothing more of its database and hears nothing more from it; what was under way is in the folder or not.
+ */
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DEFAULT_DISK_OPTIONS, type DiskOptions } from "../../../src/consensus/disk/disk-options.ts";
+import {
+  LevelDatabase,
+  logFiles,
+  type RecordDatabase,
+  type StoredRecord,
+} from "../../../src/consensus/disk/level-database.ts";
+import { LevelLogStore } from "../../../src/consensus/disk/level-log-store.ts";
+import type { TidyLimits } from "../../../src/consensus/disk/store-size.ts";
+import type { LogStore } from "../../../src/consensus/log-store/log-store.ts";
+import type { Random } from "../../../src/foundation/base/random.ts";
+import type { LogStoreSubject } from "../../conformance/log-store.ts";
+
+export type DiskState = "well" | "full" | "broken";
+
+/** Replicas that leave a store only the constant part of its budget, so that it gives up fallbacks all the time. */
+export const WITHOUT_DATA = { checkpointLogBytes: 0, dataBytes: () => 0, requestCheckpoint: () => {} };
+
+const PAGE_BYTES = 4_096;
+
+/** What one folder holds, from life to life. */
+export class LevelSubject implements LogStoreSubject {
+  readonly root = mkdtempSync(join(tmpdir(), "crema-store-"));
+  readonly options: DiskOptions;
+  readonly messages: string[] = [];
+  state: DiskState = "well";
+  readonly logPath = join(this.root, "log");
+  readonly checkpointsPath = join(this.root, "checkpoints");
+  /** Called when a sync of everything begins; what it answers is called when that has ended. */
+  onSync: () => () => void = () => () => {};
+  #store: LevelLogStore | null = null;
+  #database: FaultyDatabase | null = null;
+  /** Bytes of each log file that are known to be on the disk. */
+  readonly #syncedBytes = new Map<string, number>();
+
+  readonly #tidy: Partial<TidyLimits> | undefined;
+
+  constructor(options: Partial<DiskOptions> = {}, tidy?: Partial<TidyLimits>) {
+    this.#tidy = tidy;
+    this.options = { ...DEFAULT_DISK_OPTIONS, minFreeDiskBytes: 0, ...options };
+  }
+
+  open(): LevelLogStore {
+    const { logPath, checkpointsPath, options } = this;
+    const database = new FaultyDatabase(new LevelDatabase(logPath), this);
+    this.#database = database;
+    this.#store = new LevelLogStore({
+      database,
+      logPath,
+      checkpointsPath,
+      options,
+      ...(this.#tidy === undefined ? {} : { tidy: this.#tidy }),
+      log: (level, message) => this.messages.push(`${level}: ${message}`),
+      hasSpace: async () => this.state !== "full",
+    });
+    return this.#store;
+  }
+
+  async settle(): Promise<void> {
+    const store = this.#store;
+    if (store === null) return;
+    // A disk that is full is never idle: what can be waited for is that it was noticed.
+    if (this.state === "full") await until(() => store.isStalled);
+    else await store.idle();
+  }
+
+  async crash(_store: LogStore): Promise<void> {
+    await this.#database?.die();
+    this.#store = null;
+  }
+
+  /**
+   * The machine loses its power: of what was not synced each page is on the disk or not, whatever became of those before it, and a file may
+   * be shorter than it was.
+   */
+  async cutPower(random: Random): Promise<void> {
+    await this.#database?.die();
+    this.#store = null;
+    for (const [log, size] of this.logSizes()) {
+      const path = join(this.logPath, log);
+      const synced = this.#syncedBytes.get(log) ?? 0;
+      const file = openSync(path, "r+");
+      for (let from = synced; from < size; from = (Math.floor(from / PAGE_BYTES) + 1) * PAGE_BYTES) {
+        const length = Math.min(PAGE_BYTES - (from % PAGE_BYTES), size - from);
+        if (random.nextBelow(4) === 0) writeSync(file, Buffer.alloc(length), 0, length, from);
+      }
+      closeSync(file);
+      if (random.nextBelow(3) === 0) truncateSync(path, synced + random.nextBelow(size - synced + 1));
+    }
+    this.#syncedBytes.clear();
+  }
+
+  logSizes(): readonly (readonly [log: string, bytes: number])[] {
+    return logFiles(readdirSync(this.logPath)).flatMap((log) => {
+      // A compaction may remove a log at any time.
+      const found = statSync(join(this.logPath, log), { throwIfNoEntry: false });
+      return found === undefined ? [] : [[log, found.size] as const];
+    });
+  }
+
+  syncedLogs(sizes: ReturnType<LevelSubject["logSizes"]>): void {
+    for (const [log, bytes] of sizes) this.#syncedBytes.set(log, bytes);
+  }
+
+  setFull(full: boolean): void {
+    this.state = full ? "full" : "well";
+  }
+
+  setBroken(broken: boolean): void {
+    this.state = broken ? "broken" : "well";
+  }
+
+  async dispose(): Promise<void> {
+    this.state = "well";
+    await this.#store?.close();
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}
+
+/** Passes everything on, unless the disk is not well, or its process is dead. */
+class FaultyDatabase implements RecordDatabase {
+  readonly #inner: RecordDatabase;
+  readonly #subject: LevelSubject;
+  #dead = false;
+
+  constructor(inner: RecordDatabase, subject: LevelSubject) {
+    this.#inner = inner;
+    this.#subject = subject;
+  }
+
+  /** Nothing is asked of the disk any more, and nobody hears from it. */
+  async die(): Promise<void> {
+    this.#dead = true;
+    await this.#inner.close();
+  }
+
+  open(): Promise<void> {
+    return this.#pass(() => this.#inner.open());
+  }
+
+  async write(records: readonly StoredRecord[], sync: boolean): Promise<void> {
+    await (this.#fault() ?? this.#pass(() => this.#inner.write(records, sync)));
+    // LevelDB syncs the log to which it wrote.
+    if (sync) this.#subject.syncedLogs(this.#subject.logSizes().slice(-1));
+  }
+
+  async sync(): Promise<void> {
+    const sizes = this.#subject.logSizes();
+    const ended = this.#subject.onSync();
+    await (this.#fault() ?? this.#pass(() => this.#inner.sync()));
+    this.#subject.syncedLogs(sizes);
+    ended();
+  }
+
+  values(from: number): AsyncIterable<Uint8Array> {
+    return this.#inner.values(from);
+  }
+
+  read(sequence: number): Promise<Uint8Array | undefined> {
+    return this.#pass(() => this.#inner.read(sequence));
+  }
+
+  remove(from: number, to: number): Promise<void> {
+    return this.#fault() ?? this.#pass(() => this.#inner.remove(from, to));
+  }
+
+  bytesBefore(sequence: number): Promise<number> {
+    return this.#pass(() => this.#inner.bytesBefore(sequence));
+  }
+
+  bufferedBytes(): Promise<number> {
+    return this.#pass(() => this.#inner.bufferedBytes());
+  }
+
+  flush(): Promise<void> {
+    return this.#pass(() => this.#inner.flush());
+  }
+
+  hasLongHistory(): Promise<boolean> {
+    return this.#pass(() => this.#inner.hasLongHistory());
+  }
+
+  reopen(): Promise<void> {
+    return this.#pass(() => this.#inner.reopen());
+  }
+
+  compact(sequence: number): Promise<void> {
+    return this.#pass(() => this.#inner.compact(sequence));
+  }
+
+  close(): Promise<void> {
+    return this.#pass(() => this.#inner.close());
+  }
+
+  #pass<Result>(call: () => Promise<Result>): Promise<Result> {
+    if (this.#dead) return never();
+    return call().then(
+      (result) => (this.#dead ? never<Result>() : result),
+      (error: unknown) => (this.#dead ? never<Result>() : Promise.reject(error)),
+    );
+  }
+
+  #fault(): Promise<void> | null {
+    const { state } = this.#subject;
+    if (state === "full") return Promise.reject(new Error("IO error: 000003.log: No space left on device"));
+    if (state === "broken") return Promise.reject(new Error("IO error: 000003.log: Input/output error"));
+    return null;
+  }
+}
+
+function never<Result>(): Promise<Result> {
+  return new Promise(() => {});
+}
+
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
+}

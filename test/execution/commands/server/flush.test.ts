@@ -1,0 +1,33 @@
+import { expect, test } from "vitest";
+import { refusal, useDoor } from "../../../servers/redis/commands/use-door.ts";
+import { clusterError } from "../../../servers/redis/fake-door.ts";
+import { OK } from "../../../servers/redis/resp-client.ts";
+
+const use = useDoor();
+
+test.each(["FLUSHALL", "FLUSHDB", "FLUSHALL ASYNC", "FLUSHDB sync"])(
+  "%s removes every key of every shard",
+  async (request) => {
+    for (let n = 0; n < 25; n++) await use.ask(`SET k${n} v`);
+    expect(await use.ask(request)).toEqual(OK);
+    expect(await use.ask("DBSIZE")).toBe(0);
+  },
+);
+
+test.each([
+  [1, "clear"],
+  [2, "clear-all"],
+])("FLUSHALL asks for what all members of a cluster at version %i can read", async (version, type) => {
+  use.door.clusterVersion = version;
+  expect(await use.ask("FLUSHALL")).toEqual(OK);
+  expect(use.door.asked.map(({ what }) => what.type)).toEqual(new Array(use.door.shardMap.count).fill(type));
+});
+
+test("FLUSHALL that one shard did not take says so", async () => {
+  use.door.failWith((_, shard) => (shard === 2 ? clusterError("CREMA_NO_QUORUM") : null));
+  expect(await use.ask("FLUSHALL")).toEqual(
+    refusal(
+      "TIMEOUT crema_no_quorum for a test; other shards of this request answered (ambiguous: the write may have been applied)",
+    ),
+  );
+});

@@ -1,0 +1,36 @@
+/** The limits of depth come before the end of V8's stack, which is 984 KB on x64. */
+import { execFileSync } from "node:child_process";
+import { expect, it } from "vitest";
+import { DEEP } from "./heavy-programs.ts";
+
+/** Code that is not optimized has the largest frames. */
+const PROGRAM = `
+  import { readFileSync } from "node:fs";
+  import { LuaEngine } from "${new URL("../../../dist/src/execution/lua/engine.js", import.meta.url)}";
+  const { programs, isMetered } = JSON.parse(readFileSync(0, "utf8"));
+  const engine = new LuaEngine();
+  console.log(JSON.stringify(programs.filter((program) => {
+    try {
+      engine.run(engine.compile(program, "test"), {}, { steps: 30_000 + program.length * (isMetered ? 150 : 2), bytes: 1e8, isMetered }, 1);
+    } catch (error) {
+      return error instanceof Error;
+    }
+  }).map((program) => program.slice(0, 200) + program.slice(-400))));`;
+
+it.each([
+  [true, 700],
+  [false, 900],
+])("the deepest programs fit the stack (metered: %s, %i KB)", (isMetered, kilobytes) => {
+  const flags = [
+    `--stack-size=${kilobytes}`,
+    "--no-opt",
+    "--no-sparkplug",
+    "--input-type=module",
+    "-e",
+    PROGRAM,
+  ];
+  // The fuzzer runs the others, whose long sources take most of the time.
+  const programs = DEEP.filter((program, at) => program.length < 10_000 || at % 11 === 0);
+  const output = execFileSync(process.execPath, flags, { input: JSON.stringify({ programs, isMetered }) });
+  expect(JSON.parse(String(output))).toEqual([]);
+});

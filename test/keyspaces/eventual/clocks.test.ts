@@ -1,0 +1,244 @@
+/** Wrong wall clocks, on whole nodes in virtual time. The scenario `eventual-clocks` covers all levels and placements. */
+import { describe, expect, test } from "vitest";
+import { VolatileLogStore } from "../../../src/consensus/host/volatile-log-store.ts";
+import { REPAIR_INTERVAL_MS } from "../../../src/keyspaces/eventual/repair.ts";
+import { Replica, TOMBSTONES_KEPT_MS } from "../../../src/keyspaces/eventual/replica.ts";
+import { EventualKeyspace } from "../../../src/library/eventual-api/eventual-keyspace.ts";
+import { Keyspaces } from "../../../src/library/eventual-api/keyspaces.ts";
+import { LocalKeyspaces } from "../../../src/library/eventual-api/local-keyspaces.ts";
+import { connected } from "../../support/virtual-client.ts";
+import { VirtualCluster, type VirtualMember } from "../../support/virtual-cluster.ts";
+import { writer } from "../crdt/stamps.ts";
+
+const KEYS = Array.from({ length: 20 }, (_, at) => `key${at}`);
+const TWO_MINUTES_MS = 120_000;
+const TWO_DAYS_MS = 2 * TOMBSTONES_KEPT_MS;
+
+let cluster: VirtualCluster;
+let members: VirtualMember[];
+
+/** `old` lists the members of release 0.5.0. */
+async function start(count: number, old: readonly number[] = []) {
+  cluster = new VirtualCluster(5);
+  members = Array.from({ length: count }, (_, at) =>
+    cluster.start(
+      at + 1,
+      [1, 2, 3].slice(0, count),
+      { shards: 1, deadGraceMs: 600_000 },
+      { store: new VolatileLogStore(), ...(old.includes(at) ? { speaks: { min: 1, max: 5 } } : {}) },
+    ),
+  );
+  expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
+}
+
+/** Starts a member that brings `replica` along. The first one founds the cluster. */
+async function join(replica: Replica, wallSkewMs = 0) {
+  const seeds = members.length === 0 ? [] : [1];
+  const memory = { store: new VolatileLogStore(), replica };
+  const joiner = cluster.create(members.length + 1, seeds, { shards: 1 }, memory);
+  joiner.clock.wallSkewMs = wallSkewMs;
+  joiner.node.start();
+  members.push(joiner);
+  expect(await cluster.until(() => cluster.ready, 30_000)).toBe(true);
+}
+
+const member = (at: number) => members[at] as VirtualMember;
+const door = (at: number) => new LocalKeyspaces(() => member(at).node);
+const space = (at: number) => new EventualKeyspace("ks", door(at));
+const each = <Result>(call: (key: string) => Promise<Result>) => cluster.settle(Promise.all(KEYS.map(call)));
+
+async function create(settings: object) {
+  await cluster.settle(new Keyspaces(door(0)).create("ks", settings));
+  await cluster.run(2 * REPAIR_INTERVAL_MS);
+}
+
+/** The distinct values of all keys, through all members, once they have converged. */
+async function finalValues() {
+  await cluster.run(3 * REPAIR_INTERVAL_MS);
+  const values = [];
+  for (const at of members.keys()) values.push(...(await each((key) => space(at).get(key))));
+  return [...new Set(values)];
+}
+
+describe("a write after one from a clock that is ahead", () => {
+  test("wins in a fleet with members of release 0.5.0", async () => {
+    await start(5, [0, 1, 2, 3]);
+    member(0).clock.wallSkewMs = TWO_MINUTES_MS;
+    await create({ replicas: 3 });
+    await each((key) => space(0).put(key, "first", { consistency: "all" }));
+    await each((key) => space(4).put(key, "second"));
+    expect(await finalValues()).toEqual(["second"]);
+  });
+
+  test("wins through a member that has just joined", async () => {
+    await start(3);
+    member(0).clock.wallSkewMs = TWO_MINUTES_MS;
+    await each((key) => space(0).put(key, "first", { consistency: "all" }));
+    member(0).clock.wallSkewMs = 0;
+    members.push(cluster.start(4, [1], { shards: 1 }));
+    expect(await cluster.until(() => member(3).node.control.isListed, 30_000)).toBe(true);
+    await each((key) => space(3).delete(key));
+    expect(await finalValues()).toEqual([null]);
+  });
+
+  test("fails as ambiguous if its holders report that value too late", async () => {
+    await start(3);
+    await create({ replicas: 2 });
+    const { eventual } = member(2).node;
+    const collection = eventual.replica.collection("vks");
+    const key = KEYS.find((name) => !eventual.isHere(collection, name)) ?? "";
+    member(0).clock.wallSkewMs = TWO_MINUTES_MS;
+    await cluster.settle(space(0).put(key, "first", { consistency: "all" }));
+    for (const at of [0, 1]) cluster.network.partition(member(2).address, member(at).address);
+    const late = space(2).put(key, "second", { consistency: "quorum", timeoutMs: 10_000 });
+    await cluster.run(700);
+    cluster.network.heal();
+    await expect(cluster.settle(late)).rejects.toMatchObject({
+      code: "CREMA_TOO_FEW_ANSWERS",
+      ambiguous: true,
+      message: expect.stringContaining("later timestamp"),
+    });
+    await cluster.settle(space(2).put(key, "third", { consistency: "quorum" }));
+    expect(await finalValues()).toEqual(expect.arrayContaining(["third"]));
+  });
+
+  test("keeps the stamps of other keys, so that the TTL of the keyspace holds", async () => {
+    await start(5);
+    member(0).clock.wallSkewMs = 3_600_000;
+    await create({ replicas: 3 });
+    await cluster.settle(space(0).put("ahead", "v", { consistency: "all" }));
+    await each((key) => space(1).put(key, "v", { consistency: "all" }));
+    const stamps = members.flatMap(({ node }) =>
+      KEYS.map((key) => node.eventual.replica.get("vks", key)?.stamp.ms ?? 0),
+    );
+    expect(Math.max(...stamps)).toBeLessThanOrEqual(cluster.clock.wallMs());
+  });
+
+  test("changes settings, and a drop removes counters and sets", async () => {
+    await start(5);
+    await create({ replicas: 1 });
+    member(0).clock.wallSkewMs = TWO_MINUTES_MS;
+    await each((key) => Promise.all([space(0).counter(key).add(5), space(0).set(key).add("old")]));
+    await cluster.run(100);
+    const client = await connected(cluster, 9, [2]);
+    await cluster.settle(new Keyspaces(client.keyspaces).drop("ks"));
+    await cluster.settle(new Keyspaces(door(3)).create("ks", { replicas: 2 }));
+    await each((key) => Promise.all([space(2).counter(key).add(1), space(2).set(key).add("new")]));
+    await cluster.run(3 * REPAIR_INTERVAL_MS);
+    const found = await each(async (key) => [
+      await space(4).counter(key).value(),
+      await space(4).set(key).members(),
+    ]);
+    expect(found).toEqual(KEYS.map(() => [1, ["new"]]));
+    expect(member(0).node.eventual.replica.keyspace("ks").settings?.replicas).toBe(2);
+  });
+});
+
+describe("a write that asks its holders first", () => {
+  test("keeps its place among calls that do not await it", async () => {
+    await start(5);
+    await create({ replicas: 3 });
+    const ks = space(0);
+    const seen = await each(async (key) => {
+      const calls = [
+        ks.put(key, "1", { consistency: "all" }),
+        ks.put(key, "2"),
+        ks.get(key),
+        ks.delete(key),
+        ks.get(key),
+      ];
+      return (await Promise.all(calls)).slice(2);
+    });
+    expect(seen).toEqual(KEYS.map(() => ["2", true, null]));
+    const before = KEYS.map((key) => ks.put(key, "dropped", { consistency: "quorum" }));
+    await cluster.settle(Promise.all([...before, new Keyspaces(door(0)).drop("ks"), ks.put("key0", "kept")]));
+    expect(await finalValues()).toEqual(["kept", null]);
+  });
+
+  test("is handed over by a node that leaves meanwhile", async () => {
+    await start(4);
+    const writes = Promise.all(KEYS.map((key) => space(3).put(key, "v")));
+    await cluster.settle(Promise.all([writes, member(3).node.leave(async () => {})]));
+    cluster.kill(members.pop() as VirtualMember);
+    expect(await finalValues()).toEqual(["v"]);
+  });
+
+  test("waits for unreachable holders only once", async () => {
+    await start(3);
+    await create({ replicas: 1 });
+    for (const at of [0, 1]) cluster.network.partition(member(2).address, member(at).address);
+    await each((key) => space(2).put(key, "first"));
+    const beganMs = cluster.clock.nowMs();
+    const endedMs = await each((key) =>
+      space(2)
+        .put(key, "second")
+        .then(() => cluster.clock.nowMs()),
+    );
+    expect(Math.max(...endedMs) - beganMs).toBeLessThan(5);
+  });
+});
+
+describe("the only live member, with a clock two days ahead,", () => {
+  test.each(["from its start", "after a jump"])(
+    "keeps the keys that a member brings along (%s)",
+    async (when) => {
+      cluster = new VirtualCluster(5);
+      members = [];
+      await join(new Replica(writer(1)), when === "from its start" ? TWO_DAYS_MS : 0);
+      await cluster.settle(space(0).put("own", "v"));
+      await cluster.run(REPAIR_INTERVAL_MS);
+      member(0).clock.wallSkewMs = TWO_DAYS_MS;
+      await cluster.run(2 * REPAIR_INTERVAL_MS);
+      const brought = new Replica(writer(2));
+      for (const key of KEYS) brought.write("vks", key, "brought", 0, cluster.clock.wallMs() - 60_000);
+      await join(brought);
+      expect(await finalValues()).toEqual(["brought"]);
+      expect(await cluster.settle(space(1).get("own"))).toBe("v");
+    },
+  );
+
+  test.each(["from its start", "after a jump"])(
+    "keeps the tombstones that a returning member needs (%s)",
+    async (when) => {
+      cluster = new VirtualCluster(5);
+      members = [];
+      const [stayed, away] = [new Replica(writer(1)), new Replica(writer(2))];
+      const wallMs = cluster.clock.wallMs();
+      for (const key of KEYS) {
+        away.merge(stayed.write("vks", key, "deleted", 0, wallMs), wallMs);
+        stayed.write("vks", key, null, 0, wallMs);
+      }
+      await join(stayed, when === "from its start" ? TWO_DAYS_MS : 0);
+      await cluster.run(REPAIR_INTERVAL_MS);
+      member(0).clock.wallSkewMs = TWO_DAYS_MS;
+      await cluster.run(2 * REPAIR_INTERVAL_MS);
+      await join(away);
+      expect(await finalValues()).toEqual([null]);
+    },
+  );
+});
+
+test("a single node purges its tombstones, also after its clock has jumped", async () => {
+  cluster = new VirtualCluster(5);
+  members = [];
+  const replica = new Replica(writer(1), 30_000);
+  await join(replica);
+  await each((key) => space(0).delete(key));
+  await cluster.run(REPAIR_INTERVAL_MS);
+  member(0).clock.wallSkewMs = TWO_DAYS_MS;
+  await cluster.settle(space(0).delete("after the jump"));
+  await cluster.run(15_000);
+  expect(replica.tombstones).toBe(KEYS.length + 1);
+  expect(await cluster.until(() => replica.tombstones === 0, 40_000)).toBe(true);
+});
+
+test("a new member that is two days behind keeps its first writes", async () => {
+  await start(3);
+  await cluster.settle(space(0).put("other", "v"));
+  await cluster.run(4 * REPAIR_INTERVAL_MS);
+  members.push(cluster.start(4, [1], { shards: 1 }));
+  member(3).clock.wallSkewMs = -TWO_DAYS_MS;
+  expect(await cluster.until(() => member(3).node.control.isListed, 30_000)).toBe(true);
+  await each((key) => space(3).put(key, "v"));
+  expect(await finalValues()).toEqual(["v"]);
+});

@@ -1,0 +1,212 @@
+/** Messages of scripts and transactions, between Redis clients of whole nodes in virtual time. */
+import { expect, test } from "vitest";
+import { groupOfShard } from "../../../src/foundation/base/ids.ts";
+import { BACKLOG_MS } from "../../../src/requests/pubsub/logged/backlog.ts";
+import { connectTo } from "../../support/simulated-redis.ts";
+import { VirtualCluster } from "../../support/virtual-cluster.ts";
+
+const NUMBER = "local n = redis.call('INCR', KEYS[1])";
+const numbered = (key = "n") => ["EVAL", `${NUMBER} redis.call('PUBLISH', 'room', n)`, "1", key];
+const saying = (key, text) => ["EVAL", "redis.call('PUBLISH', 'room', ARGV[1])", "1", key, `${text}`];
+const upTo = (count) => Array.from({ length: count }, (_, at) => at + 1);
+
+async function open(size = 3) {
+  const cluster = new VirtualCluster(3);
+  const members = upTo(size).map((machine) => cluster.start(machine, [1, 2, 3], { shards: 4 }));
+  expect(await cluster.until(() => cluster.ready && cluster.settledWith(3), 60_000)).toBe(true);
+  await cluster.run(3_000);
+  const connect = (member) => connectTo(cluster, member);
+  const group = groupOfShard(members[0].node.router.shardOf("n"));
+  const leader = members.find(({ node }) => node.nodeId === cluster.leaderOf(group));
+  return {
+    cluster,
+    members,
+    connect,
+    leader,
+    others: members.filter((member) => member !== leader),
+    ask: (member, ...commands) => cluster.settle(connect(member).ask(...commands)),
+    async subscribe(member) {
+      const connection = connect(member);
+      await cluster.settle(connection.ask("SUBSCRIBE room"));
+      const heard = () =>
+        [...connection.received.matchAll(/room\r\n\$\d+\r\n(\d+)/g)].map(([, text]) => Number(text));
+      return { connection, heard };
+    },
+    /** Sends `commands` through each of `through` until `isDone`. */
+    repeat: (through, commands, isDone) =>
+      Promise.all(
+        through.map(async (member) => {
+          const connection = connect(member);
+          for (let round = 0; !isDone(round); round++) await connection.ask(...commands);
+        }),
+      ),
+  };
+}
+
+const SPREAD = "for _, key in ipairs({'a', 'b', 'c', 'd'}) do redis.call('INCR', key) end";
+const LIBRARY = `#!lua name=rooms\nredis.register_function('say', function(KEYS) ${NUMBER} redis.call('PUBLISH', 'room', n) end)`;
+
+test.each([
+  ["a script", [numbered()]],
+  ["a function", ["FCALL say 1 n"]],
+  [
+    "a script that fails afterwards",
+    [["EVAL", `${NUMBER} redis.call('PUBLISH', 'room', n) error('x')`, "1", "n"]],
+  ],
+  ["a script that uses the reply", [["EVAL", `${NUMBER} return redis.call('PUBLISH', 'room', n)`, "1", "n"]]],
+  ["a script across shards", [["EVAL", `${NUMBER} redis.call('PUBLISH', 'room', n) ${SPREAD}`, "1", "n"]]],
+  [
+    "a script without declared keys",
+    [["EVAL", `redis.call('PUBLISH', 'room', redis.call('INCR', 'n')) ${SPREAD}`, "0"]],
+  ],
+  ["a script in a transaction", ["MULTI", numbered(), "MSET a 1 b 1 c 1", "EXEC"]],
+])("the messages of %s arrive in the order of the log", async (_, commands) => {
+  const { cluster, members, ask, subscribe, repeat } = await open();
+  await ask(members[0], ["FUNCTION", "LOAD", LIBRARY]);
+  const subscribers = [await subscribe(members[0]), await subscribe(members[2])];
+  const isDone = (round) => round === 10;
+  await cluster.settle(
+    Promise.all([repeat(members, commands, isDone), repeat(members, [numbered()], isDone)]),
+  );
+  await cluster.run(50);
+  for (const { heard } of subscribers) expect(heard()).toEqual(upTo(60));
+});
+
+test.each(["GET n", "MSET a 1 b 1 c 1", "SUNIONSTORE a b c d"])(
+  "PUBLISH beside %s follows the order of the transactions",
+  async (other) => {
+    const { cluster, members, connect, ask, subscribe } = await open();
+    const { heard } = await subscribe(members[1]);
+    const sent = upTo(30).map((id) =>
+      connect(members[id % 3]).ask("MULTI", `PUBLISH room ${id}`, `RPUSH {n}ids ${id}`, other, "EXEC"),
+    );
+    const results = (await cluster.settle(Promise.all(sent))).map((replies) => replies.at(-1));
+    const [ids] = await ask(members[0], "LRANGE {n}ids 0 -1");
+    expect(heard()).toEqual(ids.map(Number));
+    expect(results.map(([receivers, length]) => [receivers, heard()[length - 1]])).toEqual(
+      upTo(30).map((id) => [1, id]),
+    );
+  },
+);
+
+test("a transaction whose watched key has changed publishes nothing", async () => {
+  const { cluster, members, ask, subscribe } = await open();
+  const { heard } = await subscribe(members[1]);
+  await ask(members[0], "WATCH a", "SET a 1", "MULTI", "INCR n", "PUBLISH room 7", "EXEC", numbered());
+  await cluster.run(50);
+  expect(heard()).toEqual([1]);
+});
+
+test("a subscriber gets no message from before its subscription", async () => {
+  const { cluster, others, ask, subscribe } = await open();
+  await ask(others[1], "SUBSCRIBE another");
+  await ask(others[0], numbered());
+  const { heard } = await subscribe(others[1]);
+  await ask(others[0], numbered());
+  await cluster.run(50);
+  expect(heard()).toEqual([2]);
+});
+
+test("direct and logged messages of one connection keep their order while the subscriber's node stalls", async () => {
+  const { cluster, others, connect, subscribe } = await open();
+  const { heard } = await subscribe(others[1]);
+  const publisher = connect(others[0]);
+  const publishing = (async () => {
+    for (const id of upTo(60))
+      await publisher.ask(id % 3 === 0 ? `PUBLISH room ${id}` : saying(`key${id}`, id));
+  })();
+  while (heard().length < 60) {
+    others[1].clock.pause();
+    await cluster.run(30);
+    others[1].clock.resume();
+    await cluster.run(2);
+    expect(cluster.clock.nowMs()).toBeLessThan(60_000);
+  }
+  await cluster.settle(publishing);
+  expect(heard()).toEqual(upTo(60));
+});
+
+test("a message arrives although the node that received its script has died", async () => {
+  const { cluster, leader, others, connect, subscribe } = await open();
+  const { heard } = await subscribe(others[1]);
+  void connect(others[0]).ask(numbered());
+  const { cache } = leader.node.shards.machine(leader.node.router.shardOf("n"));
+  await cluster.until(() => cache.entryCount === 1, 1_000);
+  cluster.kill(others[0]);
+  await cluster.run(100);
+  expect(heard()).toEqual([1]);
+});
+
+test.each(["killed", "power-lost"])(
+  "no message is lost or repeated when the leader is %s",
+  async (manner) => {
+    const { cluster, leader, others, subscribe, repeat } = await open(5);
+    const subscribers = [];
+    for (const member of others) subscribers.push(await subscribe(member));
+    const publishing = repeat(others, [numbered()], (round) => round === 20);
+    await cluster.until(() => subscribers[0].heard().length > 20, 1_000);
+    cluster.kill(leader, manner);
+    await cluster.settle(publishing);
+    await cluster.run(3_000);
+    for (const { heard, connection } of subscribers)
+      expect([heard(), connection.isOpen]).toEqual([upTo(80), true]);
+  },
+);
+
+test("splits and merges lose no message and no subscriber", async () => {
+  const { cluster, members, ask, subscribe } = await open();
+  const { heard, connection } = await subscribe(members[1]);
+  let count = 0;
+  for (const shards of [8, 2, 4]) {
+    let isDone = false;
+    const resharding = members[0].node.resharding.run({ shards }).finally(() => {
+      isDone = true;
+    });
+    while (!isDone) {
+      await ask(members[count % 3], saying(`key${count}`, ++count));
+      await cluster.run(50);
+    }
+    await resharding;
+  }
+  expect([heard(), connection.isOpen]).toEqual([upTo(count), true]);
+});
+
+test.each([
+  { pauseMs: 2_000, commands: [numbered()], isOpen: true },
+  { pauseMs: BACKLOG_MS + 2_000, commands: ["INCR other"], isOpen: true },
+  { pauseMs: BACKLOG_MS + 2_000, commands: [numbered()], isOpen: false },
+])(
+  "a Redis subscriber is disconnected only if its paused node has lost messages: %#",
+  async ({ pauseMs, commands, isOpen }) => {
+    const { cluster, members, leader, ask, subscribe } = await open();
+    const away = cluster.start(4, [1], { weight: 0 });
+    await cluster.until(() => cluster.ready, 30_000);
+    const { heard, connection } = await subscribe(away);
+    const typed = away.node.messageApi.subscribe(["typed"], {});
+    await cluster.settle(typed.started);
+    away.clock.pause();
+    for (const member of members) await ask(member, ...commands);
+    await cluster.run(pauseMs);
+    away.clock.resume();
+    await cluster.run(4_000);
+    const [, , count] = await ask(
+      leader,
+      numbered(),
+      ["EVAL", "redis.call('PUBLISH', 'typed', 'later')", "1", "n"],
+      "GET n",
+    );
+    await cluster.run(100);
+    expect(connection.isOpen).toBe(isOpen);
+    expect(heard()).toEqual(upTo(isOpen ? Number(count) : heard().length));
+    expect((await cluster.settle(typed.next())).value.message).toBe("later");
+  },
+);
+
+test("an unresponsive node with subscribers delays only the first script", async () => {
+  const { cluster, leader, others, connect, subscribe } = await open();
+  await subscribe(others[0]);
+  others[0].clock.pause();
+  const publisher = connect(leader);
+  await cluster.settle(publisher.ask(numbered()), 1_000);
+  for (const _ of upTo(5)) expect(await cluster.settle(publisher.ask(numbered()), 100)).toEqual([null]);
+});

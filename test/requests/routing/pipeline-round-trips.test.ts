@@ -1,0 +1,116 @@
+/** Counts, in virtual time, the round trips of pipelines that mix reads and writes. Local and leased reads must not add any. */
+import { beforeAll, expect, test } from "vitest";
+import { Random } from "../../../src/foundation/base/random.ts";
+import { fleet } from "../../control/reshard/split-fleet.ts";
+import { redisOf, serve } from "../../support/virtual-redis.ts";
+
+const ROUND_TRIP_MS = 20;
+const random = new Random(0, 29);
+const skewedKey = () => `key-${random.nextBelow(1 + random.nextBelow(12))}`;
+/** Like the traffic of a cache: 16 requests at a time, of which 13 % write, on a few hot keys. */
+const CACHE_TRAFFIC = Array.from({ length: 12 }, (_, round) =>
+  Array.from({ length: 16 }, (_, at) =>
+    random.nextBelow(100) < 13 ? `SET ${skewedKey()} ${round}.${at}` : `GET ${skewedKey()}`,
+  ),
+);
+const alternating = (write, read) => [0, 1, 2, 3, 4, 5, 6, 7].flatMap((at) => [write(at), read(at)].flat());
+const PIPELINES = {
+  "other keys": alternating(
+    (at) => `SET a${at} v`,
+    (at) => `GET b${at}`,
+  ),
+  "the written keys": alternating(
+    (at) => `INCR n${at}`,
+    (at) => `GET n${at}`,
+  ),
+  "the general path": alternating(
+    (at) => `APPEND s${at} v`,
+    (at) => [`PTTL s${at}`, `GET s${at}`],
+  ),
+  "several keys": alternating(
+    (at) => `INCR m${at}`,
+    (at) => `MGET b${at} m${at}`,
+  ),
+  "the keys of transactions": alternating(
+    (at) => ["MULTI", `HINCRBY h${at} f 1`, "EXEC"],
+    (at) => `HGETALL h${at}`,
+  ),
+};
+
+async function open(mode) {
+  const { cluster } = await fleet(1, { options: { shards: 1, readLeases: mode === "leases" } });
+  const nodeThat = (leads) =>
+    cluster.members.find(({ node }) => node.shards.group(0).isLeader === leads).node;
+  const nodes = { leader: nodeThat(true), follower: nodeThat(false) };
+  const connections = {
+    leader: (await redisOf(nodes.leader))(),
+    follower: (await redisOf(nodes.follower))(),
+  };
+  cluster.network.setConditions({ delayMs: ROUND_TRIP_MS / 2, jitterMs: 0 });
+  const run = async (role, pipelines) => {
+    const send = (...commands) => serve(cluster, connections[role](...commands));
+    await send(mode === "READONLY" ? mode : "READWRITE", "SET warm up");
+    const { counters } = nodes[role].router;
+    const { leasedReads } = counters;
+    for (let tries = 0; mode === "leases" && counters.leasedReads === leasedReads; tries++) {
+      expect(tries).toBeLessThan(100);
+      await send("GET warm");
+    }
+    const result = { roundTrips: 0, replies: [] };
+    for (const pipeline of pipelines) {
+      const startMs = cluster.clock.nowMs();
+      result.replies.push(await send(...pipeline));
+      result.roundTrips += Math.round((cluster.clock.nowMs() - startMs) / ROUND_TRIP_MS);
+    }
+    return result;
+  };
+  return { cluster, nodes, connections, run };
+}
+
+const fleets = {};
+beforeAll(async () => {
+  for (const mode of ["default", "READONLY", "leases"]) fleets[mode] = await open(mode);
+});
+
+for (const role of ["leader", "follower"]) {
+  test.each(Object.keys(PIPELINES))(
+    `on a ${role}, writes between reads of %s add no round trips`,
+    async (name) => {
+      const { replies } = await fleets.default.run(role, [PIPELINES[name]]);
+      // Only the leader answers PTTL, and it learns of a commit one round trip after the follower.
+      const roundTrips = role === "follower" && name === "the general path" ? 2 : 1;
+      for (const { run } of [fleets.READONLY, fleets.leases]) {
+        expect(await run(role, [PIPELINES[name]])).toEqual({ roundTrips, replies });
+      }
+    },
+  );
+
+  test(`on a ${role}, cache traffic takes fewer round trips with READONLY or leases`, async () => {
+    const usual = await fleets.default.run(role, CACHE_TRAFFIC);
+    for (const mode of ["READONLY", "leases"]) {
+      const { roundTrips, replies } = await fleets[mode].run(role, CACHE_TRAFFIC);
+      expect(replies).toEqual(usual.replies);
+      expect(roundTrips, mode).toBeLessThan(usual.roundTrips);
+    }
+  });
+}
+
+test.each(["default", "leases"])("a write through a follower takes one round trip: %s", async (mode) => {
+  const writes = [["SET k 1"], ["INCR k"], ["APPEND k 0"], ["MULTI", "INCR k", "EXEC"], ["HSET h f v"]];
+  expect(await fleets[mode].run("follower", writes)).toEqual({
+    roundTrips: writes.length,
+    replies: [[{ text: "OK" }], [2], [2], [{ text: "OK" }, { text: "QUEUED" }, [21]], [1]],
+  });
+});
+
+test("after READONLY, a read behind a refused write of its key is answered without a majority", async () => {
+  const { cluster, nodes, connections, run } = await open("READONLY");
+  await run("follower", [["SET key old"]]);
+  for (const member of cluster.members) if (member.node !== nodes.follower) cluster.kill(member);
+  await cluster.run(20_000);
+  for (const write of ["SET key new", "APPEND key new"]) {
+    const [refusal, ...values] = await serve(cluster, connections.follower(write, "GET key", "GET key"));
+    expect(JSON.stringify(refusal)).toMatch(/no majority/);
+    expect(values).toEqual(["old", "old"]);
+  }
+});

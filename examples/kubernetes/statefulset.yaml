@@ -122,7 +122,7 @@ spec:
               app.kubernetes.io/name: crema
       containers:
         - name: crema-node
-          image: "crema-node:0.6.0"
+          image: "crema-node:0.7.0"
           env:
             # Nodes advertise their address instead of their name, because gossip spreads a new address faster than DNS does.
             - name: POD_IP

@@ -16,6 +16,7 @@ import * as second from "./release-0.2.0.ts";
 import * as third from "./release-0.3.0.ts";
 import * as fourth from "./release-0.4.0.ts";
 import * as fifth from "./release-0.5.0.ts";
+import * as sixth from "./release-0.6.0.ts";
 
 const RELEASES = [
   { release: "0.1.0", ...first },
@@ -23,6 +24,7 @@ const RELEASES = [
   { release: "0.3.0", ...third },
   { release: "0.4.0", ...fourth },
   { release: "0.5.0", ...fifth },
+  { release: "0.6.0", ...sixth },
 ];
 
 it.for(RELEASES)(

@@ -22,13 +22,17 @@ const ofData = TEMPLATES.filter(
 
 /** The state machine of `release`, whose files lie in `folder`. */
 async function oldMachine(folder: string, release: string) {
-  const load = (file: string) =>
-    import(/* @vite-ignore */ pathToFileURL(join(folder, "dist/src", file)).href);
-  const { LuaScripts } = await load("scripts/lua-scripts.js");
+  // Modules lie in areas since 0.6.0.
+  const load = (file: string, area = "") =>
+    import(
+      /* @vite-ignore */ pathToFileURL(join(folder, "dist/src", VERSION_OF[release] < 6 ? "" : area, file))
+        .href
+    );
+  const { LuaScripts } = await load("scripts/lua-scripts.js", "execution");
   const scripts = new LuaScripts(() => shardId(0));
   if (release === "0.2.0") return new (await load("node/shard-machine.js")).ShardMachine(null, null, scripts);
-  const { SHARD_COMMANDS } = await load("commands/command-table.js");
-  const { ShardMachine } = await load("replica/shard-machine.js");
+  const { SHARD_COMMANDS } = await load("commands/command-table.js", "execution");
+  const { ShardMachine } = await load("replica/shard-machine.js", "storage");
   return VERSION_OF[release] < 5
     ? new ShardMachine(null, null, scripts, SHARD_COMMANDS)
     : new ShardMachine({ scripts, commands: SHARD_COMMANDS });

@@ -10,6 +10,7 @@
  * | 4 | 0.4.0 | `AGGREGATE COUNT`; smaller accounted sizes; linearizable reads at any replica; relays; claims on backup locations; rollback at limits; larger scripts; chained scripts; server commands in scripts; the empty key; messages of clients; resumed stream reads; any UTF-8 text in ACL rules; refill and repair after a recovery |
  * | 5 | 0.5.0 | the order of requests behind a resent write that is refused; timelines; joins between running nodes; client ids across members; the shard mode; scaled limits; rollback at every limit; narrow key locks; splits during a restore; strings of up to 512 MiB; members without data |
  * | 6 | 0.6.0 | the options of `--shards auto` as a setting of the cluster; read leases; removals at the memory limit; stamp inquiries in eventual keyspaces; wall clocks in pongs; logged messages; grouped waits; long strings in one request |
+ * | 7 | 0.7.0 | nothing yet |
  *
  * A command, message or stored format that an older release does not know gets a line here and a name in {@link SINCE}, and is only
  * used where {@link VersionGate.allows} says so. What is not released yet shares the newest version.
@@ -17,7 +18,7 @@
 
 /** Oldest and newest cluster version that this program speaks. */
 export const CLUSTER_VERSION_MIN = 1;
-export const CLUSTER_VERSION_MAX = 6;
+export const CLUSTER_VERSION_MAX = 7;
 
 /** The cluster version that each of these needs. */
 export const SINCE = Object.freeze({
@@ -235,7 +236,7 @@ export interface VersionGate {
 }
 
 /** The first release that speaks each version, the oldest first. */
-const FIRST_RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0"];
+const FIRST_RELEASES: readonly string[] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
 
 /** The oldest release that speaks `version`, in words: "0.2.0"; of a version that is not known here "newer than 0.2.0". */
 export function firstRelease(version: number): string {

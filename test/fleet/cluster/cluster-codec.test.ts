@@ -216,7 +216,7 @@ describe("map commands as bytes", () => {
     const bytes = Uint8Array.from(encodeMapCommand({ type: "remove-member", nodeId: idOf(1) }));
     bytes[0] = CLUSTER_VERSION_MAX + 1;
     expect(() => decodeMapCommand(bytes)).toThrow(
-      /cluster version 7, which needs release newer than 0\.6\.0; this release reads up to version 6/,
+      /cluster version 8, which needs release newer than 0\.7\.0; this release reads up to version 7/,
     );
   });
 });

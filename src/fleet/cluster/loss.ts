@@ -4,6 +4,7 @@
  */
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
 import { type GroupReport, standbysOf } from "./group-report.ts";
+import { hasQuorum } from "./quorum.ts";
 
 export interface Loss {
   /** Groups that could decide nothing, though others hold copies. */
@@ -40,7 +41,7 @@ export function lossByGoing(situation: LossSituation): Loss | null {
  */
 export function lossByLeaving(situation: LossSituation, heirs: number): Loss | null {
   const { reports, living } = situation;
-  const isStuck = (report: GroupReport) => heirs === 0 || !canDecide(report, living);
+  const isStuck = (report: GroupReport) => heirs === 0 || !hasQuorum(report, (node) => living.has(node));
   return lossIn(situation, [...reports.values()].filter(isStuck));
 }
 
@@ -65,20 +66,13 @@ function lossIn(situation: LossSituation, reports: readonly GroupReport[]): Loss
       continue;
     const holders = [...voters, ...votersOutgoing, ...standbysOf(report)].filter((other) => left.has(other));
     if (holders.length > 0) {
-      if (!canDecide(report, left)) halted.push(group);
+      if (!hasQuorum(report, (voter) => left.has(voter))) halted.push(group);
     } else if (report.stateBytes > 0) {
       lastCopies.push(group);
       bytes += report.stateBytes;
     }
   }
   return halted.length + lastCopies.length === 0 ? null : { halted, lastCopies, bytes };
-}
-
-function canDecide({ voters, votersOutgoing }: GroupReport, living: ReadonlySet<NodeId>): boolean {
-  return [voters, votersOutgoing].every((set) => {
-    const able = set.filter((voter) => living.has(voter));
-    return set.length === 0 || able.length * 2 > set.length;
-  });
 }
 
 function groupsText(groups: readonly GroupId[]): string {

@@ -4,6 +4,7 @@
  */
 
 import { isMember } from "../../consensus/raft/configuration.ts";
+import { isMajority } from "../../fleet/cluster/quorum.ts";
 import { isPair } from "../../fleet/cluster/rebalancing/electorate.ts";
 import type { Member } from "../../fleet/member/member.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../foundation/base/ids.ts";
@@ -41,10 +42,9 @@ export function quorumLossWithout(
   group: GroupId,
   excluded: ReadonlySet<NodeId> | null,
 ): QuorumLoss | null {
-  for (const voters of votersOf(node, group)) {
-    const answering = voters.filter((voter) => !excluded?.has(voter) && mayAnswer(node, voter));
-    if (answering.length * 2 <= voters.length) return { voters, answering };
-  }
+  const answers = (voter: NodeId): boolean => !excluded?.has(voter) && mayAnswer(node, voter);
+  for (const voters of votersOf(node, group))
+    if (!isMajority(voters, answers)) return { voters, answering: voters.filter(answers) };
   return null;
 }
 

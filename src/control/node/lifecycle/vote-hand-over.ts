@@ -14,6 +14,7 @@ import type { Configuration } from "../../../consensus/raft/configuration.ts";
 import { findMember, type MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import { machineCount } from "../../../fleet/cluster/machine-members.ts";
+import { hasQuorum, isMajority } from "../../../fleet/cluster/quorum.ts";
 import { askMembers } from "../../../fleet/member/ask-members.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
@@ -116,10 +117,8 @@ function groupsAtRisk(
   { running, staying }: Presence,
   isDraining = false,
 ): readonly number[] {
-  const isMajority = (voters: readonly NodeId[], counts: (node: NodeId) => boolean): boolean =>
-    voters.length === 0 || voters.filter(counts).length * 2 > voters.length;
-  const isAtRisk = ({ voters, votersOutgoing, learners }: Configuration): boolean => {
-    const sets = [voters, votersOutgoing];
+  const isAtRisk = (configuration: Configuration): boolean => {
+    const { voters, votersOutgoing, learners } = configuration;
     const isPair = voters.length === 1 && votersOutgoing.length === 0;
     const replicas = [...voters, ...votersOutgoing, ...(isPair ? learners : [])];
     // If all other replicas stay, this is an ordinary restart and must not be delayed, even for a sole replica. In a pair, the
@@ -129,8 +128,8 @@ function groupsAtRisk(
       (!isDraining && replicas.every((node) => node === self || staying.has(node)))
     )
       return false;
-    const works = sets.every((set) => isMajority(set, (node) => node === self || running.has(node)));
-    return works && !sets.every((set) => isMajority(set, (node) => staying.has(node)));
+    const works = hasQuorum(configuration, (node) => node === self || running.has(node));
+    return works && !hasQuorum(configuration, (node) => staying.has(node));
   };
   return [...groups.groups()].flatMap(({ raft }) => {
     // Both the latest and the applied configuration must be safe, because an uncommitted change can still be lost.
@@ -152,8 +151,8 @@ function canMove(
 ): boolean {
   const members = holdersIn(control.map).filter(({ state }) => state !== "dead");
   const voters = control.map?.systemVoters ?? [];
-  const present = voters.filter((node) => node === self || running.has(node)).length;
-  if (present * 2 < voters.length) return false;
+  // Half of the wanted voters may be enough, because only one member of a pair votes.
+  if (isMajority(voters, (node) => node !== self && !running.has(node))) return false;
   if (![...staying].some((node) => gossip.member(node)?.meta.reluctant === false)) return false;
   if (sizes === null || members.every(({ nodeId }) => nodeId === self || running.has(nodeId))) return true;
   return sizes.some((size) => machineCount(members) > Math.min(size, VOTERS_NEEDED_MAX));

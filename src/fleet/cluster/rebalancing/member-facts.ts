@@ -7,6 +7,7 @@ import type { MapMember } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
 import { placementState } from "../holders.ts";
 import { hostOf } from "../machine-members.ts";
+import { isMajority } from "../quorum.ts";
 
 export class MemberFacts {
   readonly #members: ReadonlyMap<NodeId, MapMember>;
@@ -59,9 +60,7 @@ export class MemberFacts {
   }
 
   hasLiveMajority(voters: readonly NodeId[]): boolean {
-    let live = 0;
-    for (const voter of voters) if (this.isLive(voter)) live++;
-    return live * 2 > voters.length;
+    return isMajority(voters, (node) => this.isLive(node));
   }
 
   machineOf(node: NodeId): string {

@@ -4,6 +4,7 @@
  * it got, and only gossip speaks of its replicas then.
  */
 import type { NodeId } from "../../../foundation/base/ids.ts";
+import { isMajority } from "../quorum.ts";
 import type { ShardMemberState, ShardSituation } from "./shard-situation.ts";
 
 /** What is left of so few entries arrives within a round trip or two. Fewer would not be met under load. */
@@ -37,9 +38,7 @@ export class ShardStanding {
   }
 
   hasLiveMajority(voters: readonly NodeId[]): boolean {
-    let live = 0;
-    for (const voter of voters) if (this.isLive(voter)) live++;
-    return live * 2 > voters.length;
+    return isMajority(voters, (node) => this.isLive(node));
   }
 
   /**
@@ -48,8 +47,7 @@ export class ShardStanding {
    */
   hasCaughtUpMajority(voters: readonly NodeId[]): boolean {
     const { self } = this.#situation;
-    const caughtUp = voters.filter((node) => node === self || (this.isLive(node) && this.#isCaughtUp(node)));
-    return caughtUp.length * 2 > voters.length;
+    return isMajority(voters, (node) => node === self || (this.isLive(node) && this.#isCaughtUp(node)));
   }
 
   /** Whether `node` is live and the log is streaming to it, however far behind it is. This leader always is. */

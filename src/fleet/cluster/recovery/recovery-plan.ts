@@ -18,6 +18,7 @@ import type { Timeline } from "../../../network/transport/format/handshake-codec
 import { type ClusterMap, findMember, type RecoveryRecord } from "../cluster-map.ts";
 import { isWithoutData } from "../holders.ts";
 import type { RemoveLost, WantedReplicas } from "../map-command.ts";
+import { isMajority } from "../quorum.ts";
 import { isDestroyed, type RecoveryFacts, type ReplicaFacts } from "./recovery-facts.ts";
 import { LOST_ADDRESSES_MAX } from "./timeline.ts";
 
@@ -192,7 +193,7 @@ function stepFor(
   // A survivor that lagged may list a voter that has left the group since.
   const destroyed = furthest === null ? [] : replicas.filter(isDestroyed).map(({ node }) => node);
   const canVote = (node: NodeId): boolean => answers.has(node) && !destroyed.includes(node);
-  const canElect = voterSets.every((set) => set.filter(canVote).length * 2 > set.length);
+  const canElect = voterSets.every((set) => isMajority(set, canVote));
   // The map may have assigned a shard to live nodes after all its replicas died. In a new cluster, founders may lack the map instead.
   const isGone =
     furthest === null && hasLostMembers && [...answers.values()].every(({ mapVersion }) => mapVersion > 0);

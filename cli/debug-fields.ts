@@ -23,7 +23,7 @@ const STATUS: AllowList = {
   backup: fields("ageMs problem"),
   split: fields("target paused"),
   members: {
-    ...fields("nodeId name state zone weight address respPort httpPort self release"),
+    ...fields("nodeId name state zone machineName weight address respPort httpPort self release"),
     worker: fields("machine number"),
     trouble: fields("kind reason"),
   },

@@ -62,6 +62,7 @@ export function memberLines(status: ClusterStatus, colours: Colours): readonly s
 function memberTable(status: ClusterStatus, colours: Colours): readonly string[] {
   const labels = labelsOf(status);
   const hasZones = status.members.some(({ zone }) => zone !== "");
+  const hasMachines = status.members.some(({ machineName }) => machineName !== undefined);
   const hasWorkers = status.members.some(({ worker }) => worker !== undefined);
   const hasWeights = status.members.some(({ weight }) => weight === 0);
   const columns = [
@@ -71,6 +72,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     ...(hasWorkers ? [{ title: "WORKERS" }] : []),
     { title: "RELEASE" },
     ...(hasZones ? [{ title: "ZONE" }] : []),
+    ...(hasMachines ? [{ title: "MACHINE" }] : []),
     ...(hasWeights ? [{ title: "WEIGHT" }] : []),
     { title: "CLUSTER" },
     { title: "REDIS", align: "right" },
@@ -85,6 +87,7 @@ function memberTable(status: ClusterStatus, colours: Colours): readonly string[]
     ...(hasWorkers ? [workersText(workers)] : []),
     member.release ?? "-",
     ...(hasZones ? [member.zone === "" ? "-" : member.zone] : []),
+    ...(hasMachines ? [member.machineName ?? "-"] : []),
     ...(hasWeights ? [member.weight === 0 ? "0 (no data)" : String(member.weight)] : []),
     member.address,
     portText(member.respPort),

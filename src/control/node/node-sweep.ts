@@ -1,4 +1,5 @@
 import type { Responsiveness } from "../../fleet/cluster/responsiveness/responsiveness.ts";
+import { NamesakeWatch } from "../../fleet/member/namesakes.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
@@ -65,6 +66,7 @@ export class NodeSweep {
   readonly #locks: LockSweep;
   readonly #tags: TagSweep;
   readonly #rules: RuleSweep;
+  readonly #namesakes: NamesakeWatch;
   #timer: Timer | null = null;
 
   constructor(node: SweepingNode) {
@@ -78,6 +80,7 @@ export class NodeSweep {
     this.#locks = new LockSweep(node.groups, node.shards);
     this.#tags = new TagSweep(node.groups, node.router, node.clock);
     this.#rules = new RuleSweep(node);
+    this.#namesakes = new NamesakeWatch(node);
     this.#readiness = new ReadinessWatch(node);
   }
 
@@ -130,6 +133,7 @@ export class NodeSweep {
     this.#node.health.poll();
     this.#node.ownProblems.poll();
     this.#node.ownActivity.poll();
+    this.#namesakes.poll();
     this.checkReadiness();
     this.#node.outages.look();
     this.#node.orphanWatch.poll();

@@ -245,6 +245,7 @@ export class ClusterView {
       name,
       state: this.#stateOf(member),
       zone,
+      ...(member.machineName === undefined ? {} : { machineName: member.machineName }),
       weight,
       address: formatAddress(address),
       respPort,

@@ -20,6 +20,7 @@ import {
   encodeMap,
   readBoots,
   readIdentity,
+  withMachineName,
   withWorker,
   writeBoots,
   writeIdentity,
@@ -46,6 +47,8 @@ export interface AdmissionParts {
   readonly version: ClusterVersion;
   /** undefined: this node is alone on its machine. */
   readonly worker: WorkerIdentity | undefined;
+  /** The value of `--machine`, which the node's identity lacks until it knows the cluster version. */
+  readonly machineName: string;
   /** Why nobody may join through this node, for people; null when everybody may. */
   readonly refusal: (applicant: MemberIdentity) => string | null;
   /** The cause and the remedy if the system group has lost its majority; else null. */
@@ -63,7 +66,8 @@ export class Admission {
       const reader = new ByteReader(bytesOf(params));
       const plain = readIdentity(reader);
       const formerBoots = readBoots(reader);
-      const identity = reader.remaining > 0 ? withWorker(reader, plain) : plain;
+      const unnamed = reader.remaining > 0 ? withWorker(reader, plain) : plain;
+      const identity = reader.remaining > 0 ? withMachineName(reader, unnamed) : unnamed;
       reader.expectEnd();
       this.#refuseTooOld(from, speaks);
       const { map } = parts.store;
@@ -79,28 +83,33 @@ export class Admission {
     identity: MemberIdentity,
     formerBoots: readonly BootNonce[],
   ): Promise<ClusterMap> {
-    const { calls, worker } = this.#parts;
-    const call = async (asWorker: WorkerIdentity | undefined): Promise<ClusterMap> => {
+    const { calls } = this.#parts;
+    const call = async (worker: WorkerIdentity | undefined, machineName: string): Promise<ClusterMap> => {
+      const isNamed = machineName !== "";
       const writer = new ByteWriter(128);
       writeIdentity(writer, identity);
       writeBoots(writer, formerBoots);
-      if (asWorker !== undefined) writeWorker(writer, { worker: asWorker });
-      const needs =
-        identity.weight === 0 ? SINCE.membersWithoutData : asWorker === undefined ? 1 : SINCE.workers;
-      const options = { timeoutMs: TIMEOUT_MS, needs };
-      return decodeMap(
-        bytesOf((await calls.callAddress(address, METHOD_JOIN, writer.take(), options)).value),
+      if (worker !== undefined || isNamed) writeWorker(writer, worker === undefined ? {} : { worker });
+      if (isNamed) writer.utf8(machineName);
+      const needs = Math.max(
+        worker === undefined ? 1 : SINCE.workers,
+        identity.weight === 0 ? SINCE.membersWithoutData : 1,
+        isNamed ? SINCE.machineNames : 1,
       );
+      try {
+        const options = { timeoutMs: TIMEOUT_MS, needs };
+        const { value } = await calls.callAddress(address, METHOD_JOIN, writer.take(), options);
+        return decodeMap(bytesOf(value));
+      } catch (error) {
+        if (!(error instanceof CremaError) || error.code !== "CREMA_PROTOCOL") throw error;
+        // A member of an older release admits the node without its machine's name, and the first worker as an ordinary node.
+        if (isNamed) return call(worker, "");
+        if (identity.weight === 0) throw needsUpgrade();
+        if (worker?.number !== 1) throw error;
+        return call(undefined, "");
+      }
     };
-    try {
-      return await call(worker);
-    } catch (error) {
-      // A member of an older release admits the first worker as an ordinary node.
-      const isOlder = error instanceof CremaError && error.code === "CREMA_PROTOCOL";
-      if (isOlder && identity.weight === 0) throw needsUpgrade();
-      if (!isOlder || worker?.number !== 1) throw error;
-      return call(undefined);
-    }
+    return call(this.#parts.worker, this.#parts.machineName);
   }
 
   /**
@@ -111,7 +120,8 @@ export class Admission {
     const { system, version } = this.#parts;
     // No more than is in force: an older member would have to read it.
     const proved = Math.min(speaks, version.current);
-    const { worker, ...alone } = member;
+    const { machineName: _, ...unnamed } = member;
+    const { worker, ...alone } = unnamed;
     const knowsWorkers = version.allows(SINCE.workers);
     if (!knowsWorkers && worker !== undefined && worker.number > 1)
       throw new CremaError("CREMA_NOT_READY", "further workers can join only after 'crema upgrade'", {
@@ -120,7 +130,7 @@ export class Admission {
     if (member.weight === 0 && !version.allows(SINCE.membersWithoutData)) throw needsUpgrade();
     const command = {
       type: "add-member",
-      member: knowsWorkers ? member : alone,
+      member: version.allows(SINCE.machineNames) ? member : knowsWorkers ? unnamed : alone,
       formerBoots,
       speaks: proved,
     } as const;

@@ -102,7 +102,7 @@ export function encodeMap(map: ClusterMap): Uint8Array {
   writeNodes(writer, map.systemVoters);
   writeNodes(writer, map.removed);
   writer.varint(map.members.length);
-  for (const member of map.members) writeMember(writer, member);
+  for (const member of map.members) writeMember(writer, member, map.clusterVersion);
   writer.varint(map.shardCount);
   for (const { founding, wanted } of map.shards) {
     writeNodes(writer, founding);
@@ -145,7 +145,7 @@ export function decodeMap(bytes: Uint8Array): ClusterMap {
   const removed = readNodes(reader, REMOVED_MEMBERS_MAX);
   const members: MapMember[] = [];
   for (let rest = reader.count(IDENTITY_BYTES_MIN + 2, MEMBERS_MAX); rest > 0; rest--) {
-    members.push(readMember(reader));
+    members.push(readMember(reader, clusterVersion));
   }
   const shardCount = within(reader, reader.count(2, SHARDS_MAX), 1, SHARDS_MAX);
   const shards: ShardPlacement[] = [];
@@ -216,13 +216,11 @@ export function encodeMapCommand(command: MapCommand): Uint8Array {
       writeIdentity(writer, command.member);
       writeBoots(writer, command.formerBoots);
       if (since >= SINCE.provenMembers) writer.u8(command.speaks);
-      if (since >= SINCE.workers) writeWorker(writer, command.member);
-      if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(command.member));
+      writeAdditions(writer, command.member, since);
       break;
     case "update-member":
       writeIdentity(writer, command.member);
-      if (since >= SINCE.workers) writeWorker(writer, command.member);
-      if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(command.member));
+      writeAdditions(writer, command.member, since);
       break;
     case "set-member-state":
       writer.nodeId(command.nodeId);
@@ -300,6 +298,7 @@ export function versionOf(command: MapCommand): number {
   if (command.type === "change-shared") return SINCE.sharedSettings;
   if (command.type === "begin-recovery") return SINCE.automaticRecovery;
   if (command.type === "set-replication-factor") return SINCE.replicationFactorChanges;
+  if ("member" in command && command.member.machineName !== undefined) return SINCE.machineNames;
   if ("member" in command && leadershipFlags(command.member) !== 0) return SINCE.slowMembers;
   if ("member" in command && command.member.worker !== undefined) return SINCE.workers;
   if (
@@ -383,10 +382,23 @@ function readCommand(reader: ByteReader, since: number): MapCommand {
   }
 }
 
+function writeAdditions(writer: ByteWriter, member: MemberIdentity, since: number): void {
+  if (since >= SINCE.workers) writeWorker(writer, member);
+  if (since >= SINCE.slowMembers) writer.u8(leadershipFlags(member));
+  if (since >= SINCE.machineNames) writer.utf8(member.machineName ?? "");
+}
+
 /** Adds the fields of a member that follow in a command of cluster version `since`. */
 function withAdditions(reader: ByteReader, identity: MemberIdentity, since: number): MemberIdentity {
   const member = since >= SINCE.workers ? withWorker(reader, identity) : identity;
-  return since >= SINCE.slowMembers ? withFlags(reader, member, reader.u8()) : member;
+  const flagged = since >= SINCE.slowMembers ? withFlags(reader, member, reader.u8()) : member;
+  return since >= SINCE.machineNames ? withMachineName(reader, flagged) : flagged;
+}
+
+/** Reads a machine name, and adds it to `identity` unless it is empty. */
+export function withMachineName(reader: ByteReader, identity: MemberIdentity): MemberIdentity {
+  const machineName = reader.utf8(TEXT_BYTES_MAX);
+  return machineName === "" ? identity : { ...identity, machineName };
 }
 
 function withFlags(reader: ByteReader, identity: MemberIdentity, flags: number): MemberIdentity {
@@ -524,14 +536,16 @@ function readWanted(reader: ByteReader): WantedReplicas[] {
   return shards;
 }
 
-function writeMember(writer: ByteWriter, member: MapMember): void {
+function writeMember(writer: ByteWriter, member: MapMember, clusterVersion: number): void {
   writeIdentity(writer, member);
+  if (clusterVersion >= SINCE.machineNames) writer.utf8(member.machineName ?? "");
   writer.u8(STATES.indexOf(member.state) | (leadershipFlags(member) << STATE_BITS));
   writer.varint(member.joinedAtVersion);
 }
 
-function readMember(reader: ByteReader): MapMember {
-  const identity = readIdentity(reader);
+function readMember(reader: ByteReader, clusterVersion: number): MapMember {
+  const plain = readIdentity(reader);
+  const identity = clusterVersion >= SINCE.machineNames ? withMachineName(reader, plain) : plain;
   const byte = reader.u8();
   const state = STATES[byte % 2 ** STATE_BITS] ?? reader.fail("unknown member state");
   return { ...withFlags(reader, identity, byte >> STATE_BITS), state, joinedAtVersion: reader.varint() };

@@ -43,6 +43,8 @@ export interface MemberIdentity {
   readonly name: string;
   /** Failure domain; empty = none. */
   readonly zone: string;
+  /** Set by `--machine`. Needs `SINCE.machineNames`. @see hostOf */
+  readonly machineName?: string;
   /** Share of replicas relative to the others. 0 needs `SINCE.membersWithoutData`. @see holders.ts */
   readonly weight: number;
   /** 0 = closed. */

@@ -64,6 +64,8 @@ const DRAIN_RETRY_MS = 100;
 export interface ControlPlaneParts {
   readonly identity: () => MemberIdentity;
   readonly worker?: WorkerIdentity | undefined;
+  /** @see AdmissionParts.machineName */
+  readonly machineName: string;
   /** The earlier lives of this node id; empty in memory mode. */
   readonly formerBoots: () => readonly BootNonce[];
   readonly clock: Clock;
@@ -199,6 +201,7 @@ export class ControlPlane {
       system: this.system,
       version: parts.version,
       worker: parts.worker,
+      machineName: parts.machineName,
       refusal: parts.refusesMembers,
       lostMajority: parts.lostMajority,
     });

@@ -30,8 +30,9 @@ export function machineAddress({ members }: ClusterMap, { address, worker }: Mem
   return first?.address ?? { host: address.host, port: address.port - worker.number + 1 };
 }
 
-/** Equal for members that advertise the same host. Their processes are taken to fail together. */
-export function hostOf({ address }: Pick<MemberIdentity, "address">): string {
+/** Returns the machine that a member has named, or else its advertised host. Members with the same result are taken to fail together. */
+export function hostOf({ address, machineName }: Pick<MemberIdentity, "address" | "machineName">): string {
+  if (machineName !== undefined) return machineName;
   const host = address.host.toLowerCase();
   return host === "localhost" || host === "::1" ? "127.0.0.1" : host;
 }

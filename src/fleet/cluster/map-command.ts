@@ -19,7 +19,7 @@ export interface AddMember {
   readonly speaks: number;
 }
 
-/** Address, ports, name, zone, weight or leadership flags of a member changed; id and boot nonce must match. */
+/** Address, ports, name, zone, machine, weight or leadership flags of a member changed; id and boot nonce must match. */
 export interface UpdateMember {
   readonly type: "update-member";
   readonly member: MemberIdentity;

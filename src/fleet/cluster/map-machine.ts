@@ -313,6 +313,7 @@ function sameIdentity(left: MemberIdentity, right: MemberIdentity): boolean {
     sameAddress(left.address, right.address) &&
     left.name === right.name &&
     left.zone === right.zone &&
+    left.machineName === right.machineName &&
     left.weight === right.weight &&
     left.respPort === right.respPort &&
     left.httpPort === right.httpPort &&

@@ -42,6 +42,7 @@ export class Relocation {
     const { nodeId, boot, address, worker } = identity;
     const member = map === null ? null : findMember(map, nodeId);
     if (member?.boot !== boot) return false;
+    if (member.machineName !== identity.machineName) return true;
     if (leadershipFlags(member) !== leadershipFlags(identity) || member.weight !== identity.weight)
       return true;
     return !sameAddress(member.address, address) || member.worker?.machine !== worker?.machine;

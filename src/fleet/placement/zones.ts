@@ -10,7 +10,10 @@ export interface FailureDomains {
 }
 
 /** The lowest limits with which `target` replicas find distinct nodes, for hosts first. Both are 1 if there are enough zones. */
-export function failureDomains(members: readonly PlacementMember[], target: number): FailureDomains {
+export function failureDomains(
+  members: readonly Pick<PlacementMember, "id" | "zone" | "host">[],
+  target: number,
+): FailureDomains {
   const zoneOf = numbered(members.map(({ zone }) => zone));
   const hostOf = numbered(members.map(({ id, host }, node) => `${zoneOf[node]} ${host ?? id}`));
   const hostMax = smallestZoneMax(hostOf, target);

@@ -259,6 +259,14 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "failure domain, such as a rack; replicas are spread over zones",
     placeholder: "zone",
   }),
+  /** The machine that runs this node. Replicas are placed on different machines where possible. Takes effect at cluster version 7. */
+  machine: label({
+    flag: "machine",
+    group: "cluster",
+    meaning: "machine that runs this node; replicas are spread over machines",
+    placeholder: "name",
+    defaultText: "its host",
+  }),
   /** Display name of this node. */
   name: label({
     flag: "name",
@@ -266,6 +274,12 @@ export const NODE_OPTIONS = Object.freeze({
     meaning: "display name of this node",
     placeholder: "name",
     defaultText: "its address",
+  }),
+  /** The node succeeds any dead member with the same `name`, whose replicas are then replaced without waiting for `deadGraceMs`. */
+  replaceNamesake: toggle({
+    flag: "replace-namesake",
+    group: "cluster",
+    meaning: "replace a dead member with the same --name at once",
   }),
   /** This node's share of replicas relative to other nodes. With 0 it serves all requests, but holds no data and has no vote. */
   weight: number(1, [0.1, 100], {

@@ -94,6 +94,8 @@ export function resolveNodeOptions(given: GivenNodeOptions = {}): NodeOptions {
     throw new TypeError("option sentinelPort needs respPort, to which it sends clients");
   if (options.sentinelPort === null && options.sentinelName !== DEFAULT_NODE_OPTIONS.sentinelName)
     throw new TypeError("option sentinelName needs sentinelPort");
+  if (options.replaceNamesake && options.name === "")
+    throw new TypeError("option replaceNamesake needs name, by which it finds the member to replace");
   if (options.weight === 0 && options.bootstrap === "force")
     throw new TypeError("option bootstrap cannot be 'force' with weight 0: such a node founds no cluster");
   for (const [advertised, listening] of [

@@ -4,7 +4,7 @@
  */
 
 import { nodeSeed, rendezvousScore } from "../../fleet/placement/rendezvous.ts";
-import { smallestZoneMax } from "../../fleet/placement/zones.ts";
+import { failureDomains } from "../../fleet/placement/zones.ts";
 import type { NodeId } from "../../foundation/base/ids.ts";
 import { FANOUT } from "../crdt/range-digests.ts";
 import type { KeyspaceSettings } from "./settings.ts";
@@ -17,6 +17,8 @@ export interface EventualMember {
   /** Of a worker. A number of replicas counts machines. */
   readonly machine?: NodeId;
   readonly zone: string;
+  /** Members on one host fail together. Absent below `SINCE.machineNames`, because older releases must compute the same owners. */
+  readonly host?: string;
   /** Share of what there is to hold, relative to the others. */
   readonly weight: number;
   /** The cluster does not hold it for dead. A dead one may be cut off, and come back. */
@@ -115,28 +117,26 @@ function placeOf(owners: readonly EventualMember[], self: EventualMember): Place
   };
 }
 
-/** For each branch the `count` members that hold it, in as many zones as there are. */
+/** For each branch the `count` members that hold it, in as many zones and on as many hosts as there are. */
 function chosen(members: readonly EventualMember[], count: number): readonly (readonly EventualMember[])[] {
   const living = members.filter(({ isLiving }) => isLiving);
   const weighted = living.filter(({ weight }) => weight > 0);
   const able = weighted.length > 0 ? weighted : living;
-  const zones = new Map([...new Set(able.map(({ zone }) => zone))].map((zone, number) => [zone, number]));
-  const inZoneMax = smallestZoneMax(
-    able.map(({ zone }) => zones.get(zone) ?? 0),
-    Math.min(count, able.length),
-  );
+  const { zoneOf, zoneMax, hostOf, hostMax } = failureDomains(able, Math.min(count, able.length));
   const seeds = new Map(able.map(({ id }) => [id, nodeSeed(id)]));
   return Array.from({ length: BRANCHES }, (_, branch) => {
     const score = ({ id, weight }: EventualMember): number =>
       rendezvousScore(seeds.get(id) ?? 0, branch, weight > 0 ? weight : 1);
     const ranked = able
-      .map((member) => ({ member, score: score(member) }))
+      .map((member, at) => ({ member, at, score: score(member) }))
       .sort((one, other) => other.score - one.score || (one.member.id < other.member.id ? -1 : 1));
-    const owners: EventualMember[] = [];
-    for (const { member } of ranked) {
-      const neighbours = owners.filter(({ zone }) => zone === member.zone).length;
-      if (owners.length < count && neighbours < inZoneMax) owners.push(member);
+    const owners: typeof ranked = [];
+    for (const candidate of ranked) {
+      const sharing = (domainOf: readonly number[]): number =>
+        owners.filter(({ at }) => domainOf[at] === domainOf[candidate.at]).length;
+      if (owners.length < count && sharing(zoneOf) < zoneMax && sharing(hostOf) < hostMax)
+        owners.push(candidate);
     }
-    return owners;
+    return owners.map(({ member }) => member);
   });
 }

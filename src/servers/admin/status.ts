@@ -47,6 +47,8 @@ export interface MemberStatus {
   readonly name: string;
   readonly state: MemberState;
   readonly zone: string;
+  /** The member's `machine` option. Absent if it has none, and below cluster version 7. */
+  readonly machineName?: string;
   readonly weight: number;
   /** host:port of the cluster address. */
   readonly address: string;

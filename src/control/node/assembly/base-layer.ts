@@ -176,8 +176,9 @@ export function createBaseLayer({ ports, random, resources, above, ...given }: B
     identity: () => {
       const address = ownAddress.value;
       const name = options.name === "" ? formatAddress(address) : options.name;
-      const { zone, weight } = options;
-      const alone = { nodeId, boot, address, name, zone, weight, ...serverPorts, ...leadership() };
+      const { zone, weight, machine } = options;
+      const named = machine !== "" && version.allows(SINCE.machineNames) ? { machineName: machine } : {};
+      const alone = { nodeId, boot, address, name, zone, weight, ...named, ...serverPorts, ...leadership() };
       if (worker === undefined || !version.allows(SINCE.workers)) return alone;
       return { ...alone, worker: { machine: worker.machine, number: worker.number } };
     },

@@ -105,6 +105,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
   const presumedState = (member: NodeId): PresumedState => knownLeaders.unheard.stateOf(member);
   const control = resources.add(
     new ControlPlane({
+      machineName: options.machine,
       identity,
       worker: base.worker,
       clock,

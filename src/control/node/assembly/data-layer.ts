@@ -5,6 +5,7 @@ import { SHARD_COMMANDS } from "../../../execution/commands/command-table.ts";
 import { LuaScripts } from "../../../execution/scripts/lua-scripts.ts";
 import type { MapMember } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
+import { hostOf } from "../../../fleet/cluster/machine-members.ts";
 import { lacksCopy } from "../../../fleet/cluster/rebalancing/group-movement.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import type { CloseStack } from "../../../foundation/base/close-stack.ts";
@@ -107,14 +108,23 @@ function createEventual(node: DataLayerDeps["node"], replica: Replica): Eventual
   const { zone, weight } = node.options;
   const own: EventualMember = { id: node.nodeId, zone, weight, isLiving: true };
   const alone: readonly EventualMember[] = [own];
-  let known: { readonly of: readonly MapMember[]; readonly members: readonly EventualMember[] } | null = null;
+  let known: {
+    readonly of: readonly MapMember[];
+    readonly hasHosts: boolean;
+    readonly members: readonly EventualMember[];
+  } | null = null;
   const members = (): readonly EventualMember[] => {
     if (node.control.map === null || !node.version.allows(SINCE.eventual)) return alone;
     const listed = holdersIn(node.control.map);
-    if (known?.of !== listed) {
-      const all = listed.map((member) => asEventualMember(member, node.nodeId));
+    const hasHosts = node.version.allows(SINCE.machineNames);
+    if (known?.of !== listed || known.hasHosts !== hasHosts) {
+      const all = listed.map((member) => ({
+        ...asEventualMember(member, node.nodeId),
+        ...(hasHosts ? { host: hostOf(member) } : {}),
+      }));
       known = {
         of: listed,
+        hasHosts,
         members: weight === 0 || all.some(({ id }) => id === own.id) ? all : [{ ...own, weight: 0 }, ...all],
       };
     }

@@ -13,6 +13,7 @@ import { Returning } from "../../../fleet/cluster/returning.ts";
 import type { StoreVersion } from "../../../fleet/cluster/store-version.ts";
 import type { LogLevel, NodeEvent } from "../../../fleet/member/node-events.ts";
 import { type Address, formatAddress, sameAddress } from "../../../foundation/base/address.ts";
+import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import type { BootNonce, ClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import { NODE_OPTIONS } from "../../../foundation/config/option-table.ts";
@@ -276,6 +277,11 @@ export class Membership {
       node.hooks.onDrainAsked();
     if (previous === null) {
       for (const warning of ignoredFoundingOptions(node.options, map)) node.log("warn", warning);
+      if (node.options.machine !== "" && map.clusterVersion < SINCE.machineNames)
+        node.log(
+          "warn",
+          "--machine takes effect after 'crema upgrade': until then each host counts as a machine",
+        );
       for (const group of shardsOf(map).groups) node.router.routeChanged(group);
     }
   }

@@ -64,7 +64,7 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
   const hosts = new Map<string, Set<NodeId>>();
   for (const member of holdersIn(map)) {
     const machine = machineOf(member);
-    const host = hostOf({ address: machineAddress(map, member) });
+    const host = hostOf({ ...member, address: machineAddress(map, member) });
     hosts.set(host, (hosts.get(host) ?? new Set<NodeId>()).add(machine));
     zones.set(member.zone, (zones.get(member.zone) ?? new Set<NodeId>()).add(machine));
     const shards = usage.members.get(member.nodeId)?.shards.values();

@@ -12,6 +12,7 @@ export type {
   MachineUsage,
 } from "./fleet/cluster/capacity/capacity-status.ts";
 export type { SlowCause, Slowness } from "./fleet/cluster/cluster-map.ts";
+export type { MissingCopies } from "./fleet/cluster/fleet-snapshot.ts";
 export type {
   GroupMove,
   MovePhase,

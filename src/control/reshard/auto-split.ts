@@ -10,8 +10,9 @@
 
 import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
 import { type ClusterMap, findMember } from "../../fleet/cluster/cluster-map.ts";
+import { FleetSnapshot } from "../../fleet/cluster/fleet-snapshot.ts";
 import { holdersIn } from "../../fleet/cluster/holders.ts";
-import { placementPlan, policyOf } from "../../fleet/cluster/rebalancing/placement-plan.ts";
+import { policyOf } from "../../fleet/cluster/rebalancing/placement-plan.ts";
 import { isRestoring } from "../../fleet/cluster/settings/restore-state.ts";
 import {
   shardLimitsChanges,
@@ -161,9 +162,9 @@ export class AutoSplit {
     }
     const loads = [...reports.values()].flatMap((report) => report.load ?? []);
     const policy = { ...policyOf(map, limits), ...this.#timer.measure(loads, limits, clock.nowMs()) };
-    const sizes = expected === null ? usage : { machines: usage.machines, shards: expected };
     const isGrowing = expected !== null || control.history.isGrowing(usage);
-    const proposals = placementPlan(map, sizes, { isGrowing }).reshardings(policy);
+    const fleet = new FleetSnapshot({ map, usage, trends: { isGrowing } });
+    const proposals = (expected === null ? fleet.plan : fleet.planWith(expected)).reshardings(policy);
     const need = this.#timer.due(map.shardCount, proposals, clock.nowMs());
     if (need === null) this.#logged = null;
     if (need === null || need.shards < map.shardCount) {
@@ -200,7 +201,7 @@ export class AutoSplit {
     const { control, options, clock } = this.#node;
     const { target, mergePhase } = splitOf(map);
     if (mergePhase === "halving" || shardModeOf(map) !== "auto") return;
-    const [reason] = placementPlan(map, usage).suffices(target, limits)
+    const [reason] = new FleetSnapshot({ map, usage }).plan.suffices(target, limits)
       ? (await this.#deps.splits.mergeProgress(map)).obstacles
       : ["the data has grown"];
     if (reason === undefined) return;

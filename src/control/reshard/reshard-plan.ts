@@ -3,17 +3,15 @@
  * map and of what the members report.
  */
 
-import { fleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
-import type { MemberUsage } from "../../fleet/cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../fleet/cluster/cluster-map.ts";
+import type { FleetSnapshot } from "../../fleet/cluster/fleet-snapshot.ts";
 import { holdersIn } from "../../fleet/cluster/holders.ts";
 import { sizeText } from "../../fleet/cluster/loss.ts";
 import { machineCount } from "../../fleet/cluster/machine-members.ts";
-import { placementPlan } from "../../fleet/cluster/rebalancing/placement-plan.ts";
 import { isRestoring } from "../../fleet/cluster/settings/restore-state.ts";
 import { fewestShardsOf, splitOf, withShards } from "../../fleet/cluster/split-commands.ts";
 import { sizesAt } from "../../fleet/placement/shard-sizes.ts";
-import { NO_USAGE, USAGE_UNITS, type Usage } from "../../fleet/placement/usage.ts";
+import { NO_USAGE, type Usage } from "../../fleet/placement/usage.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { isDoubled } from "../../foundation/sharding/shard-tree.ts";
@@ -25,14 +23,13 @@ import { memoryShortages } from "./merge-obstacles.ts";
 const LISTED_MAX = 3;
 
 export interface ReshardSituation {
-  readonly map: ClusterMap;
+  readonly fleet: FleetSnapshot;
   readonly status: Pick<ClusterStatus, "members" | "shards">;
-  /** Of the members that responded. */
-  readonly usages: ReadonlyMap<NodeId, MemberUsage>;
 }
 
 export function planReshard(situation: ReshardSituation, target: ReshardTarget): ReshardPlan {
-  const { map, status } = situation;
+  const { fleet, status } = situation;
+  const { map, usage } = fleet;
   const { replicationFactor = map.replicationFactor } = target;
   const shards = typeof target.shards === "number" ? target.shards : splitOf(map).target;
   const impossible = impossibleCount(map, shards);
@@ -41,16 +38,13 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
     items[shard % map.shardCount] as Item;
   const all = Array.from({ length: shardCount }, (_, shard) => shard);
   const placements = all.map((shard) => parentOf(map.shards, shard));
-  const usage = fleetUsage(map, situation.usages);
-  const { machines, shards: wholeSizes } = usage;
   const sizes = sizesAt(usage, shardCount).map(roundedDown);
   const startsMerge =
     shardCount < Math.min(map.shardCount, splitOf(map).target) && map.split?.mergePhase === undefined;
   const changed = { ...withShards(map, shardCount), replicationFactor, shardCount, shards: placements };
-  const limited = placementPlan(changed, { machines, shards: sizes });
+  const limited = fleet.planWith(sizes, changed);
   // If copies do not fit, a plan for empty shards shows which members lack the memory.
-  const planned = (limited.unmet.copies === 0 ? limited : placementPlan(changed, { machines, shards: [] }))
-    .shards;
+  const planned = (limited.unmet.copies === 0 ? limited : fleet.planWith([], changed)).shards;
   const add = { replicas: 0, bytes: 0 };
   const remove = { replicas: 0, bytes: 0 };
   for (const shard of all) {
@@ -69,17 +63,17 @@ export function planReshard(situation: ReshardSituation, target: ReshardTarget):
   }
   // A split alone adds no data. If its plan overfills a member, the cause is a repair, which the split makes easier.
   const onlySplits = replicationFactor === map.replicationFactor && shardCount > map.shardCount;
+  const exceeded = onlySplits ? [] : exceededLimits(situation, planned, sizes);
+  const lacksCopies =
+    replicationFactor > map.replicationFactor &&
+    limited.unmet.copies > 0 &&
+    exceeded.length + fleet.unreported.length === 0;
   const risks = [
+    ...(lacksCopies ? [`the copies of ${limited.unmet.copies} shards would leave no memory for writes`] : []),
     ...abridged(unhealthyMembers(situation), "members are not healthy"),
     ...abridged(unhealthyShards(situation), "shards are not healthy"),
-    ...abridged(
-      onlySplits ? [] : exceededLimits(situation, planned, sizes, wholeSizes),
-      "members would exceed their limits",
-    ),
-    ...abridged(
-      startsMerge ? memoryShortages(map, situation.usages) : [],
-      "members lack memory for the copies",
-    ),
+    ...abridged(exceeded, "members would exceed their limits"),
+    ...abridged(startsMerge ? memoryShortages(fleet) : [], "members lack memory for the copies"),
   ];
   // A split or a merge can be waited for or cancelled in any state of the cluster.
   const ends = [map.shardCount, splitOf(map).target];
@@ -149,11 +143,11 @@ function memberShortage(map: ClusterMap, factor: number): readonly string[] {
 }
 
 /** Members that the map lists as dead or draining are no obstacle: the plan does not use them. */
-function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly string[] {
+function unhealthyMembers({ fleet: { map, usage }, status }: ReshardSituation): readonly string[] {
   const eligible = new Set(holdersIn(map).flatMap(({ nodeId, state }) => (state === "alive" ? nodeId : [])));
   return status.members.flatMap((member) => {
     if (!eligible.has(member.nodeId)) return [];
-    if (!usages.has(member.nodeId)) return `${label(member)} does not respond`;
+    if (!usage.members.has(member.nodeId)) return `${label(member)} does not respond`;
     // No member is ready during a restore, which may need the split in order to fit.
     return member.trouble === undefined || member.trouble.kind.startsWith("slow-") || isRestoring(map)
       ? []
@@ -161,37 +155,33 @@ function unhealthyMembers({ map, status, usages }: ReshardSituation): readonly s
   });
 }
 
-function unhealthyShards({ status, usages }: ReshardSituation): readonly string[] {
+function unhealthyShards({ fleet: { usage }, status }: ReshardSituation): readonly string[] {
   return status.shards.flatMap(({ shard, leader, quarantined }) => {
     if (quarantined !== undefined) return `shard ${shard} has quarantined replicas`;
-    return leader !== null && usages.has(leader) ? [] : `shard ${shard} has no leader`;
+    return leader !== null && usage.members.has(leader) ? [] : `shard ${shard} has no leader`;
   });
 }
 
 /** A member beyond its limit would evict keys or refuse writes. One that does not grow is no obstacle, even if it is full. */
 function exceededLimits(
-  { status, usages }: ReshardSituation,
+  { fleet, status }: ReshardSituation,
   planned: readonly (readonly NodeId[])[],
   sizes: readonly Usage[],
-  presentSizes: readonly Usage[],
 ): readonly string[] {
   const plannedShards = new Map<NodeId, number[]>(status.members.map(({ nodeId }) => [nodeId, []]));
   for (const [shard, nodes] of planned.entries())
     for (const node of nodes) plannedShards.get(node)?.push(shard);
+  const shortages = fleet.shortages((node, held) => ({
+    before: fleet.sizeOf(held),
+    after: fleet.sizeOf(plannedShards.get(node) ?? [], sizes),
+  }));
   return status.members.flatMap((member) => {
-    const usage = usages.get(member.nodeId);
-    if (usage === undefined) return [];
-    for (const unit of USAGE_UNITS) {
-      const total = (shards: readonly number[], of: readonly Usage[]): number =>
-        shards.reduce((sum, shard) => sum + (of[shard]?.[unit] ?? 0), 0);
-      const needed = total(plannedShards.get(member.nodeId) ?? [], sizes);
-      const limit = usage.limit[unit];
-      if (needed <= limit || needed <= total([...usage.shards.keys()], presentSizes)) continue;
-      if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
-      const memory = unit === "bytes" ? "memory" : "heap";
-      return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;
-    }
-    return [];
+    const shortage = shortages.find(({ node }) => node === member.nodeId);
+    if (shortage === undefined) return [];
+    const { unit, needed, limit } = shortage;
+    if (unit === "entries") return `${label(member)} would hold ${needed} keys, but its limit is ${limit}`;
+    const memory = unit === "bytes" ? "memory" : "heap";
+    return `${label(member)} would need ${sizeText(needed)} of ${memory}, but its limit is ${sizeText(limit)}`;
   });
 }
 

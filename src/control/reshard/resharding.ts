@@ -68,7 +68,10 @@ export class Resharding {
     const { view } = this.#node;
     const map = this.#map();
     const status = await this.#whileOpen(view.status());
-    return planReshard({ map, status, usages: await this.usages() }, checked);
+    return planReshard(
+      { status, fleet: await this.#whileOpen(this.#node.control.snapshot({ map })) },
+      checked,
+    );
   }
 
   /** Of this node and of the members that respond. */

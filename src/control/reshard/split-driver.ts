@@ -72,13 +72,13 @@ export class SplitDriver {
     map: ClusterMap,
   ): Promise<{ readonly pairsReady: number; readonly obstacles: readonly string[] }> {
     const isHalving = map.split?.mergePhase === "halving";
-    const [reports, usage] = await Promise.all([
+    const [reports, fleet] = await Promise.all([
       this.gatherReports(),
-      isHalving ? null : this.#node.control.usage.gather(map),
+      isHalving ? null : this.#node.control.snapshot({ map }),
     ]);
     return {
       pairsReady: readyPairs(map, reports),
-      obstacles: usage === null ? [] : mergeObstacles(map, usage.members, reports),
+      obstacles: fleet === null ? [] : mergeObstacles(fleet, reports),
     };
   }
 

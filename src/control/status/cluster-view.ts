@@ -5,10 +5,10 @@
 
 import { capacityStatus } from "../../fleet/cluster/capacity/capacity-status.ts";
 import { type ClusterMap, findMember, type MapMember } from "../../fleet/cluster/cluster-map.ts";
+import { FleetSnapshot } from "../../fleet/cluster/fleet-snapshot.ts";
 import type { GroupReport } from "../../fleet/cluster/group-report.ts";
 import { workersWith } from "../../fleet/cluster/machine-members.ts";
 import { replicasInPlace } from "../../fleet/cluster/rebalancing/group-movement.ts";
-import { suggestedSplit } from "../../fleet/cluster/rebalancing/placement-plan.ts";
 import { timelineOf } from "../../fleet/cluster/recovery/timeline.ts";
 import { discardReports } from "../../fleet/cluster/settings/discard-reports.ts";
 import { shardModeOf } from "../../fleet/cluster/settings/shard-mode.ts";
@@ -17,7 +17,6 @@ import { formatAddress } from "../../foundation/base/address.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { type GroupId, groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../foundation/base/ids.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
-import type { Capacity } from "../../requests/replica/capacity/capacity.ts";
 import type { Quarantines } from "../../requests/replica/quarantine/quarantines.ts";
 import type { ShardService } from "../../requests/replica/shard-service.ts";
 import type { Problem } from "../../servers/admin/problems.ts";
@@ -49,7 +48,6 @@ export interface ReportingMember extends ServingMember {
   readonly version: ClusterVersion;
   readonly quarantines: Quarantines;
   readonly shards: ShardService;
-  readonly capacity: Pick<Capacity, "limits">;
   readonly automaticBackups: Pick<AutomaticBackups, "status">;
   readonly exportProblems: ExportProblems;
   readonly health: HealthReports;
@@ -118,7 +116,7 @@ export class ClusterView {
     const { reports, members, system, shards, discarded, listed } = this.#assess(survey, backup, exports);
     const recovery = timelineOf(map ?? {});
     const isFixed = map !== null && usage !== null && shardModeOf(map) !== "auto" && map.split === undefined;
-    const splitNeed = isFixed ? suggestedSplit(map, usage) : null;
+    const splitNeed = isFixed ? new FleetSnapshot({ map, usage }).suggestedSplit : null;
     return {
       nodeId: this.#node.nodeId,
       clusterId: this.#node.control.clusterId,
@@ -154,19 +152,13 @@ export class ClusterView {
 
   /** Whether this node may be stopped now, and how much data would then not fit on the other machines. */
   async safeToStop(): Promise<StopVerdict> {
-    const { control, nodeId, durable, options, capacity } = this.#node;
+    const { control, nodeId, durable, options } = this.#node;
     const { map } = control;
     if (map === null) return { reason: null };
-    const [survey, usage] = await Promise.all([
-      surveyHealth(this.#node, this.#troubles),
-      control.usage.gather(map),
-    ]);
+    const [survey, fleet] = await Promise.all([surveyHealth(this.#node, this.#troubles), control.snapshot()]);
     const reason = this.#unsafeForGroups(map, survey);
     if (reason !== null) return { reason };
-    return stopVerdict(map, usage, nodeId, {
-      isExpectedBack: durable && !options.leaveOnStop,
-      evicts: capacity.limits.policy !== "none",
-    });
+    return stopVerdict(fleet, nodeId, durable && !options.leaveOnStop);
   }
 
   #unsafeForGroups(map: ClusterMap, survey: HealthSurvey): string | null {

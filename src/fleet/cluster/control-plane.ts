@@ -37,6 +37,7 @@ import {
   type WorkerIdentity,
 } from "./cluster-map.ts";
 import { type ControlOptions, gossipView } from "./control-situation.ts";
+import { type FleetFacts, FleetSnapshot } from "./fleet-snapshot.ts";
 import type { FoundingValue } from "./founding/founding.ts";
 import { foundingMap } from "./founding/initial-map.ts";
 import { GroupLinks } from "./group-links.ts";
@@ -178,7 +179,12 @@ export class ControlPlane {
       random: parts.random,
       gossip: parts.gossip,
     });
-    this.usage = new UsagePoll(self, parts);
+    this.usage = new UsagePoll(self, {
+      clock,
+      calls,
+      gossip: parts.gossip,
+      trends: () => (this.system.isLeader ? this.history.latest : undefined),
+    });
     this.history = new FleetHistory(parts.options.deadGraceMs);
     this.#leader = new SystemLeader({
       self,
@@ -395,6 +401,12 @@ export class ControlPlane {
     const result = await this.system.propose({ type: "set-settings", settings }, timeoutMs);
     if (result.type === "applied") return result.version;
     throw new CremaError("CREMA_NOT_READY", result.message, { retryable: true });
+  }
+
+  /** Asks the members for their sizes and limits, and returns the fleet as the leader of the system group sees it. CREMA_NOT_READY. */
+  async snapshot(known: Partial<Pick<FleetFacts, "map" | "reports" | "isUp">> = {}): Promise<FleetSnapshot> {
+    const map = known.map ?? this.#knownMap();
+    return new FleetSnapshot({ ...known, map, usage: await this.usage.gather(map) });
   }
 
   /** How far the replicas are from where they should be, as the whole cluster sees it now. CREMA_NOT_READY. */

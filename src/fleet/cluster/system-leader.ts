@@ -13,6 +13,7 @@ import type { UsagePoll } from "./capacity/usage-poll.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { ControlOptions, GossipView } from "./control-situation.ts";
 import { planControl } from "./controller.ts";
+import { FleetSnapshot } from "./fleet-snapshot.ts";
 import type { GroupReport } from "./group-report.ts";
 import { holdersIn } from "./holders.ts";
 import type { SystemGroup } from "./system-group.ts";
@@ -119,7 +120,7 @@ export class SystemLeader {
     const isDue = this.#warnedAtMs < this.#membersChangedAtMs || nowMs - this.#warnedAtMs >= WARN_EVERY_MS;
     if (!isDue || usage === this.#checkedUsage) return;
     this.#checkedUsage = usage;
-    for (const goal of unmetGoals(map, usage)) {
+    for (const goal of unmetGoals(new FleetSnapshot({ map, usage, trends: this.#parts.history.latest }))) {
       this.#warnedAtMs = nowMs;
       this.#parts.warn(goal);
     }

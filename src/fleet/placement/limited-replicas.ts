@@ -3,6 +3,9 @@
  * spread over hosts and zones, room on every node, a replica that is willing to lead, and even numbers. A step for one goal never
  * worsens an earlier one, so repeated plans come to an end.
  *
+ * A missing copy is a lesser harm than evicted keys or refused writes. Only the last copy of a shard, and the copies of a cluster that
+ * is at its limits already, may exceed a limit.
+ *
  * A replica that moves away takes memory until its move is complete. Moves are therefore planned to fit in any order, except for a
  * copy that waits for the room that {@link LimitedReplicas.displaced} shards free.
  * @see docs/decisions/0064-planner.md
@@ -42,14 +45,27 @@ const CROWDING_MAX = 100;
 /** Only a full node sheds a shard below this share of its average one. */
 const TINY_SHARE = 0.1;
 
-/** How well a placement fits into the memory of its nodes. */
+/** If the fleet lacks the memory for all copies, third copies fill a node only this far. The rest stays free for writes. */
+const PARTIAL_REPAIR_FILL = 0.8;
+/** A node that refuses writes has a fill in this range, because the leaders of its shards stop at slightly different times. */
+const REFUSING_FILL = Object.freeze({ min: 0.99, max: 1.05 });
+
+/** Whether replicas are replaced because their node has failed, or because it leaves in order. */
+export type Departure = "failure" | "leave";
+
+/** Whether a repair may bring `node` to `fill` with a copy of `shard`, which has `copies` without it. */
+type Admits = (node: NodeIndex, shard: number, fill: number, copies: number) => boolean;
+
+/** How well all copies would fit into the memory of the nodes, including the copies that the plan leaves out. */
 export interface Fit {
   /** The fill of the fullest node. Above 1, that node evicts keys or refuses writes. */
   readonly peak: number;
   /** The data, counted once, that exceeds the limits of the nodes that receive replicas. */
   readonly excess: Usage;
-  /** The number of shards that lack a copy because no node can take it. */
+  /** The number of shards with a copy that no node could take, even beyond its limit. */
   readonly lacking: number;
+  /** The shard of each copy that the plan leaves out for lack of memory. */
+  readonly missing: readonly number[];
 }
 
 interface Move {
@@ -72,7 +88,9 @@ export class LimitedReplicas {
   readonly #largestFirst: readonly number[];
   /** The nodes that hold each shard before the plan. */
   readonly #original: readonly (readonly NodeIndex[])[];
+  readonly #originalFills: readonly number[];
   readonly #followsWeights: boolean;
+  readonly #isCache: boolean;
   /** The nodes that may hold replicas. */
   #nodes: readonly NodeIndex[];
   /** The usage of each node once the plan is carried out, and before any replica has left it. */
@@ -102,6 +120,8 @@ export class LimitedReplicas {
     this.#original = this.#sizes.map((_, shard) => [...table.nodesOf(shard)]);
     this.#planned = this.#nodes.map((node) => this.#usageOf(node, table.shardsOf(node)));
     this.#transient = [...this.#planned];
+    this.#originalFills = this.#nodes.map((node) => this.fillOf(node));
+    this.#isCache = sizes.isCache === true;
   }
 
   /** Whether every node stays nearly empty on the way to the placement `other`, and all nodes are equally willing to lead. */
@@ -114,29 +134,33 @@ export class LimitedReplicas {
   }
 
   /** Aims at `target` replicas of each shard. `former`: how many each has now, dead and draining ones included. */
-  plan(target: number, former: readonly number[]): Fit {
+  plan(target: number, former: readonly number[], departure: Departure): Fit {
     const table = this.#table;
     for (const shard of this.#largestFirst)
       while (table.nodesOf(shard).length > target) this.#remove(shard, this.#mostCrowded(shard));
-    this.#repair(target, former);
+    const shortfall = this.#repair(target, former, departure);
     // Other moves could take the room that is being made.
-    if (this.displaced.size > 0) return this.#fit(target);
+    if (this.displaced.size > 0) return shortfall ?? this.#fit(target);
     for (const shard of this.#largestFirst) this.#spreadOverZones(shard);
     this.#relieve();
     if (this.#nodes.some((node) => !this.#isWilling(node)))
       for (const shard of this.#largestFirst) this.#preferWilling(shard);
     this.#evenOut();
-    return this.#fit(target);
+    return shortfall ?? this.#fit(target);
   }
 
   /** How the data would fit after {@link plan} has replaced the replicas of the `lost` nodes. The table stays as it is. */
-  fitWithout(lost: readonly NodeIndex[], replicationFactor: number, former: readonly number[]): Fit {
+  fitWithout(
+    lost: readonly NodeIndex[],
+    replicationFactor: number,
+    former: readonly number[],
+    departure: Departure,
+  ): Fit {
     const [nodes, mark] = [this.#nodes, this.#undo.length];
     this.#nodes = nodes.filter((node) => !lost.includes(node));
     for (const node of lost) for (const shard of [...this.#table.shardsOf(node)]) this.#remove(shard, node);
     const target = Math.min(replicationFactor, this.#nodes.length);
-    this.#repair(target, former);
-    const fit = this.#fit(target);
+    const fit = this.#repair(target, former, departure) ?? this.#fit(target);
     this.#revertTo(mark);
     this.#nodes = nodes;
     this.overfilling.clear();
@@ -158,8 +182,64 @@ export class LimitedReplicas {
     return fillOf(addUsage(share, capacity?.reserved), capacity?.limit) > FILL_MAX;
   }
 
-  /** Adds the missing copies: where they fit, or else where room can be made, or else beyond a limit. Second copies precede third ones. */
-  #repair(target: number, former: readonly number[]): void {
+  /** Adds the missing copies that do no harm. Returns how all copies would fit if it has held some back, and otherwise null. */
+  #repair(target: number, former: readonly number[], departure: Departure): Fit | null {
+    const mark = this.#undo.length;
+    this.#addCopies(
+      target,
+      former,
+      (node, shard, fill, copies) => copies === 0 || this.#isHarmless(node, shard, fill, departure),
+    );
+    const missing = this.#missing(target);
+    if (missing.length === 0 || this.#isCache) return null;
+
+    for (const shard of missing)
+      this.#addOverfillingCopy(shard, this.#table.nodesOf(shard).length < (former[shard] ?? 0), () => true);
+    const fit = this.#fit(target);
+    this.#revertTo(mark);
+    this.overfilling.clear();
+    this.displaced.clear();
+    // The next failure stops some shard anyway, so the remaining copies are not worth the memory that writes need.
+    const fillMax = this.#partialRepairFill(target);
+    this.#addCopies(
+      target,
+      former,
+      (_node, _shard, fill, copies) => copies === 0 || fill <= (copies === 1 ? FILL_MAX : fillMax),
+    );
+    return { ...fit, missing: this.#missing(target) };
+  }
+
+  /** Whether a copy of `shard` that brings `node` to `fill` costs no keys or writes that the cluster would otherwise keep. */
+  #isHarmless(node: NodeIndex, shard: number, fill: number, departure: Departure): boolean {
+    if (fill <= FULL) return true;
+    const evicts = this.#capacities[node]?.evicts === true;
+    // A full cache that has got a new machine is full again once the old one has left.
+    if (evicts && (this.#isCache || (departure === "leave" && fill <= 1))) return true;
+    // The fullest node of a shard limits its growth. Every shard on `node` must keep half of that headroom.
+    return [shard, ...this.#table.shardsOf(node)].every((each) => {
+      const before = Math.max(0, ...this.#table.nodesOf(each).map((at) => this.#originalFills[at] ?? 0));
+      if (!evicts && before >= REFUSING_FILL.min) return fill <= Math.max(before, REFUSING_FILL.max);
+      return fill <= Math.min(1, (1 + before) / 2);
+    });
+  }
+
+  /** Returns how far a repair that cannot make all copies fills a node. */
+  #partialRepairFill(target: number): number {
+    const limit = this.#nodes.reduce((sum, node) => addUsage(sum, this.#capacities[node]?.limit), NO_USAGE);
+    // If the memory suffices as a whole, later plans may still find room for all copies.
+    if (fillOf(scaleUsage(this.#sizes.reduce(addUsage), target), limit) <= FILL_MAX) return FILL_MAX;
+    return Math.min(FILL_MAX, Math.max(PARTIAL_REPAIR_FILL, ...this.#nodes.map((node) => this.fillOf(node))));
+  }
+
+  /** Returns the shard of each copy that the table lacks. */
+  #missing(target: number): readonly number[] {
+    return this.#largestFirst.flatMap((shard) =>
+      Array<number>(Math.max(0, target - this.#table.nodesOf(shard).length)).fill(shard),
+    );
+  }
+
+  /** Adds missing copies: where they fit, or else where room can be made, or else beyond a limit. Second copies precede third ones. */
+  #addCopies(target: number, former: readonly number[], admits: Admits): void {
     /** Shards whose new copy waits for displaced ones. They are not displaced themselves, so that no two moves wait for each other. */
     const waiting = new Set<number>();
     const incomplete = this.#largestFirst.filter((shard) => this.#table.nodesOf(shard).length < target);
@@ -167,30 +247,32 @@ export class LimitedReplicas {
       const lacking = (): readonly number[] =>
         incomplete.filter((shard) => this.#table.nodesOf(shard).length === copies);
       const isReplacement = (shard: number): boolean => copies < (former[shard] ?? 0);
-      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), FULL);
+      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), FULL, admits);
       let failedBytes = Number.POSITIVE_INFINITY;
       for (const shard of lacking().filter(isReplacement)) {
         // In a full cache every search fails, so it is repeated only for a clearly smaller shard.
         if (this.#bytesOf(shard) * TOLERANCE >= failedBytes) continue;
         const isMovable = (other: number): boolean =>
           this.#table.nodesOf(other).length >= target && !this.displaced.has(other) && !waiting.has(other);
-        const moves = this.#addByDisplacing(shard, null, isMovable);
+        const moves = this.#addByDisplacing(shard, null, isMovable, admits);
         if (moves === null) failedBytes = this.#bytesOf(shard);
         else waiting.add(shard);
         for (const move of moves ?? []) this.displaced.add(move.shard);
       }
-      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), 1);
-      for (const shard of lacking()) this.#addOverfillingCopy(shard, isReplacement(shard));
+      for (const shard of lacking()) this.#addFittingCopy(shard, isReplacement(shard), 1, admits);
+      for (const shard of lacking()) this.#addOverfillingCopy(shard, isReplacement(shard), admits);
     }
   }
 
-  #addFittingCopy(shard: number, isReplacement: boolean, fillMax: number): void {
+  #addFittingCopy(shard: number, isReplacement: boolean, fillMax: number, admits: Admits): void {
+    const copies = this.#table.nodesOf(shard).length;
     let node: NodeIndex | undefined;
     let lowestCost = Number.POSITIVE_INFINITY;
     for (const candidate of this.#nodes) {
       const fill = this.#fillWith(candidate, shard);
       if (fill > fillMax || this.#table.holds(candidate, shard)) continue;
       if (fill > FILL_MAX && !this.#mayFill(candidate, shard, isReplacement)) continue;
+      if (!admits(candidate, shard, fill, copies)) continue;
       // The fill is at most 1, so host and zone decide before it. The number of replicas only breaks ties.
       const crowding = this.#table.crowdingAt(candidate, shard) + (fill > FILL_MAX ? CROWDING_MAX : 0);
       const cost = 2 * crowding + Math.max(LOW_FILL, fill) + this.#surplus(candidate) / 1e6;
@@ -207,8 +289,10 @@ export class LimitedReplicas {
     shard: number,
     from: NodeIndex | null,
     isMovable: (other: number) => boolean,
+    admits: Admits = () => true,
   ): readonly Move[] | null {
     const table = this.#table;
+    const copies = table.nodesOf(shard).length;
     const receivers = this.#emptiest(this.#nodes.filter((node) => this.fillOf(node) < FILL_MAX));
     if (receivers.length === 0) return null;
     const candidates = this.#nodesWithout(shard).filter(
@@ -224,7 +308,9 @@ export class LimitedReplicas {
       for (const other of this.#shardsOf(node)) {
         if (this.fillOf(node) <= FILL_MAX || this.#bytesOf(other) === 0) break;
         if (other === shard || !isMovable(other)) continue;
-        const fitting = receivers.filter((at) => this.#canTake(at, other, FILL_MAX));
+        const fitting = receivers.filter(
+          (at) => this.#canTake(at, other, FILL_MAX) && admits(at, other, this.#fillWith(at, other), copies),
+        );
         // A missing copy is more important than the spread of another shard.
         const to =
           fitting.find((at) => table.keepsSpread(other, node, at)) ??
@@ -233,14 +319,18 @@ export class LimitedReplicas {
         this.#move(other, node, to);
         moves.push({ shard: other, to });
       }
-      if (this.fillOf(node) <= fillMax) return moves;
+      if (this.fillOf(node) <= fillMax && admits(node, shard, this.fillOf(node), copies)) return moves;
       this.#revertTo(mark);
     }
     return null;
   }
 
-  #addOverfillingCopy(shard: number, isReplacement: boolean): void {
-    const allowed = this.#nodesWithout(shard).filter((node) => this.#mayFill(node, shard, isReplacement));
+  #addOverfillingCopy(shard: number, isReplacement: boolean, admits: Admits): void {
+    const copies = this.#table.nodesOf(shard).length;
+    const allowed = this.#nodesWithout(shard).filter(
+      (node) =>
+        this.#mayFill(node, shard, isReplacement) && admits(node, shard, this.#fillWith(node, shard), copies),
+    );
     const node = lowest(allowed, (at) => this.#fillWith(at, shard));
     if (node === undefined) return;
     // While room is being made, the copy waits: the next plan may find more.
@@ -249,8 +339,8 @@ export class LimitedReplicas {
   }
 
   /**
-   * Whether a missing copy justifies filling `node` to its limit and beyond. A cache is always full, and must still be repaired. But
-   * a node that is smaller than the shard's other nodes would impose its limit on them, and none may run out of memory.
+   * Whether `node` is large enough to be filled to its limit with a copy of `shard`. A node that is smaller than the shard's other
+   * nodes would impose its limit on them, and none may run out of memory.
    */
   #mayFill(node: NodeIndex, shard: number, isReplacement: boolean): boolean {
     const holders = this.#table.nodesOf(shard);
@@ -410,8 +500,8 @@ export class LimitedReplicas {
     let excess = NO_USAGE;
     for (const [shard, share] of shares)
       excess = addUsage(excess, scaleUsage(this.#sizes[shard] ?? NO_USAGE, share));
-    const lacking = this.#largestFirst.filter((shard) => table.nodesOf(shard).length < target).length;
-    return { peak, excess, lacking };
+    const missing = this.#missing(target);
+    return { peak, excess, lacking: new Set(missing).size, missing };
   }
 
   #move(shard: number, from: NodeIndex, to: NodeIndex): void {

@@ -7,7 +7,7 @@
  */
 import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { REPLICATION_FACTOR_MAX } from "../../foundation/base/limits.ts";
-import { type Fit, LimitedReplicas } from "./limited-replicas.ts";
+import { type Departure, type Fit, LimitedReplicas } from "./limited-replicas.ts";
 import { evenOut } from "./load-balance.ts";
 import { eligibleMembers, type PlacementMember, sortedMembers } from "./placement-member.ts";
 import { preferredLeaders } from "./preferred-leaders.ts";
@@ -64,7 +64,7 @@ const LOSSES_MAX = 32;
 
 const UNHINDERED = Object.freeze({
   unmet: { copies: 0, zones: 0, balance: 0, limits: 0 },
-  fit: { peak: 0, excess: NO_USAGE, lacking: 0 },
+  fit: { peak: 0, excess: NO_USAGE, lacking: 0, missing: [] },
   displaced: new Set<number>(),
   overfilling: new Set<number>(),
 });
@@ -118,14 +118,17 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
     evenOut(replicas, quotas);
     if (limited === null || limited.isIndifferentTo(ideal)) return { ...UNHINDERED, rows: rowsOf(ideal) };
   }
+  const dead = new Set(members.flatMap(({ id, state }) => (state === "dead" ? id : [])));
+  const departure = current.some((row) => row.some((id) => dead.has(id))) ? "failure" : "leave";
   const fit = limited.plan(
     target,
     held.map(({ length }) => length),
+    departure,
   );
   const fills = eligible.map((_, node) => limited.fillOf(node));
   const fillMax = fills.some((fill) => fill < ROOMY) ? FULL : OVERFULL;
   const unmet = {
-    copies: fit.lacking,
+    copies: new Set(fit.missing).size,
     zones: held.filter((_, shard) => table.isCrowded(shard)).length,
     balance: eligible.filter((_, node) => limited.lacksRoomForQuota(node)).length,
     limits: fills.filter((fill) => fill > fillMax).length,
@@ -137,7 +140,11 @@ export function planWithinLimits(input: PlanInput): SizedPlan {
  * How the data would fit after {@link planWithinLimits} has replaced the members of one of the `losses`. In a large fleet only the losses
  * with the most data and the largest shards are tried, so there may be fewer results than losses.
  */
-export function fitsAfter(input: PlanInput, losses: readonly (readonly NodeId[])[]): readonly Fit[] {
+export function fitsAfter(
+  input: PlanInput,
+  losses: readonly (readonly NodeId[])[],
+  departure: Departure = "failure",
+): readonly Fit[] {
   const { sizes, replicationFactor } = input;
   const eligible = eligibleMembers(sortedMembers(input.members));
   if (sizes === undefined || eligible[0]?.state !== "alive") return losses.map(() => UNHINDERED.fit);
@@ -154,7 +161,7 @@ export function fitsAfter(input: PlanInput, losses: readonly (readonly NodeId[])
     })
     .sort((left, right) => right.weight - left.weight)
     .slice(0, LOSSES_MAX)
-    .map(({ lost }) => limited.fitWithout(lost, replicationFactor, former));
+    .map(({ lost }) => limited.fitWithout(lost, replicationFactor, former, departure));
 }
 
 /** The number of replicas that each member would hold if all shards were equal. */

@@ -6,7 +6,7 @@
  * @see docs/decisions/0064-planner.md
  */
 import { type NodeId, SHARDS_MAX } from "../../foundation/base/ids.ts";
-import type { Fit } from "./limited-replicas.ts";
+import type { Departure, Fit } from "./limited-replicas.ts";
 import { evenQuotas, fitsAfter, type PlanInput, planWithinLimits, type SizedPlan } from "./plan.ts";
 import { largestGroup, medianShard, sizesAt } from "./shard-sizes.ts";
 import {
@@ -31,6 +31,8 @@ export const GAIN_MIN = 1.15;
 export const SATURATED = 0.85;
 /** A placement in which some copy finds no machine is rated like one with this fill. */
 const LACKING_FILL = 1.2;
+/** A placement that holds a copy back is rated at least like one with this fill. */
+const HELD_BACK_FILL = 1.01;
 /** A split aims to bring the fill down to this fraction of the threshold that triggered it. */
 const AIMED_SHARE = 0.8;
 /** More shards than this for each machine spread the data no better. */
@@ -89,8 +91,8 @@ export interface Resharding {
 
 /** The result of {@link planFleet}. Everything but the placement is computed when it is asked for. */
 export interface FleetPlan extends SizedPlan {
-  /** Predicts, for each set of machines in `losses`, how the data would fit if those machines failed now, before any planned move. */
-  fitsAfter(losses: readonly (readonly NodeId[])[]): readonly Fit[];
+  /** Predicts, for each set of machines in `losses`, how the data would fit if those machines went now, before any planned move. */
+  fitsAfter(losses: readonly (readonly NodeId[])[], departure?: Departure): readonly Fit[];
   /** Returns the splits that the fleet needs. If it needs none, returns the merges that it allows. */
   reshardings(policy: ReshardPolicy): readonly Resharding[];
   /** Whether `count` shards would hold the present data without a reason to split. */
@@ -102,7 +104,7 @@ export function planFleet(fleet: Fleet): FleetPlan {
   const layouts = new Layouts(fleet);
   return {
     ...layouts.placement(fleet.shards),
-    fitsAfter: (losses) => fitsAfter(fleet, losses),
+    fitsAfter: (losses, departure) => fitsAfter(fleet, losses, departure),
     reshardings(policy) {
       const splits = splitsOf(fleet, layouts, policy);
       return splits.length > 0 ? splits : mergesOf(fleet, layouts, policy);
@@ -124,12 +126,13 @@ function splitsOf(fleet: Fleet, layouts: Layouts, policy: ReshardPolicy): readon
 
   const forMemory = layouts.countForMemory(count);
   if (forMemory !== null) {
-    const { peak } = layouts.placement(count).fit;
+    const { peak, missing, lacking } = layouts.placement(count).fit;
     // A machine that has been added may be about to replace another. A split that pays only while both run therefore waits, unless
     // the data is about to exceed the limits.
     const isUrgent =
       fleet.isGrowing === true ||
       layouts.placement(count).overfilling.size > 0 ||
+      new Set(missing).size > lacking ||
       (peak >= FULL && sizes.isCache !== true) ||
       layouts.lowestPeak("after-loss") * GAIN_MIN <= peak;
     const reason = `the data takes ${percent(peak)} of the memory that ${present} can use, and the fleet has more`;
@@ -303,7 +306,8 @@ class Layouts {
     const fills = [...quotas].map(([id, { high }]) =>
       this.#fillOf(id, scaleUsage(largest, Math.max(high, sizes.machines.get(id)?.workers ?? 1))),
     );
-    return Math.max(0, ...fills);
+    const peak = Math.max(0, ...fills);
+    return peak > FULL ? Math.max(peak, HELD_BACK_FILL) : peak;
   }
 
   /**
@@ -358,11 +362,13 @@ class Layouts {
     const fleet = this.#fleet;
     if (count === fleet.shards) return fleet;
     const current = Array.from({ length: count }, (_, shard) => fleet.current[shard % fleet.shards] ?? []);
-    const sizes = { machines: fleet.sizes.machines, shards: sizesAt(fleet.sizes, count) };
+    const { machines, isCache = false } = fleet.sizes;
+    const sizes = { machines, isCache, shards: sizesAt(fleet.sizes, count) };
     return { ...fleet, shards: count, current, sizes };
   }
 }
 
-function severity({ peak, lacking }: Fit): number {
-  return lacking > 0 ? Math.max(peak, LACKING_FILL) : peak;
+function severity({ peak, lacking, missing }: Fit): number {
+  if (lacking > 0) return Math.max(peak, LACKING_FILL);
+  return missing.length > 0 ? Math.max(peak, HELD_BACK_FILL) : peak;
 }

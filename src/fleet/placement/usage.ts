@@ -22,6 +22,8 @@ export interface MachineCapacity {
   readonly reserved: Usage;
   /** Beyond it, the machine would run out of memory. */
   readonly fatalBytes: number;
+  /** Whether its present policy makes room by evicting keys. Otherwise it refuses writes at its limit. */
+  readonly evicts: boolean;
   /** The number of processes that share the limit of the heap. Default 1. */
   readonly workers?: number;
 }
@@ -49,7 +51,7 @@ export interface FleetSizes {
   readonly machines: ReadonlyMap<NodeId, MachineCapacity>;
   /** By shard, how a split would divide it. */
   readonly samples?: ReadonlyMap<number, ShardSample>;
-  /** The cluster has evicted keys, so it is a cache and being full is its normal state. */
+  /** Most data is on members that are full and evict keys, so being full is the normal state of this cluster. */
   readonly isCache?: boolean;
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { capacityStatus } from "../../../src/fleet/cluster/capacity/capacity-status.ts";
 import { fleetUsage } from "../../../src/fleet/cluster/capacity/fleet-usage.ts";
 import { decodeUsage, encodeUsage } from "../../../src/fleet/cluster/capacity/member-usage.ts";
-import { MoveBudget } from "../../../src/fleet/cluster/capacity/move-budget.ts";
+import { FleetSnapshot } from "../../../src/fleet/cluster/fleet-snapshot.ts";
 import { idOf, mapOf } from "./example-map.ts";
 
 const MAP = mapOf(4);
@@ -26,11 +26,11 @@ test("a cluster can lose a machine if majorities remain and its replicas fit els
   const reports = new Map(
     rows.map((voters, group) => [group, { isLeader: true, voters, votersOutgoing: [], lagging: [] }]),
   );
-  const status = capacityStatus(MAP, usageWith(40), reports);
+  const status = capacityStatus(MAP, usageWith(43), reports);
   expect(status).toMatchObject({ machineLoss: "safe", zoneLoss: null, unmetGoals: [] });
-  expect(status.machines[0]).toEqual({ machine: idOf(1), bytes: 30, bytesMax: 40, keys: 3, keysMax: null });
-  expect(capacityStatus(MAP, usageWith(39), reports).machineLoss).toBe("no-room");
-  expect(capacityStatus(MAP, usageWith(40, MAP.members.slice(1)), reports).machineLoss).toBe("no-majority");
+  expect(status.machines[0]).toEqual({ machine: idOf(1), bytes: 30, bytesMax: 43, keys: 3, keysMax: null });
+  expect(capacityStatus(MAP, usageWith(42), reports).machineLoss).toBe("no-room");
+  expect(capacityStatus(MAP, usageWith(43, MAP.members.slice(1)), reports).machineLoss).toBe("no-majority");
 });
 
 test("members on one host are lost together", () => {
@@ -53,6 +53,10 @@ test("replicas that are moving away take memory until they are gone", () => {
     ...MAP,
     shards: MAP.shards.map((placement) => ({ ...placement, wanted: [2, 3, 4].map(idOf) })),
   };
-  expect(new MoveBudget(moved, usageWith(39)).has(shard, [idOf(1)], false)).toBe(false);
-  expect(new MoveBudget(moved, usageWith(40)).has(shard, [idOf(1)], false)).toBe(true);
+  expect(new FleetSnapshot({ map: moved, usage: usageWith(39) }).hasRoomFor(shard, [idOf(1)], false)).toBe(
+    false,
+  );
+  expect(new FleetSnapshot({ map: moved, usage: usageWith(40) }).hasRoomFor(shard, [idOf(1)], false)).toBe(
+    true,
+  );
 });

@@ -8,7 +8,12 @@ import { idOf } from "../cluster/example-map.ts";
 const EQUAL_SHARDS = Array(16).fill(10);
 
 /** Starts with the first `founders` of `machines`, or with these machines for each shard, and plans until nothing moves. */
-function settle(machines, founders: number | number[][], shardBytes: number[] = EQUAL_SHARDS) {
+function settle(
+  machines,
+  founders: number | number[][],
+  shardBytes: number[] = EQUAL_SHARDS,
+  isCache = false,
+) {
   const members = machines.map(({ zone = "", state = "alive", weight = 1 }, at) => ({
     id: idOf(at + 1),
     zone,
@@ -19,8 +24,10 @@ function settle(machines, founders: number | number[][], shardBytes: number[] = 
     limit: { bytes, entries: Infinity, heapBytes: Infinity },
     reserved: NO_USAGE,
     fatalBytes,
+    evicts: true,
   });
   const sizes = {
+    isCache,
     shards: shardBytes.map((bytes) => ({ ...NO_USAGE, bytes })),
     machines: new Map(members.map(({ id }, at) => [id, capacityOf(machines[at])])),
   };
@@ -99,9 +106,9 @@ test("a small machine gets no third copy that does not fit, also after a failure
 
 test("a full cache is repaired, but not beyond the memory of a process", () => {
   const dead = { bytes: 120, state: "dead" };
-  expect(settle([dead, ...sized(120, 120, 120)], 4).held).toEqual([0, 160, 160, 160]);
+  expect(settle([dead, ...sized(120, 120, 120)], 4, EQUAL_SHARDS, true).held).toEqual([0, 160, 160, 160]);
   const bounded = Array(3).fill({ bytes: 130, fatalBytes: 130 });
-  expect(settle([dead, ...bounded], 4).held.slice(1)).toEqual([130, 130, 130]);
+  expect(settle([dead, ...bounded], 4, EQUAL_SHARDS, true).held.slice(1)).toEqual([130, 130, 130]);
 });
 
 test.each(["dead", "draining"])(

@@ -44,6 +44,8 @@ export class ModelFleet {
   /** The highest fill that any machine has had since it was last reset. */
   peak = 0;
   nowMs = 0;
+  /** The policy that the machines report. The model itself never removes data. */
+  evicts = false;
   onMove = (_move) => {};
   readonly #history = new FleetHistory(DEFAULT_CONTROL_OPTIONS.deadGraceMs);
   readonly #timer = new ReshardTimer();
@@ -98,7 +100,7 @@ export class ModelFleet {
     for (const { nodeId } of this.map.members)
       if (this.isUp(nodeId)) {
         const limit = { bytes: this.machines.get(nodeId).limit, entries: Infinity, heapBytes: Infinity };
-        const machine = { limit, reserved: NO_USAGE, fatalBytes: Infinity };
+        const machine = { limit, reserved: NO_USAGE, fatalBytes: Infinity, evicts: this.evicts };
         reports.set(nodeId, { limit, machine, shards: new Map() });
       }
     for (const [shard, bytes] of sizes.entries()) {

@@ -7,18 +7,18 @@
  * while it is away, nothing is lost that was acknowledged.
  */
 
-import { excessOf } from "../../../fleet/cluster/capacity/capacity-status.ts";
-import type { FleetUsage } from "../../../fleet/cluster/capacity/fleet-usage.ts";
+import { type ExcessData, excessOf } from "../../../fleet/cluster/capacity/capacity-status.ts";
 import { type ClusterMap, findMember } from "../../../fleet/cluster/cluster-map.ts";
+import { FleetSnapshot } from "../../../fleet/cluster/fleet-snapshot.ts";
 import { type GroupReport, standbysOf } from "../../../fleet/cluster/group-report.ts";
 import { holdersIn, isWithoutData } from "../../../fleet/cluster/holders.ts";
 import { sizeText } from "../../../fleet/cluster/loss.ts";
 import { machineCount, machineOfNode, workersWith } from "../../../fleet/cluster/machine-members.ts";
 import { isPair, withoutLost } from "../../../fleet/cluster/rebalancing/electorate.ts";
 import { replicasInPlace } from "../../../fleet/cluster/rebalancing/group-movement.ts";
-import { isMakingRoom, placementPlan } from "../../../fleet/cluster/rebalancing/placement-plan.ts";
 import { sameSet } from "../../../fleet/cluster/rebalancing/replica-lists.ts";
-import { FILL_MAX, FULL } from "../../../fleet/placement/usage.ts";
+import type { Fit } from "../../../fleet/placement/limited-replicas.ts";
+import { FILL_MAX } from "../../../fleet/placement/usage.ts";
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { StopVerdict } from "../../../servers/admin/status.ts";
@@ -44,6 +44,7 @@ export function unsafeToStop(
   const stopping = workersWith(map, node);
   if (machineCount(holdersIn(map).filter(({ state }) => state !== "dead")) <= 1)
     return "it is the only node: without it nothing is served";
+  const fleet = new FleetSnapshot({ map, reports, isUp: (member) => living.has(member) });
   const problems: string[] = [];
   for (const group of shardsOf(map).allGroups) {
     const shard = group === SYSTEM_GROUP ? null : shardOfGroup(group);
@@ -51,7 +52,7 @@ export function unsafeToStop(
     // Where two are left of more, the dead count only while they vote.
     const left = withoutLost(planned, (other) => findMember(map, other)?.state === "dead");
     const wanted = reports.get(group)?.voters.length === 1 ? left : planned;
-    const problem = problemOf(reports.get(group), wanted, living, stopping, elders);
+    const problem = problemOf(fleet, reports.get(group), wanted, living, stopping, elders);
     if (problem !== null)
       problems.push(`${shard === null ? "the system group" : `shard ${shard}`} ${problem}`);
   }
@@ -61,38 +62,44 @@ export function unsafeToStop(
 }
 
 /**
- * Whether the replicas of the machine of `node` fit on the others. A stop that would overfill them is refused, with two exceptions that
- * get a warning instead: a cluster that is full anyway, and a node that `isExpectedBack` with its disk before anything is copied.
+ * Whether the replicas of the machine of `node` fit on the others. A stop after which they would not is refused, with two exceptions
+ * that get a warning instead: a cache that is full by design, and a node that `isExpectedBack` with its disk before anything is copied.
  */
-export function stopVerdict(
-  map: ClusterMap,
-  usage: FleetUsage,
-  node: NodeId,
-  { isExpectedBack, evicts }: { readonly isExpectedBack: boolean; readonly evicts: boolean },
-): StopVerdict {
-  const plan = placementPlan(map, usage);
-  const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]]);
+export function stopVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boolean): StopVerdict {
+  const { map, plan } = fleet;
+  if (findMember(map, node) === null || isWithoutData(map, node)) return { reason: null };
+  const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]], "leave");
   const excess = excessOf(fit);
-  if (excess === null) {
-    if (fit.peak > FILL_MAX && isMakingRoom(map, plan))
+  const cost = costText(fleet, fit);
+  if (cost === null) {
+    if (fit.peak > FILL_MAX && fleet.isMakingRoom)
       return { reason: "the other machines would be nearly full; the shards are splitting to make room" };
-    const warning = `${fit.lacking} shards would lack a copy until a machine with more memory joins`;
-    return fit.lacking === 0 ? { reason: null } : { reason: null, warning };
+    return { reason: null };
   }
-  const amount = `${sizeText(excess.bytes)} (about ${excess.keys} keys)`;
-  const cost = evicts
-    ? `the other machines would evict ${amount}`
-    : `the other machines would exceed their limits by ${amount}, and refuse writes`;
-  if (isMakingRoom(map, plan)) return { reason: `${cost}; the shards are splitting to make room`, excess };
+  const amount = excess === null ? {} : { excess };
+  if (fleet.isMakingRoom) return { reason: `${cost}; the shards are splitting to make room`, ...amount };
   if (isExpectedBack)
-    return { reason: null, warning: `unless the node returns within --dead-grace, ${cost}`, excess };
-  const isFull = usage.isCache === true || plan.fit.peak >= FULL;
-  return isFull
-    ? { reason: null, warning: cost, excess }
-    : { reason: `${cost}; add a machine first, or raise their limits`, excess };
+    return { reason: null, warning: `unless the node returns within --dead-grace, ${cost}`, ...amount };
+  const [silent] = fleet.unreported;
+  if (silent !== undefined) return { reason: `node ${silent} has not reported its free memory` };
+  return fleet.isCache
+    ? { reason: null, warning: cost, ...amount }
+    : { reason: `${cost}; add a machine first, or raise their limits`, ...amount };
+}
+
+/** Describes what the cluster gives up in a placement with this `fit`; null if nothing. */
+function costText(fleet: FleetSnapshot, fit: Fit): string | null {
+  const excess = excessOf(fit);
+  const missing = fleet.describeCopies(fit.missing);
+  const amountOf = ({ bytes, keys }: ExcessData): string => `${sizeText(bytes)} (about ${keys} keys)`;
+  if (excess !== null && fleet.isCache) return `the other machines would evict ${amountOf(excess)}`;
+  if (missing !== null)
+    return `${missing.shards} of ${fleet.map.shardCount} shards would lack a copy, because the other machines have no memory for ${amountOf(missing)}`;
+  return excess === null ? null : `the other machines would exceed their limits by ${amountOf(excess)}`;
 }
 
 function problemOf(
+  fleet: FleetSnapshot,
   report: GroupReport | undefined,
   wanted: readonly NodeId[],
   living: ReadonlySet<NodeId>,
@@ -102,6 +109,7 @@ function problemOf(
   if (report === undefined) return "has not reported its state";
   const { voters, votersOutgoing, learners, lagging } = report;
   if (report.leader === null || !living.has(report.leader)) return "has no leader";
+  if (!report.isLeader) return "has a leader that does not respond";
   if (votersOutgoing.length > 0) return "is changing its voters";
   const dead = voters.find((voter) => !living.has(voter));
   if (dead !== undefined) return `has a voter that is not alive: ${dead}`;
@@ -114,5 +122,7 @@ function problemOf(
   const left = voters.filter((voter) => !stopping.includes(voter)).length;
   const takesOver = (standby: NodeId): boolean => !elders.has(standby) && !stopping.includes(standby);
   if (left === voters.length || standbysOf(report).some(takesOver)) return null;
-  return left * 2 > voters.length ? null : `would have ${left} of ${voters.length} voters left`;
+  return fleet.keepsQuorum(report.group, stopping)
+    ? null
+    : `would have ${left} of ${voters.length} voters left`;
 }

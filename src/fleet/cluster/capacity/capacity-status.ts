@@ -5,12 +5,11 @@ import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Fit } from "../../placement/limited-replicas.ts";
 import { addUsage, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
+import { FleetSnapshot, type MissingCopies } from "../fleet-snapshot.ts";
 import type { GroupReport } from "../group-report.ts";
 import { holdersIn } from "../holders.ts";
 import { hostOf, machineAddress, machineCount, machineOf, machineOfNode } from "../machine-members.ts";
-import { isMakingRoom, placementPlan } from "../rebalancing/placement-plan.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
-import { MoveBudget } from "./move-budget.ts";
 
 /** The data on one machine, over all its replicas and workers. */
 export interface MachineUsage {
@@ -31,7 +30,7 @@ export interface MachineUsage {
  */
 export type LossOutcome = "safe" | "no-room" | "no-majority";
 
-/** An estimate of the data that would exceed the limits of the machines, counted once. It is evicted, or else writes are refused. */
+/** An estimate of the data that would exceed the limits of the machines, counted once. A full cache evicts it; other clusters keep fewer copies. */
 export interface ExcessData {
   readonly bytes: number;
   readonly keys: number;
@@ -49,6 +48,8 @@ export interface CapacityStatus {
   readonly machineLossExcess?: ExcessData;
   /** The result of losing any one zone. null if no member has a zone. */
   readonly zoneLoss: LossOutcome | null;
+  /** The copies that no machine has the memory for. Absent if there are none, and before release 0.7.0. */
+  readonly missingCopies?: MissingCopies;
   /** Human-readable goals of placement that cannot be met for lack of memory. */
   readonly unmetGoals: readonly string[];
 }
@@ -70,12 +71,18 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
     const shards = usage.members.get(member.nodeId)?.shards.values();
     if (shards !== undefined) used.set(machine, [...shards].reduce(addUsage, used.get(machine) ?? NO_USAGE));
   }
-  const plan = placementPlan(map, usage);
+  const fleet = new FleetSnapshot({
+    map,
+    usage,
+    reports,
+    isUp: (node) => usage.machines.has(machineOfNode(map, node)),
+  });
+  const { plan, missingCopies } = fleet;
   const fitsOf = (domains: Domains): readonly Fit[] =>
     plan.fitsAfter([...domains.values()].map((lost) => [...lost]));
   const worstOf = (domains: Domains, fits: readonly Fit[]): LossOutcome => {
-    if (!keepsMajorities(map, usage, reports, [...domains.values()])) return "no-majority";
-    return fits.some((fit) => fit.lacking > 0 || excessOf(fit) !== null) ? "no-room" : "safe";
+    if (!keepsMajorities(fleet, [...domains.values()])) return "no-majority";
+    return fits.some((fit) => fit.missing.length > 0 || excessOf(fit) !== null) ? "no-room" : "safe";
   };
   const hostFits = fitsOf(hosts);
   const [excess] = hostFits
@@ -97,21 +104,20 @@ export function capacityStatus(map: ClusterMap, usage: FleetUsage, reports: Repo
     machineLoss: worstOf(hosts, hostFits),
     ...(excess === undefined ? {} : { machineLossExcess: excess }),
     zoneLoss: holdersIn(map).some(({ zone }) => zone !== "") ? worstOf(zones, fitsOf(zones)) : null,
-    unmetGoals: unmetGoals(map, usage),
+    ...(missingCopies === null ? {} : { missingCopies }),
+    unmetGoals: unmetGoals(fleet),
   };
 }
 
 /** What placement cannot achieve for lack of memory. Empty while the limit of some machine is unknown. */
-export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[] {
-  if (holdersIn(map).some((member) => member.state === "alive" && !usage.machines.has(machineOf(member))))
-    return [];
-  const plan = placementPlan(map, usage);
+export function unmetGoals(fleet: FleetSnapshot): readonly string[] {
+  if (fleet.unreported.length > 0) return [];
+  const { map, plan } = fleet;
   const { unmet, shards, overfilling, displaced } = plan;
   // Such a plan covers only the repair.
   if (displaced.size > 0) return [];
-  const budget = new MoveBudget(map, usage);
   const blocked = shards.filter(
-    (row, shard) => !overfilling.has(shard) && !budget.has(shard, row, false),
+    (row, shard) => !overfilling.has(shard) && !fleet.hasRoomFor(shard, row, false),
   ).length;
   const ofShards = (count: number): string => `${count} of ${map.shardCount} shards`;
   const goals = [
@@ -123,33 +129,19 @@ export function unmetGoals(map: ClusterMap, usage: FleetUsage): readonly string[
   ];
   if (goals.length === 0 && unmet.balance + blocked > 0) goals.push("to balance the replicas");
   // The cluster is about to help itself.
-  if (goals.length > 0 && isMakingRoom(map, plan)) return [];
+  if (goals.length > 0 && fleet.isMakingRoom) return [];
   return goals.map((goal) => `not enough memory ${goal}: add machines or raise their limits`);
 }
 
 /** Whether every group has a majority of voters that keep up, without any one of the failure `domains`. */
-function keepsMajorities(
-  map: ClusterMap,
-  usage: FleetUsage,
-  reports: Reports,
-  domains: readonly ReadonlySet<NodeId>[],
-): boolean {
+function keepsMajorities(fleet: FleetSnapshot, domains: readonly ReadonlySet<NodeId>[]): boolean {
   const domainOf = new Map(
     domains.flatMap((domain) => [...domain].map((machine) => [machine, domain] as const)),
   );
-  return shardsOf(map).allGroups.every((group) => {
-    const report = reports.get(group);
-    if (report?.isLeader !== true) return false;
-    return [report.voters, report.votersOutgoing].every((voters) => {
-      const live = voters
-        .filter((node) => !report.lagging.includes(node))
-        .map((node) => machineOfNode(map, node))
-        .filter((machine) => usage.machines.has(machine))
-        .map((machine) => domainOf.get(machine));
-      const survives = (lost: unknown) => live.filter((domain) => domain !== lost).length * 2 > voters.length;
-      return voters.length === 0 || (live.length > 0 && live.every(survives));
-    });
-  });
+  const { map } = fleet;
+  return shardsOf(map).allGroups.every((group) =>
+    fleet.toleratesLoss(group, (node) => domainOf.get(machineOfNode(map, node))),
+  );
 }
 
 /** The data that would not fit, rounded for people; null if everything fits. */

@@ -44,14 +44,21 @@ export class FleetHistory {
   #members = "";
   /** The smallest size of the data since the members last changed. A new leader does not know it, and assumes growth. */
   #smallest = NO_USAGE;
+  #latest: FleetTrends | undefined;
 
   constructor(deadGraceMs: number) {
     this.#probationMs = Math.min(PROBATION_MS.max, Math.max(PROBATION_MS.min, deadGraceMs));
   }
 
+  /** The result of the latest observation in this leadership. */
+  get latest(): FleetTrends | undefined {
+    return this.#latest;
+  }
+
   /** Forgets the observations of an earlier leadership. */
   restart(): void {
     this.#incarnations = null;
+    this.#latest = undefined;
     this.#smallest = NO_USAGE;
   }
 
@@ -108,7 +115,8 @@ export class FleetHistory {
         member.slowness?.isRecovering === false ? (incarnation.slowSinceMs ?? nowMs) : null;
       if (nowMs - (incarnation.slowSinceMs ?? nowMs) >= SLOW_MS) slow.add(member.nodeId);
     }
-    return { unproven, distrusted, slow, isGrowing: this.isGrowing(usage) };
+    this.#latest = { unproven, distrusted, slow, isGrowing: this.isGrowing(usage) };
+    return this.#latest;
   }
 
   #observeSize(map: ClusterMap, total: Usage, isFirst: boolean): void {

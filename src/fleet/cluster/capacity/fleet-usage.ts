@@ -3,26 +3,34 @@ import { type NodeId, shardId } from "../../../foundation/base/ids.ts";
 import {
   addUsage,
   type FleetSizes,
+  FULL,
+  fillOf,
   type MachineCapacity,
   NO_USAGE,
   type ShardSample,
   scaleUsage,
 } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import { machineOf, workersWith } from "../machine-members.ts";
+import type { FleetTrends } from "../control-situation.ts";
+import { machineOf, machineOfNode, workersWith } from "../machine-members.ts";
 import type { MemberUsage } from "./member-usage.ts";
 
 /** Immutable, so that plans can be cached by it. */
 export interface FleetUsage extends FleetSizes {
   /** The members that have reported. */
   readonly members: ReadonlyMap<NodeId, MemberUsage>;
+  /** The trends by which the leader of the system group plans, if it has reported. */
+  readonly trends?: FleetTrends | undefined;
 }
 
+/** A cluster is a full cache if more than this share of its data is being evicted from. One full member of many does not make it one. */
+const CACHE_SHARE = 0.5;
 const NONE = Number.POSITIVE_INFINITY;
 const UNLIMITED: MachineCapacity = Object.freeze({
   limit: { bytes: NONE, entries: NONE, heapBytes: NONE },
   reserved: NO_USAGE,
   fatalBytes: NONE,
+  evicts: false,
 });
 
 /** A shard has the size of its largest replica. A member whose release `cannotReport` counts as unlimited. */
@@ -58,20 +66,37 @@ export function fleetUsage(
       limit: { ...own.limit, heapBytes: own.limit.heapBytes + (siblings?.limit.heapBytes ?? 0) },
       reserved: addUsage(own.reserved, siblings?.reserved),
       fatalBytes: own.fatalBytes,
+      evicts: own.evicts && siblings?.evicts !== false,
       workers: 1 + (siblings === undefined ? 0 : (siblings.workers ?? 1)),
     });
   }
-  const isCache = [...members.values()].some((usage) =>
-    [...usage.shards.values()].some(({ evictions }) => evictions > 0),
-  );
-  return { shards, machines, samples, members, isCache };
+  const evicting = new Set<number>();
+  for (const [node, usage] of members)
+    if (machines.get(machineOfNode(map, node))?.evicts === true && isFull(usage))
+      for (const shard of usage.shards.keys()) evicting.add(shard);
+  const evictingBytes = [...evicting].reduce((sum, shard) => sum + (shards[shard]?.bytes ?? 0), 0);
+  const isCache = evictingBytes > CACHE_SHARE * shards.reduce(addUsage, NO_USAGE).bytes;
+  const trends = [...members.values()].find((usage) => usage.trends !== undefined)?.trends;
+  return { shards, machines, samples, members, isCache, trends };
 }
 
-/** A worker of release 0.3.0 reports only its part of the limits, which follows its part of the machine's shards. */
+/** Whether a member is at its limit. One more key is counted, because eviction always frees at least one. */
+export function isFull({ shards, limit }: MemberUsage): boolean {
+  return fillOf([...shards.values()].reduce(addUsage, { ...NO_USAGE, entries: 1 }), limit) >= FULL;
+}
+
+/**
+ * A worker of release 0.3.0 reports only its part of the limits, which follows its part of the machine's shards. It reports no policy,
+ * and is taken to have the default one.
+ */
 function estimatedCapacity(map: ClusterMap, node: NodeId, { limit }: MemberUsage): MachineCapacity {
   const countOn = (nodes: readonly NodeId[]): number =>
     Math.max(1, map.shards.filter(({ wanted }) => wanted.some((holder) => nodes.includes(holder))).length);
   const workers = workersWith(map, node);
   const factor = workers.length === 1 ? 1 : countOn(workers) / countOn([node]);
-  return { ...UNLIMITED, limit: { ...limit, bytes: limit.bytes * factor, entries: limit.entries * factor } };
+  return {
+    ...UNLIMITED,
+    evicts: true,
+    limit: { ...limit, bytes: limit.bytes * factor, entries: limit.entries * factor },
+  };
 }

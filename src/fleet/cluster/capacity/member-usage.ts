@@ -1,7 +1,8 @@
 /** What a member's replicas hold and may hold, and how it reports that to another member. */
-import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
+import { isHex64, type NodeId, nodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { type MachineCapacity, type ShardSample, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
+import type { FleetTrends } from "../control-situation.ts";
 
 /** Stands for Infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
@@ -21,9 +22,11 @@ export interface MemberUsage {
   readonly shards: ReadonlyMap<ShardId, ReplicaUsage>;
   /** The limits of its whole machine, with the heap and the reserved memory of this process. Absent before release 0.4.0. */
   readonly machine?: MachineCapacity;
+  /** Only the leader of the system group reports its trends, from release 0.7.0. */
+  readonly trends?: FleetTrends | undefined;
 }
 
-export function encodeUsage({ limit, shards, machine }: MemberUsage): unknown {
+export function encodeUsage({ limit, shards, machine, trends }: MemberUsage): unknown {
   const numbers = (usage: Usage) => USAGE_UNITS.map((unit) => Math.min(usage[unit], UNLIMITED));
   const own = [
     numbers(limit),
@@ -38,13 +41,22 @@ export function encodeUsage({ limit, shards, machine }: MemberUsage): unknown {
     ]),
   ];
   if (machine === undefined) return own;
-  // Release 0.3.0 ignores further fields.
-  return [...own, numbers(machine.limit), numbers(machine.reserved), Math.min(machine.fatalBytes, UNLIMITED)];
+  // Every release ignores the fields after those that it knows.
+  return [
+    ...own,
+    numbers(machine.limit),
+    numbers(machine.reserved),
+    Math.min(machine.fatalBytes, UNLIMITED),
+    machine.evicts,
+    trends === undefined
+      ? null
+      : [[...trends.unproven], [...trends.distrusted], [...trends.slow], trends.isGrowing],
+  ];
 }
 
 /** Throws `WireError`. */
 export function decodeUsage(value: unknown): MemberUsage {
-  const [limit, shards, machineLimit, reserved, fatalBytes] = list(value);
+  const [limit, shards, machineLimit, reserved, fatalBytes, evicts, trends = null] = list(value);
   const entries = list(shards).map((entry) => {
     const [shard, usage, evictions = 0, revision = 0, sample = null] = list(entry);
     return [
@@ -61,8 +73,34 @@ export function decodeUsage(value: unknown): MemberUsage {
   if (machineLimit === undefined) return own;
   return {
     ...own,
-    machine: { limit: usageOf(machineLimit), reserved: usageOf(reserved), fatalBytes: amount(fatalBytes) },
+    machine: {
+      limit: usageOf(machineLimit),
+      reserved: usageOf(reserved),
+      fatalBytes: amount(fatalBytes),
+      // Releases before 0.7.0 do not report their policy, but they report no fatal size while they evict.
+      evicts: typeof evicts === "boolean" ? evicts : !Number.isFinite(amount(fatalBytes)),
+    },
+    ...(trends === null ? {} : { trends: trendsOf(trends) }),
   };
+}
+
+function trendsOf(value: unknown): FleetTrends {
+  const [unproven, distrusted, slow, isGrowing] = list(value);
+  return {
+    unproven: nodesOf(unproven),
+    distrusted: nodesOf(distrusted),
+    slow: nodesOf(slow),
+    isGrowing: isGrowing === true,
+  };
+}
+
+function nodesOf(value: unknown): ReadonlySet<NodeId> {
+  return new Set(
+    list(value).map((node) => {
+      if (typeof node === "string" && isHex64(node)) return nodeId(node);
+      throw new WireError("malformed usage report: expected a node id", 0);
+    }),
+  );
 }
 
 function sampleOf(value: unknown): ShardSample {

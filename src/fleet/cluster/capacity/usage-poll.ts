@@ -6,6 +6,7 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
+import type { FleetTrends } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
 import { decodeUsage, encodeUsage, type MemberUsage } from "./member-usage.ts";
@@ -21,6 +22,8 @@ export interface UsagePollDeps {
   readonly clock: Clock;
   readonly calls: Rpc;
   readonly gossip: Pick<Gossip, "member">;
+  /** Returns the trends of the fleet while this node leads the system group. */
+  readonly trends: () => FleetTrends | undefined;
 }
 
 interface Poll {
@@ -44,8 +47,9 @@ export class UsagePoll {
 
   /** Reports `own` as the usage of this node. */
   serve(own: () => MemberUsage): void {
-    this.#own = own;
-    this.#deps.calls.handle(METHOD_USAGE, () => encodeUsage(own()));
+    const report = (): MemberUsage => ({ ...own(), trends: this.#deps.trends() });
+    this.#own = report;
+    this.#deps.calls.handle(METHOD_USAGE, () => encodeUsage(report()));
   }
 
   /** The usage now. A member that does not respond is omitted, unless `earlier` has its report. */

@@ -4,16 +4,15 @@
  */
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../../foundation/base/ids.ts";
-import { FILL_MAX, FULL } from "../../placement/usage.ts";
-import { MoveBudget } from "../capacity/move-budget.ts";
+import { FILL_MAX, FULL, scaleUsage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
+import { FleetSnapshot } from "../fleet-snapshot.ts";
 import { type GroupReport, standbysOf } from "../group-report.ts";
 import type { SetPlacement, WantedReplicas } from "../map-command.ts";
 import { isSplitting } from "../split-commands.ts";
 import { type GroupMovement, groupMovement } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
-import { isMakingRoom, placementPlan } from "./placement-plan.ts";
 import { repairOnly, sameSet, withLeader } from "./replica-lists.ts";
 
 /** A group's change of replicas: `free` when it takes up no more room than the group takes already. */
@@ -38,7 +37,7 @@ const URGENCY = { dead: 3, lacking: 2, draining: 1, balance: 0 };
 
 /** A shard that splits while it is copied takes this multiple of its size for a while: its child may arrive before it has split. */
 const COPY_IN_SPLIT = 1.5;
-/** A copy that would fill a machine waits at most this long for a split that makes room for it. */
+/** A harmless copy that nearly fills a machine waits at most this long for a split that would spread the data better. */
 const SPLIT_WAIT_MS_MAX = 120_000;
 /** From this fill, a machine with growing data hands replicas even to members on probation, because it would soon run out of memory. */
 const URGENT_FILL = 0.75;
@@ -47,26 +46,32 @@ const SYSTEM_VOTERS_NEEDED = 3;
 
 /** The next change of the placement; null when there is none, or no room for it yet. */
 export function planPlacement(situation: ControlSituation, movesMax: number): SetPlacement | null {
-  const { map, reports } = situation;
-  const usage = situation.usage ?? undefined;
-  const plan = placementPlan(map, usage, situation.trends);
-  const memory = usage === undefined ? null : new MoveBudget(map, usage);
+  const { map, reports, trends, nowMs, membersChangedAtMs } = situation;
   const facts = new MemberFacts(situation);
-  const awaitsSplit = ({ shard, current, wanted, remaining }: Move): boolean =>
-    wanted.some(
-      (node) => !current.includes(node) && (memory?.fillOf(node, shard, COPY_IN_SPLIT) ?? 0) > FILL_MAX,
-    ) &&
-    situation.nowMs - situation.membersChangedAtMs < SPLIT_WAIT_MS_MAX &&
-    remaining > 0 &&
-    facts.hasLiveMajority(current) &&
-    isMakingRoom(map, plan);
+  let fleet = new FleetSnapshot({
+    map,
+    usage: situation.usage ?? undefined,
+    trends,
+    isUp: (node) => facts.isLive(node),
+  });
+  const { plan } = fleet;
+  const awaitsSplit = ({ shard, current, wanted, remaining }: Move): boolean => {
+    if (remaining === 0 || !facts.hasLiveMajority(current)) return false;
+    const exceeds = (fillMax: number): boolean =>
+      wanted.some(
+        (node) =>
+          !current.includes(node) &&
+          fleet.fillOf(node, scaleUsage(fleet.sizeOf([shard]), COPY_IN_SPLIT)) > fillMax,
+      );
+    if (map.split?.isDoubling === true && !fleet.isCache && exceeds(1)) return true;
+    return nowMs - membersChangedAtMs < SPLIT_WAIT_MS_MAX && exceeds(FILL_MAX) && fleet.isMakingRoom;
+  };
   const fits = (move: Move): boolean =>
     !awaitsSplit(move) &&
     (plan.overfilling.has(move.shard) ||
-      (memory?.has(move.shard, move.wanted, move.urgency > URGENCY.balance) ?? true));
-  const urgentFill = situation.trends?.isGrowing === true ? URGENT_FILL : FULL;
-  const isShortOfMemory = (node: NodeId): boolean =>
-    usage?.isCache !== true && (memory?.fillOf(node) ?? 0) >= urgentFill;
+      fleet.hasRoomFor(move.shard, move.wanted, move.urgency > URGENCY.balance));
+  const urgentFill = trends?.isGrowing === true ? URGENT_FILL : FULL;
+  const isShortOfMemory = (node: NodeId): boolean => !fleet.isCache && fleet.fillOf(node) >= urgentFill;
   const shards: WantedReplicas[] = [];
   const moves: Move[] = [];
   const copies = new CopyLimit();
@@ -107,7 +112,7 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
     }
     const wanted = change !== null && fits(move) ? change.wanted : withLiveLeader(current, planned, facts);
     if (wanted === null) continue;
-    memory?.take(shard, wanted);
+    fleet = fleet.withMove(shard, wanted);
     shards.push({ shard: shardId(shard), wanted });
   }
   // Sorting is stable: of equal urgency the lowest shard goes first.
@@ -120,7 +125,7 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
       moving++;
       fewestCopies = Math.min(fewestCopies, remaining);
       copies.take(report, planned);
-      memory?.take(shard, planned);
+      fleet = fleet.withMove(shard, planned);
     }
     const wanted = begins ? planned : withLiveLeader(current, planned, facts);
     if (wanted !== null) shards.push({ shard: shardId(shard), wanted });

@@ -14,8 +14,8 @@ import { type ClusterMap, isWantedAnywhere, type MapMember } from "../cluster-ma
 import type { FleetTrends } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { hostOf, machineCount, machineOf } from "../machine-members.ts";
-import { shardLimitsOf, shardModeOf } from "../settings/shard-mode.ts";
-import { fewestShardsOf, isSplitting } from "../split-commands.ts";
+import { shardModeOf } from "../settings/shard-mode.ts";
+import { fewestShardsOf } from "../split-commands.ts";
 import { isPair } from "./electorate.ts";
 import { withLeader } from "./replica-lists.ts";
 
@@ -66,7 +66,7 @@ export function placementPlan(
   const suffice =
     machineCount(trusted.filter(({ state }) => state === "alive")) >= Math.max(3, map.replicationFactor);
   let plan = distrusted.length > 0 && suffice ? planFor(map, trusted, sizes, trends) : null;
-  if (plan === null || plan.fit.lacking > 0 || plan.overfilling.size > 0)
+  if (plan === null || plan.fit.missing.length > 0 || plan.overfilling.size > 0)
     plan = planFor(map, holdersIn(map), sizes, trends);
   bySizes.set(sizes ?? map, { trends: text, plan });
   return plan;
@@ -83,20 +83,8 @@ export function policyOf(map: ClusterMap, limits: ShardLimits): ReshardPolicy {
   return { ...limits, fewestShards: fewestShardsOf(map), hasRelapsed };
 }
 
-/** Whether a split is in progress, or about to begin because the data does not fit now or would not after the loss of a machine. */
-export function isMakingRoom(map: ClusterMap, plan: PlacementPlan): boolean {
-  if (isSplitting(map)) return true;
-  const shardsMax = shardLimitsOf(map)?.shardsMax ?? 0;
-  if (!mayReshard(map) || shardsMax < 2 * map.shardCount) return false;
-  return splitsForRoom(map, plan).some(({ waitMs }) => waitMs === 0);
-}
-
-/** Returns the split that `--shards auto` would make to gain memory, or null if it would make none. */
-export function suggestedSplit(map: ClusterMap, sizes: FleetSizes): Resharding | null {
-  return splitsForRoom(map, placementPlan(map, sizes))[0] ?? null;
-}
-
-function splitsForRoom({ shardCount }: ClusterMap, plan: PlacementPlan): readonly Resharding[] {
+/** Returns the splits that `--shards auto` would make to gain memory. */
+export function splitsForRoom({ shardCount }: ClusterMap, plan: PlacementPlan): readonly Resharding[] {
   const splits =
     roomSplits.get(plan) ??
     plan

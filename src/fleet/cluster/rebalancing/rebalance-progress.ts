@@ -13,12 +13,12 @@ import {
 } from "../../../foundation/base/ids.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
+import { FleetSnapshot } from "../fleet-snapshot.ts";
 import type { GroupReport, LearnerProgress } from "../group-report.ts";
 import { leaderOrder } from "../leader-order.ts";
 import { groupMovement, replicasInPlace } from "./group-movement.ts";
 import { MemberFacts } from "./member-facts.ts";
 import { intended } from "./placement-moves.ts";
-import { placementPlan } from "./placement-plan.ts";
 import { sameSet } from "./replica-lists.ts";
 
 /**
@@ -77,7 +77,7 @@ export type RebalanceSituation = Pick<ControlSituation, "map" | "gossip" | "repo
 
 export function rebalanceProgress(situation: RebalanceSituation): RebalanceProgress {
   const { map, reports } = situation;
-  const plan = placementPlan(map, situation.usage ?? undefined);
+  const { plan } = new FleetSnapshot({ map, usage: situation.usage ?? undefined });
   const facts = new MemberFacts(situation);
   const counts = { settled: 0, moving: 0, waiting: 0, paused: 0, stuck: 0 };
   const moves: GroupMove[] = [];

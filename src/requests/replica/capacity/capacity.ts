@@ -10,7 +10,7 @@
 import type { RaftGroup } from "../../../consensus/host/raft-group.ts";
 import type { NodeEvent } from "../../../fleet/member/node-events.ts";
 import { SPLIT_FILL } from "../../../fleet/placement/planner.ts";
-import type { MachineCapacity } from "../../../fleet/placement/usage.ts";
+import { FULL, type MachineCapacity } from "../../../fleet/placement/usage.ts";
 import { type ClusterVersion, SINCE } from "../../../foundation/base/cluster-version.ts";
 import { type NodeId, type ShardId, SYSTEM_GROUP, shardOfGroup } from "../../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../../foundation/config/options.ts";
@@ -57,6 +57,8 @@ const CALL_TIMEOUT_MS = 1_000;
 export const NEAR_SHARE = 0.8;
 const FAR_SHARE = 0.7;
 const LEFT_SHARE = 0.9;
+/** Placement relies on a volatile policy to make room only if this share of the keys has an expiry. */
+const EXPIRING_SHARE_MIN = 0.75;
 
 /** What it needs of the node. */
 export interface CapacityDeps {
@@ -174,7 +176,16 @@ export class Capacity {
       limit,
       reserved: { bytes: reservedBytes, entries: 0, heapBytes: beside.heapBytes },
       fatalBytes: bytes === none ? processBytes : this.limits.refuses ? Math.max(bytes, processBytes) : none,
+      evicts: this.#makesRoom,
     };
+  }
+
+  /** Whether eviction could make room for further replicas, so that no write would be refused. */
+  get #makesRoom(): boolean {
+    const { isLimited, volatile, refuses } = this.limits;
+    if (!isLimited || !this.#evicts || this.#memory.usedShare >= FULL) return false;
+    if (volatile === null || this.held.entries === 0) return true;
+    return !refuses && this.#expiring.count >= EXPIRING_SHARE_MIN * this.held.entries;
   }
 
   /** There is no room for even the smallest key. */

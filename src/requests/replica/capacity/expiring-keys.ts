@@ -13,6 +13,11 @@ export class ExpiringKeys {
   #progressMs = 0;
   #isStuck = false;
 
+  /** The number of keys with an expiry, over all replicas. */
+  get count(): number {
+    return this.#keys;
+  }
+
   /** Eviction cannot make room, so growth has to be refused. */
   get isExhausted(): boolean {
     return this.#keys === 0 || this.#isStuck;

@@ -7,16 +7,18 @@
  */
 
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
+import { FleetSnapshot } from "../../../fleet/cluster/fleet-snapshot.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
-import { machineCount, workersWith } from "../../../fleet/cluster/machine-members.ts";
+import { machineCount } from "../../../fleet/cluster/machine-members.ts";
 import { mayReshard } from "../../../fleet/cluster/rebalancing/placement-plan.ts";
 import { isRestoring } from "../../../fleet/cluster/settings/restore-state.ts";
-import { GAIN_MIN, SPLIT_FILL } from "../../../fleet/placement/planner.ts";
+import { SPLIT_FILL } from "../../../fleet/placement/planner.ts";
+import { FILL_MAX } from "../../../fleet/placement/usage.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Holding } from "./capacity-limits.ts";
 
 /** Pacing does not begin above this fill. Such a node is a cache at its limit, which should evict keys instead of delaying writes. */
-const FULL = 0.9;
+const PACED_FILL_MAX = FILL_MAX;
 /** A node that has shrunk to this fill is paced again when it next grows. */
 const RESET_FILL = 0.4;
 /** The share of the remaining memory that a burst may take at once. */
@@ -43,18 +45,8 @@ export interface Relief {
 export function splitRelief(map: ClusterMap | null, self: NodeId, replicas: number): Relief | null {
   if (map === null || !mayReshard(map) || isRestoring(map)) return null;
   const machines = machineCount(holdersIn(map).filter(({ state }) => state === "alive"));
-  const assignedTo = (nodes: readonly NodeId[], count = map.shardCount): number =>
-    map.shards.slice(0, count).filter(({ wanted }) => nodes.some((node) => wanted.includes(node))).length;
-  const movingAway = Math.max(0, replicas - assignedTo([self]));
-  const workers = workersWith(map, self);
-  // In a merge, the parents take over all data several seconds before their children leave the map.
-  const parents = map.split?.mergePhase === undefined ? map.shardCount : map.shardCount / 2;
-  const share = Math.max(
-    (assignedTo(workers) + movingAway) / map.shardCount,
-    assignedTo(workers, parents) / parents,
-  );
   return {
-    hasSpareMachines: share * machines >= GAIN_MIN * map.replicationFactor,
+    hasSpareMachines: new FleetSnapshot({ map }).exceedsEvenShare(self, replicas),
     layout: `${map.shardCount} ${machines}`,
   };
 }
@@ -78,7 +70,7 @@ export class GrowthPace {
     if (fill < RESET_FILL) this.#episode = null;
     if (fill < SPLIT_FILL) return null;
     if (this.#episode === null || (this.#episode.layout !== layout && this.#progress(nowMs) >= 1)) {
-      if (fill >= FULL) return null;
+      if (fill >= PACED_FILL_MAX) return null;
       const durationMs = DURATION_MS_MIN + held.entries / KEYS_PER_MS + held.bytes / BYTES_PER_MS;
       this.#episode = { layout, withheld: (1 - fill) * (1 - BURST_SHARE), fromMs: nowMs, durationMs };
     }

@@ -3,7 +3,8 @@
 import { fleetUsage } from "../../../fleet/cluster/capacity/fleet-usage.ts";
 import type { MemberUsage } from "../../../fleet/cluster/capacity/member-usage.ts";
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
-import { placementPlan } from "../../../fleet/cluster/rebalancing/placement-plan.ts";
+import { FleetSnapshot } from "../../../fleet/cluster/fleet-snapshot.ts";
+import { addUsage } from "../../../fleet/placement/usage.ts";
 import { type NodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { isTagRecord } from "../../../storage/store/computed-index.ts";
 import { entryBytes, type MemoryCosts } from "../../../storage/store/memory-cost.ts";
@@ -36,29 +37,29 @@ export function planCapacity(
   usages: Usages,
   sizes: ReadonlyMap<ShardId, Size>,
 ): CapacityPlan {
-  const planned = map.settings.rebalancePaused ? [] : placementPlan(map, fleetUsage(map, usages)).shards;
-  const present = presentSizes(usages);
+  const fleet = new FleetSnapshot({ map, usage: fleetUsage(map, usages) });
+  const planned = map.settings.rebalancePaused ? [] : fleet.plan.shards;
+  const heldBy = (node: NodeId): readonly ShardId[] =>
+    map.shards.flatMap((_, at) =>
+      fleet.shardsOn(node).has(at) || planned[at]?.includes(node) ? shardId(at) : [],
+    );
+  // A backup does not say how much of its data will be on the heap.
+  const restored = map.shards.map((_, at) => ({ ...(sizes.get(shardId(at)) ?? NOTHING), heapBytes: 0 }));
+  const change = (node: NodeId) => {
+    const before = fleet.sizeOf(heldBy(node).filter((shard) => !sizes.has(shard)));
+    return { before, after: addUsage(before, fleet.sizeOf(heldBy(node), restored)) };
+  };
   const shortages: string[] = [];
   const shares = new Map<ShardId, number>();
-  for (const [node, { limit, shards }] of usages) {
-    const held = map.shards.flatMap(({ wanted }, at) =>
-      shards.has(shardId(at)) || wanted.includes(node) || planned[at]?.includes(node) ? shardId(at) : [],
+  for (const { node, unit, needed, limit } of fleet.shortages(change)) {
+    const held = heldBy(node);
+    const missing = Math.ceil(needed - limit);
+    const what = unit === "bytes" ? "bytes of memory" : "keys";
+    shortages.push(
+      `node ${node} lacks capacity for ${missing} of the ${needed} ${what} that its ${held.length} shards need`,
     );
-    for (const unit of UNITS) {
-      const added = held.reduce((sum, shard) => sum + (sizes.get(shard)?.[unit] ?? 0), 0);
-      const total = held.reduce(
-        (sum, shard) => sum + (sizes.get(shard) ?? present.get(shard) ?? NOTHING)[unit],
-        0,
-      );
-      const missing = Math.ceil(total - limit[unit]);
-      if (added === 0 || missing <= 0) continue;
-      const what = unit === "bytes" ? "bytes of memory" : "keys";
-      shortages.push(
-        `node ${node} lacks capacity for ${missing} of the ${total} ${what} that its ${held.length} shards need`,
-      );
-      const share = Math.max(0, 1 - missing / added) * PARTIAL_FILL;
-      for (const shard of held) shares.set(shard, Math.min(share, shares.get(shard) ?? 1));
-    }
+    const share = Math.max(0, 1 - missing / fleet.sizeOf(held, restored)[unit]) * PARTIAL_FILL;
+    for (const shard of held) shares.set(shard, Math.min(share, shares.get(shard) ?? 1));
   }
   const [first, ...others] = shortages.sort();
   return {

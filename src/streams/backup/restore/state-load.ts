@@ -3,6 +3,7 @@
  * and checks that nothing was evicted. Only with an operator's consent it writes just what fits.
  */
 
+import { fleetUsage } from "../../../fleet/cluster/capacity/fleet-usage.ts";
 import type { ClusterMap } from "../../../fleet/cluster/cluster-map.ts";
 import { holdersIn } from "../../../fleet/cluster/holders.ts";
 import { NO_USAGE, type Usage } from "../../../fleet/placement/usage.ts";
@@ -131,7 +132,8 @@ export class StateLoad {
 
   /** The shards that serve are evicting keys. They take any free memory, so a wait for it would never end. */
   #isFullCache(usages: Usages): boolean {
-    return Object.keys(evictionsOf(usages, (shard) => !this.#shards.ids.has(shard))).length > 0;
+    const evictions = evictionsOf(usages, (shard) => !this.#shards.ids.has(shard));
+    return Object.keys(evictions).length > 0 && fleetUsage(this.#map, usages).isCache === true;
   }
 
   /** Of all members that gossip considers alive. */

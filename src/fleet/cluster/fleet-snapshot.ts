@@ -6,13 +6,21 @@
 import { type GroupId, type NodeId, SYSTEM_GROUP, shardId } from "../../foundation/base/ids.ts";
 import { GAIN_MIN, type Resharding } from "../placement/planner.ts";
 import { systemVoterTarget } from "../placement/system-voters.ts";
-import { addUsage, fillOf, NO_USAGE, USAGE_UNITS, type Usage } from "../placement/usage.ts";
+import {
+  addUsage,
+  FILL_MAX,
+  fillOf,
+  NO_USAGE,
+  scaleUsage,
+  USAGE_UNITS,
+  type Usage,
+} from "../placement/usage.ts";
 import { type FleetUsage, fleetUsage, isFull } from "./capacity/fleet-usage.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
 import type { FleetTrends } from "./control-situation.ts";
 import { type GroupReport, standbysOf } from "./group-report.ts";
 import { holdersIn } from "./holders.ts";
-import { machineCount, machineOfNode, workersWith } from "./machine-members.ts";
+import { machineCount, machineOf, machineOfNode, workersWith } from "./machine-members.ts";
 import { hasQuorum } from "./quorum.ts";
 import {
   mayReshard,
@@ -189,6 +197,18 @@ export class FleetSnapshot {
     const held = new Set(workersWith(this.map, node).flatMap((worker) => [...this.shardsOn(worker)]));
     const { limit, reserved } = this.#facts.usage?.machines.get(machineOfNode(this.map, node)) ?? {};
     return fillOf(addUsage(this.sizeOf(held), reserved), limit, more);
+  }
+
+  /** Whether the other machines would need nearly all their memory to replace the members that are `down`. */
+  needsAllRoomWithout(down: readonly NodeId[]): boolean {
+    const { map, usage } = this.#facts;
+    if (usage === undefined || !down.some((node) => this.shardsOn(node).size > 0)) return false;
+    const others = holdersIn(map).filter(({ nodeId, state }) => state === "alive" && !down.includes(nodeId));
+    const limit = [...new Set(others.map(machineOf))].reduce(
+      (sum, machine) => addUsage(sum, usage.machines.get(machine)?.limit),
+      NO_USAGE,
+    );
+    return fillOf(scaleUsage(this.sizeOf(map.shards.keys()), map.replicationFactor), limit) > FILL_MAX;
   }
 
   /** Whether all of `nodes` can take `shard` now, within the limits of their machines and the shares of their workers. */

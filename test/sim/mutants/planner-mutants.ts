@@ -45,6 +45,11 @@ export const PLANNER_MUTANTS: readonly Mutant[] = Object.freeze([
         find: "const SPLIT_WAIT_MS_MAX = 120_000;",
         replace: "const SPLIT_WAIT_MS_MAX = 0;",
       },
+      {
+        file: "src/fleet/placement/limited-replicas.ts",
+        find: "if (fill <= FULL) return true;",
+        replace: "if (fill >= 0) return true;",
+      },
     ],
     world: "equal-fleet",
     caughtBy: ["room", "evictions"],

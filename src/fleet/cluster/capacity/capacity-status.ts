@@ -1,6 +1,6 @@
 /** How full the machines are, which failures the cluster can take, and which goals of placement lack memory. */
 
-import type { NodeId } from "../../../foundation/base/ids.ts";
+import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import type { Fit } from "../../placement/limited-replicas.ts";
 import { addUsage, NO_USAGE, type Usage } from "../../placement/usage.ts";
@@ -54,7 +54,7 @@ export interface CapacityStatus {
   readonly unmetGoals: readonly string[];
 }
 
-type Reports = ReadonlyMap<number, GroupReport>;
+type Reports = ReadonlyMap<GroupId, GroupReport>;
 /** The machines of each host or zone. */
 type Domains = ReadonlyMap<string, ReadonlySet<NodeId>>;
 

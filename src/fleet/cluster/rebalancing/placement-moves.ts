@@ -66,7 +66,14 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
     if (map.split?.isDoubling === true && !fleet.isCache && exceeds(1)) return true;
     return nowMs - membersChangedAtMs < SPLIT_WAIT_MS_MAX && exceeds(FILL_MAX) && fleet.isMakingRoom;
   };
+  // A replacement may join before its predecessor's grace has passed. Moves for balance must not take the memory that the repair needs.
+  const isRoomReserved = fleet.needsAllRoomWithout(
+    map.members.flatMap(({ nodeId }) => (facts.isAlive(nodeId) && !facts.isHealthy(nodeId) ? nodeId : [])),
+  );
   const fits = (move: Move): boolean =>
+    (!isRoomReserved ||
+      move.urgency > URGENCY.balance ||
+      move.wanted.every((node) => move.current.includes(node))) &&
     !awaitsSplit(move) &&
     (plan.overfilling.has(move.shard) ||
       fleet.hasRoomFor(move.shard, move.wanted, move.urgency > URGENCY.balance));

@@ -49,6 +49,9 @@ const LATER_KINDS: ReadonlySet<FaultKind> = new Set([
   "publishing",
   "watched-deployment",
   "leases",
+  "zone-outage",
+  "shared-machines",
+  "empty-return",
 ]);
 const LATER_KINDS_SALT = 0x1a7e5;
 /** Kinds that make a run slower or weaken other checks need this many heads in a row. */
@@ -67,6 +70,9 @@ const COINS: Readonly<Partial<Record<FaultKind, number>>> = {
   "restarting-joiner": 3,
   "unequal-fleet": 3,
   "watched-deployment": 3,
+  "zone-outage": 4,
+  "shared-machines": 4,
+  "empty-return": 4,
 };
 /** With fewer, two workers leave too few machines for the other faults, and no recovery has a majority of the system group. */
 const LARGE_FLEET_NODES = 5;

@@ -114,6 +114,11 @@ export const FAULT_KINDS = [
   "watched-deployment",
   // Replicas hold read leases, by clocks that drift as far as those allow.
   "leases",
+  // After the storm, as soon as the cluster calls it safe: a zone of well-filled nodes fails; a machine with several nodes fails; a
+  // node returns empty, and the next one fails.
+  "zone-outage",
+  "shared-machines",
+  "empty-return",
 ] as const;
 
 export type FaultKind = (typeof FAULT_KINDS)[number];

@@ -217,6 +217,7 @@ export class Fleet {
     if (machine.life !== null) throw new Error(`machine ${machine.number} runs a process already`);
     if (machine.disk === null) machine.notes = new VolatileNoteFile();
     machine.speaks = speaks;
+    machine.nodeName = options.name;
     machine.worker = worker ?? this.#parts.workerAt?.(machine);
     machine.seedProviders = provider === undefined ? [] : [provider];
     const resolved = resolveNodeOptions({
@@ -241,7 +242,8 @@ export class Fleet {
     const process = this.clock.process(machine.clocks);
     machine.lives++;
     const name = machine.lives === 1 ? `m${machine.number}` : `m${machine.number}#${machine.lives}`;
-    const { options, ...memory } = this.#memoryOf(machine, process, name, { ...given, name });
+    const named = { ...given, name: machine.nodeName ?? name };
+    const { options, ...memory } = this.#memoryOf(machine, process, name, named);
     const datagrams = this.network.datagrams(machine.address, process);
     const streams = this.network.streams(machine.address, process);
     if (this.#parts.advertisesNames === true) {

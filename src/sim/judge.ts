@@ -62,6 +62,7 @@ export class Judge {
     });
     const observer = new Observer(contextOf("checkers"), allCheckers(contextOf, options));
     this.#observer = observer;
+    this.#counted = null;
     this.#fleet.observer = {
       probeFor: (life) => observer.probeFor(life),
       started: (life) => observer.started(life),

@@ -42,6 +42,8 @@ export interface Machine {
   format: number;
   /** What the program there speaks; undefined: that of the program at hand. */
   speaks: VersionRange | undefined;
+  /** The name on its command line. Without one, each node has the name of its life. */
+  nodeName?: string | undefined;
   /** The seed providers on its command line. */
   seedProviders?: readonly SeedProvider[];
   /** Set if this is the place of one worker of a larger machine. */

@@ -12,7 +12,7 @@ import { amount } from "../support/amount.ts";
 const CHAOS_MS = 12_000;
 /** Splits multiply them, and the cost of a run. */
 const SHARDS = amount(4, 16);
-const RARE_MAX = 28;
+const RARE_MAX = 31;
 const EITHER = ["memory", "disk"] as const;
 const SEEDS = Array.from({ length: amount(9, 24) }, (_, at) => 1 + at);
 

@@ -25,6 +25,21 @@ export function runningSeeds({ fleet }: Episode, machine: Machine): readonly Add
   return fleet.members.filter(({ host }) => host !== machine).map(({ host }) => host.name);
 }
 
+/** Lets time pass until `work` has ended, for at most `limitMs`. Returns why it has not succeeded, or null. */
+export async function failureOf(
+  { fleet }: Episode,
+  work: Promise<unknown>,
+  limitMs: number,
+): Promise<string | null> {
+  let failure: string | null = "it has not completed";
+  work.then(
+    () => (failure = null),
+    (error: unknown) => (failure = String(error)),
+  );
+  await fleet.settle(Promise.allSettled([work]), limitMs);
+  return failure;
+}
+
 export function namesOf(machines: readonly Machine[]): string {
   return machines.map(({ number }) => `m${number}`).join(", ") || "none";
 }

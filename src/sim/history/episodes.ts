@@ -1,6 +1,7 @@
 /** Plays the episodes that a seed has enabled. They come last in a run, because they discard writes and found further clusters. */
 
 import type { FaultKind } from "../fault-kind.ts";
+import { DRILL_KINDS, playDrills } from "./drills.ts";
 import type { Episode } from "./episode.ts";
 import { playJoiningPrograms } from "./joining-programs.ts";
 import { OneHistory, RunOver } from "./one-history.ts";
@@ -29,6 +30,8 @@ export async function playEpisodes(
   const episode = { ...deps, history: new OneHistory(deps.fleet, deps.judge, deps.random) };
   try {
     for (const [kind, play] of EPISODES) if (enabled.includes(kind)) await play(episode);
+    const drills = DRILL_KINDS.filter((kind) => enabled.includes(kind));
+    if (drills.length > 0) await playDrills(episode, drills);
   } catch (error) {
     if (!(error instanceof RunOver)) throw error;
   }

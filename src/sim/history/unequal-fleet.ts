@@ -7,7 +7,7 @@ import { ShardMachine } from "../../requests/replica/shard-machine.ts";
 import { whatIsMissing } from "../calm.ts";
 import type { FleetLife } from "../machine.ts";
 import { pick } from "../pick.ts";
-import { type Episode, runningSeeds } from "./episode.ts";
+import { type Episode, failureOf, runningSeeds } from "./episode.ts";
 
 const SMALLEST_BYTES = 1024 * 1024;
 const SIZE_FACTORS = [1, 1, 1, 1.5, 2, 4] as const;
@@ -108,7 +108,7 @@ async function settle(episode: Episode): Promise<void> {
 }
 
 /** The checker `room` fails the run if a machine exceeds its memory limit. */
-function checkRoom({ fleet, judge }: Episode): void {
+export function checkRoom({ fleet, judge }: Episode): void {
   for (const { name, node } of fleet.lives)
     if (node.capacity.usedShare > 1) {
       const details = `${name} is ${Math.round(100 * node.capacity.usedShare)} % full`;
@@ -117,12 +117,7 @@ function checkRoom({ fleet, judge }: Episode): void {
 }
 
 async function call<Result>(episode: Episode, work: Promise<Result>): Promise<Result> {
-  let failure: string | null = "it has not completed";
-  work.then(
-    () => (failure = null),
-    (error: unknown) => (failure = String(error)),
-  );
-  await episode.fleet.settle(Promise.allSettled([work]), LIMIT_MS);
+  const failure = await failureOf(episode, work, LIMIT_MS);
   demand(episode, failure === null, "no request fails while the fleet has room", `${failure}`);
   return work;
 }

@@ -22,6 +22,7 @@ const OTHER_FINDERS = [
   "slow-member",
   "fault-tolerance",
   "room",
+  "assurances",
   "lasting-watches",
   "linearizability",
   "liveness",

@@ -26,6 +26,8 @@ const SMALL: WorldOptions = {
 };
 
 const EPISODE: WorldOptions = { ...SMALL, nodes: 3, shards: 2, clients: 1, chaosMs: 1_000, storage: "disk" };
+/** Drills found their own cluster, so the run before them is as small as possible. */
+const DRILL: WorldOptions = { ...EPISODE, nodes: 1, shards: 1, clients: 0, chaosMs: 0, storage: "either" };
 
 export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   /** Nodes without a replica read in their zone, while links break and replicas fall behind. */
@@ -484,6 +486,10 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
   "restarting-joiner": { patience: 1, options: { ...EPISODE, shards: 8, faults: ["restarting-joiner"] } },
   /** After a short calm, six equal machines fill up, join and go. */
   "equal-fleet": { patience: 1, options: { ...EPISODE, nodes: 6, shards: 1, faults: ["unequal-fleet"] } },
+  /** Drills: a zone fails, a machine with several nodes fails, or nodes return empty. */
+  "zone-outage": { patience: 1, options: { ...DRILL, faults: ["zone-outage"] } },
+  "shared-machines": { patience: 1, options: { ...DRILL, faults: ["shared-machines"] } },
+  "empty-return": { patience: 1, options: { ...DRILL, faults: ["empty-return"] } },
   /** After a short calm, all machines are replaced while programs watch. */
   "watched-deployment": { patience: 1, options: { ...EPISODE, shards: 1, faults: ["watched-deployment"] } },
   /** After a short calm, programs join each other and leave. */

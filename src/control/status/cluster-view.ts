@@ -155,9 +155,13 @@ export class ClusterView {
     const { control, nodeId, durable, options } = this.#node;
     const { map } = control;
     if (map === null) return { reason: null };
-    const [survey, fleet] = await Promise.all([surveyHealth(this.#node, this.#troubles), control.snapshot()]);
+    const [survey, usage] = await Promise.all([
+      surveyHealth(this.#node, this.#troubles),
+      control.usage.gather(map),
+    ]);
     const reason = this.#unsafeForGroups(map, survey);
     if (reason !== null) return { reason };
+    const fleet = new FleetSnapshot({ map, usage, reports: assessedReports(survey) });
     return stopVerdict(fleet, nodeId, durable && !options.leaveOnStop);
   }
 

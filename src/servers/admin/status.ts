@@ -169,7 +169,7 @@ export interface NodeMetrics {
 export interface StopVerdict {
   /** Why the node should not be stopped now; null if it may be. */
   readonly reason: string | null;
-  /** The evictions or missing copies that an allowed stop would cause. */
+  /** The evictions or missing copies that an allowed stop would cause, or why the rest of its machine must keep running. */
   readonly warning?: string;
   /** The data that would not fit on the other machines. Absent if all would fit. */
   readonly excess?: ExcessData;

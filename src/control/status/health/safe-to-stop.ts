@@ -13,7 +13,7 @@ import { FleetSnapshot } from "../../../fleet/cluster/fleet-snapshot.ts";
 import { type GroupReport, standbysOf } from "../../../fleet/cluster/group-report.ts";
 import { holdersIn, isWithoutData } from "../../../fleet/cluster/holders.ts";
 import { sizeText } from "../../../fleet/cluster/loss.ts";
-import { machineCount, machineOfNode, workersWith } from "../../../fleet/cluster/machine-members.ts";
+import { hostOf, machineCount, machineOfNode, workersWith } from "../../../fleet/cluster/machine-members.ts";
 import { isPair, withoutLost } from "../../../fleet/cluster/rebalancing/electorate.ts";
 import { replicasInPlace } from "../../../fleet/cluster/rebalancing/group-movement.ts";
 import { sameSet } from "../../../fleet/cluster/rebalancing/replica-lists.ts";
@@ -61,11 +61,32 @@ export function unsafeToStop(
   return problems.length === 1 ? first : `${first} (and ${problems.length - 1} more groups are not safe)`;
 }
 
+/** Judges a stop of `node` that {@link unsafeToStop} allows: whether its replicas fit elsewhere, and whether its named machine may stop too. */
+export function stopVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boolean): StopVerdict {
+  const verdict = memoryVerdict(fleet, node, isExpectedBack);
+  const warning = verdict.reason === null ? sharedMachineWarning(fleet, node) : null;
+  if (warning === null) return verdict;
+  return { ...verdict, warning: verdict.warning === undefined ? warning : `${verdict.warning}; ${warning}` };
+}
+
+/** Warns if groups need the other nodes on the machine that `node` has named. A refusal would block every rolling restart of such a fleet. */
+function sharedMachineWarning(fleet: FleetSnapshot, node: NodeId): string | null {
+  const { map } = fleet;
+  const name = findMember(map, node)?.machineName;
+  const together = map.members.filter((member) => hostOf(member) === name);
+  if (machineCount(together) <= 1) return null;
+  const lost = together.map(({ nodeId }) => nodeId);
+  const { length } = shardsOf(map).allGroups.filter((group) => !fleet.keepsQuorum(group, lost));
+  return length === 0
+    ? null
+    : `stop only this node: ${length} groups would lose their majority with the whole machine ${name}`;
+}
+
 /**
  * Whether the replicas of the machine of `node` fit on the others. A stop after which they would not is refused, with two exceptions
  * that get a warning instead: a cache that is full by design, and a node that `isExpectedBack` with its disk before anything is copied.
  */
-export function stopVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boolean): StopVerdict {
+function memoryVerdict(fleet: FleetSnapshot, node: NodeId, isExpectedBack: boolean): StopVerdict {
   const { map, plan } = fleet;
   if (findMember(map, node) === null || isWithoutData(map, node)) return { reason: null };
   const [fit = plan.fit] = plan.fitsAfter([[machineOfNode(map, node)]], "leave");

@@ -16,6 +16,7 @@ import { firstRelease, SINCE } from "../../../foundation/base/cluster-version.ts
 import { randomClusterId } from "../../../foundation/base/ids.ts";
 import type { Random } from "../../../foundation/base/random.ts";
 import type { MemberIdentity } from "../cluster-map.ts";
+import { isMajority } from "../quorum.ts";
 import type { FoundingAcceptor } from "./acceptor.ts";
 import { FoundingBallot } from "./ballot.ts";
 import {
@@ -308,7 +309,7 @@ export class FoundingProposer {
     const gone = bound.voters.filter((voter) =>
       living.some(({ address, nodeId }) => sameAddress(address, voter.address) && nodeId !== voter.nodeId),
     );
-    if (bound.voters.length - gone.length > bound.voters.length / 2) return bound;
+    if (isMajority(bound.voters, (voter) => !gone.includes(voter))) return bound;
     this.#lose(nowMs);
     this.#deadValue =
       `a majority of the nodes that started founding cluster ${bound.clusterId} have restarted (${gone.map(({ address }) => formatAddress(address)).join(", ")}): ` +

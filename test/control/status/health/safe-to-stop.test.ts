@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { unsafeToStop } from "../../../../src/control/status/health/safe-to-stop.ts";
+import { stopVerdict, unsafeToStop } from "../../../../src/control/status/health/safe-to-stop.ts";
+import { FleetSnapshot } from "../../../../src/fleet/cluster/fleet-snapshot.ts";
 import type { GroupReport } from "../../../../src/fleet/cluster/group-report.ts";
 import { type GroupId, groupId, type NodeId, SYSTEM_GROUP } from "../../../../src/foundation/base/ids.ts";
 import { identity, VirtualCluster } from "../../../fleet/cluster/virtual-cluster.ts";
@@ -33,6 +34,23 @@ describe("stopping a node", () => {
         expect(unsafeToStop(cluster.map, cluster.reports, living(size), node(name))).toBeNull();
       }
     }
+  });
+
+  it("is allowed with a warning if a majority shares the node's named machine", () => {
+    const { map, reports } = clusterOf(3);
+    const members = map.members.map((member, at) => ({ ...member, machineName: at < 2 ? "shared" : "own" }));
+    const fleet = new FleetSnapshot({ map: { ...map, members }, reports });
+    expect(stopVerdict(fleet, node(1), false)).toEqual({
+      reason: null,
+      warning: expect.stringMatching(/9 groups .* machine shared/),
+    });
+    expect(stopVerdict(fleet, node(3), false)).toEqual({ reason: null });
+  });
+
+  it("is not safe while only a follower of some group has responded", () => {
+    const cluster = clusterOf(3);
+    const reports = changed(cluster, groupId(1), { isLeader: false });
+    expect(unsafeToStop(cluster.map, reports, living(3), node(1))).toMatch(/leader that does not respond/);
   });
 
   it("is never safe for the only node", () => {

@@ -6,6 +6,7 @@ import type { Gossip } from "../../consensus/host/gossip.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import type { BootNonce, GroupId, NodeId } from "../../foundation/base/ids.ts";
 import type { FleetUsage } from "./capacity/fleet-usage.ts";
+import type { FleetTrends } from "./capacity/member-usage.ts";
 import type { ClusterMap } from "./cluster-map.ts";
 import type { GroupReport } from "./group-report.ts";
 
@@ -19,17 +20,6 @@ export interface GossipView {
   readonly address: Address;
   /** The newest cluster version that its program speaks. */
   readonly speaks: number;
-}
-
-/** The facts about a fleet that take time to observe. @see capacity/fleet-history.ts */
-export interface FleetTrends {
-  /** Members on probation. They take part in repairs, but take no vote from a healthy member. */
-  readonly unproven: ReadonlySet<NodeId>;
-  /** The unproven members that have only just joined after other newcomers died. They get replicas only if no other member can. */
-  readonly distrusted: ReadonlySet<NodeId>;
-  readonly slow: ReadonlySet<NodeId>;
-  /** The data has grown since the members last changed. */
-  readonly isGrowing: boolean;
 }
 
 export interface ControlSituation {

@@ -16,8 +16,8 @@ import {
   type Usage,
 } from "../placement/usage.ts";
 import { type FleetUsage, fleetUsage, isFull } from "./capacity/fleet-usage.ts";
+import type { FleetTrends } from "./capacity/member-usage.ts";
 import { type ClusterMap, findMember } from "./cluster-map.ts";
-import type { FleetTrends } from "./control-situation.ts";
 import { type GroupReport, standbysOf } from "./group-report.ts";
 import { holdersIn } from "./holders.ts";
 import { machineCount, machineOf, machineOfNode, workersWith } from "./machine-members.ts";

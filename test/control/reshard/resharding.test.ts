@@ -156,6 +156,8 @@ test("a change is refused without enough members or room, and lowering is possib
   );
   expect(node.control.map.replicationFactor).toBe(3);
   await limit({ maxEntries: 40 });
+  await expect(reshard(5)).rejects.toMatchObject(refusal(/would leave no memory for writes/));
+  await limit({ maxEntries: 43 });
   await reshard(5);
   await limit({ maxEntries: 1 });
   await reshard(3);

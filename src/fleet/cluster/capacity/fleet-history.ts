@@ -6,10 +6,11 @@
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { addUsage, type FleetSizes, NO_USAGE, type Usage } from "../../placement/usage.ts";
 import { type ClusterMap, isWantedAnywhere, type MapMember } from "../cluster-map.ts";
-import type { FleetTrends, GossipView } from "../control-situation.ts";
+import type { GossipView } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { isRestoring } from "../settings/restore-state.ts";
 import type { FleetUsage } from "./fleet-usage.ts";
+import type { FleetTrends } from "./member-usage.ts";
 
 /**
  * A new member must stay alive for a probation period before it counts as stable. The period is `--dead-grace`, clamped to these

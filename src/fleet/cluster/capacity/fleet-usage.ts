@@ -11,9 +11,8 @@ import {
   scaleUsage,
 } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
-import type { FleetTrends } from "../control-situation.ts";
 import { machineOf, machineOfNode, workersWith } from "../machine-members.ts";
-import type { MemberUsage } from "./member-usage.ts";
+import type { FleetTrends, MemberUsage } from "./member-usage.ts";
 
 /** Immutable, so that plans can be cached by it. */
 export interface FleetUsage extends FleetSizes {

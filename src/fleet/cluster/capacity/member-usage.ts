@@ -2,7 +2,6 @@
 import { isHex64, type NodeId, nodeId, type ShardId, shardId } from "../../../foundation/base/ids.ts";
 import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { type MachineCapacity, type ShardSample, USAGE_UNITS, type Usage } from "../../placement/usage.ts";
-import type { FleetTrends } from "../control-situation.ts";
 
 /** Stands for Infinity on the wire. */
 const UNLIMITED = Number.MAX_SAFE_INTEGER;
@@ -14,6 +13,17 @@ export interface ReplicaUsage extends Usage {
   readonly revision: number;
   /** How a split would divide the shard. Only its leader reports that, from release 0.6.0. */
   readonly sample?: ShardSample | undefined;
+}
+
+/** The facts about a fleet that take time to observe. @see fleet-history.ts */
+export interface FleetTrends {
+  /** Members on probation. They take part in repairs, but take no vote from a healthy member. */
+  readonly unproven: ReadonlySet<NodeId>;
+  /** The unproven members that have only just joined after other newcomers died. They get replicas only if no other member can. */
+  readonly distrusted: ReadonlySet<NodeId>;
+  readonly slow: ReadonlySet<NodeId>;
+  /** The data has grown since the members last changed. */
+  readonly isGrowing: boolean;
 }
 
 export interface MemberUsage {

@@ -6,10 +6,9 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Clock } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import { type ClusterMap, findMember } from "../cluster-map.ts";
-import type { FleetTrends } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { type FleetUsage, fleetUsage } from "./fleet-usage.ts";
-import { decodeUsage, encodeUsage, type MemberUsage } from "./member-usage.ts";
+import { decodeUsage, encodeUsage, type FleetTrends, type MemberUsage } from "./member-usage.ts";
 
 const METHOD_USAGE = "node.usage";
 const CALL_OPTIONS = Object.freeze({ timeoutMs: 800, needs: SINCE.replicationFactorChanges });

@@ -10,8 +10,8 @@ import {
 } from "../../placement/planner.ts";
 import { planSystemVoters } from "../../placement/system-voters.ts";
 import type { FleetSizes } from "../../placement/usage.ts";
+import type { FleetTrends } from "../capacity/member-usage.ts";
 import { type ClusterMap, isWantedAnywhere, type MapMember } from "../cluster-map.ts";
-import type { FleetTrends } from "../control-situation.ts";
 import { holdersIn } from "../holders.ts";
 import { hostOf, machineCount, machineOf } from "../machine-members.ts";
 import { shardModeOf } from "../settings/shard-mode.ts";

@@ -13,6 +13,7 @@ import { PLAIN } from "../../cli/terminal/colours.ts";
 import { UsageError } from "../../cli/usage-error.ts";
 import { groupId } from "../../src/foundation/base/ids.ts";
 import type { OldMember, RecoveryPlan, UpgradePlan } from "../../src/index.ts";
+import { freePorts } from "../support/free-ports.ts";
 import { exampleRebalance, exampleStatus, NODE_A, NODE_B } from "./example-status.ts";
 
 interface Seen {
@@ -209,13 +210,8 @@ describe("crema", () => {
   it("does not take a node for gone whose drain is not over in time, or of which nobody else can tell", async () => {
     await expect(run(["leave", "node-2", "--wait", "100ms"])).rejects.toThrow(/is still draining/);
     // The asked one leaves; the other members have doors where nobody answers.
-    const closed = createServer().listen(0, "127.0.0.1");
-    await once(closed, "listening");
-    const address = closed.address();
-    if (address === null || typeof address === "string") throw new Error("the test server is not listening");
-    closed.close();
-    await once(closed, "close");
-    const members = exampleStatus().members.map((member) => ({ ...member, httpPort: address.port }));
+    const [vacant] = await freePorts(1);
+    const members = exampleStatus().members.map((member) => ({ ...member, httpPort: vacant }));
     answer = (request, response) => {
       if (request.method === "POST") response.writeHead(204).end();
       else response.end(JSON.stringify(exampleStatus({ members })));
@@ -297,17 +293,10 @@ describe("crema", () => {
   });
 
   it("says what address nobody answers at, and what to do", async () => {
-    const other = createServer().listen(0, "127.0.0.1");
-    await once(other, "listening");
-    const address = other.address();
-    if (address === null || typeof address === "string") throw new Error("the test server is not listening");
-    other.close();
-    await once(other, "close");
-    const failure = await new ClusterHttp(`127.0.0.1:${address.port}`)
-      .status()
-      .catch((error: unknown) => error);
+    const [vacant] = await freePorts(1);
+    const failure = await new ClusterHttp(`127.0.0.1:${vacant}`).status().catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(CommandFailed);
-    expect(String(failure)).toContain(`cannot connect to http://127.0.0.1:${address.port} (ECONNREFUSED)`);
+    expect(String(failure)).toContain(`cannot connect to http://127.0.0.1:${vacant} (ECONNREFUSED)`);
     expect(String(failure)).toContain("--http host:port or CREMA_HTTP");
   });
 });

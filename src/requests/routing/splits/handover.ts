@@ -25,7 +25,8 @@ import {
   SHARD_SPLIT,
 } from "../../../storage/shard/reply.ts";
 import type { ReplySink } from "../../../storage/shard/shard-api.ts";
-import { isRouted } from "../../../storage/shard/split/split-routing.ts";
+import { heirOf, isRouted } from "../../../storage/shard/split/split-routing.ts";
+import { isScript } from "../../../storage/shard/transactions/step.ts";
 import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
 import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
@@ -278,12 +279,31 @@ export class Handover {
     }
     // The sender of a script for the only shard has relied on it to stay there.
     const mayLeave = held.count === 1 && script !== null;
-    if (requests[0]?.shard !== ANY_SHARD && command?.type !== "transaction" && !mayLeave)
+    const owner = requests[0]?.shard ?? request.shard;
+    if (owner !== ANY_SHARD && !mayLeave && this.#staysWhole(request, held.count, owner))
       return this.#withSinks(requests, merge, request.sink);
     // A blocking command cannot be a step. Its owner begins it again across shards.
     if (command?.type === "wait") request.sink.reply(SHARD_SPLIT);
     else this.#runSpread(held, request);
     return [];
+  }
+
+  /**
+   * Returns false for a transaction that may need another shard than `owner`. Any other transaction is sent again like a plain write.
+   * Running each one alone would cost it a round trip, and the renewals of leases that queue behind them would come too late.
+   */
+  #staysWhole({ shard, command }: RoutedRequest, formerCount: number, owner: ShardId): boolean {
+    if (command?.type !== "transaction") return true;
+    const { layout, commands } = this.#deps;
+    return (
+      command.conditions.every(({ key }) => heirOf(layout.map, shard, key, formerCount) === owner) &&
+      command.steps.every(
+        (step) =>
+          !isScript(step) &&
+          mergeOf(step) === undefined &&
+          ownerOf({ ...step, shard }, layout.map, commands, formerCount) === owner,
+      )
+    );
   }
 
   #withSinks(requests: readonly RoutedRequest[], merge: Merge, sink: ReplySink): readonly RoutedRequest[] {

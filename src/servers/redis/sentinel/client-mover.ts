@@ -11,6 +11,7 @@ const LEARNS_ON_RECONNECT = /^(?:ioredis|iovalkey|go-redis)/;
 
 export class ClientMover {
   readonly #clients: ReadonlyMap<number, Client>;
+  readonly #wasQueried: () => boolean;
   /** The other sentinels at the time each client connected. */
   readonly #known = new WeakMap<Client, readonly SentinelNode[]>();
   /** Clients to close, and since when. */
@@ -19,7 +20,9 @@ export class ClientMover {
   #wasPrimary = false;
   #withdrawnAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clients: ReadonlyMap<number, Client>) {
+  /** `wasQueried` returns whether a client may have used the Sentinel port of this node. */
+  constructor(clients: ReadonlyMap<number, Client>, wasQueried: () => boolean) {
+    this.#wasQueried = wasQueried;
     this.#clients = clients;
   }
 
@@ -43,6 +46,8 @@ export class ClientMover {
 
   /** A client whose node outlives all others that it knows would be lost with that node. It reconnects when most of them are replaced. */
   #moveOutdated(current: readonly SentinelNode[], nowMs: number): void {
+    // A new node hears of the other sentinels a moment after it has joined. Only a client that queried it meanwhile lacks them.
+    if (this.#sentinels.length === 0 && !this.#wasQueried()) this.#sentinels = current;
     const addedSince = new Map<readonly SentinelNode[], number>();
     for (const client of this.#clients.values()) {
       const known = this.#known.get(client) ?? this.#sentinels;

@@ -45,7 +45,11 @@ export class SentinelServer {
     this.#deps = deps;
     this.#state = state;
     this.#published = state.view;
-    this.#mover = new ClientMover(deps.redis.clients);
+    // Workers share the Sentinel port, so another process may have answered a client.
+    this.#mover = new ClientMover(
+      deps.redis.clients,
+      () => deps.redis.workers !== null || server.services.stats.connectionsAccepted > 0,
+    );
     this.#timer = setInterval(() => this.#refresh(), REFRESH_MS);
     this.#stopListening = deps.redis.admin.onEvent(({ type }) => {
       if (URGENT_EVENTS.has(type)) this.#refresh();

@@ -6,9 +6,9 @@ import { choosePrimary } from "../../../../src/servers/redis/sentinel/primary-ch
 const nodes = (ids: string) =>
   [...ids].map((id) => ({ id, host: id, respPort: 1, sentinelPort: 2, isSelf: id === "a" }));
 
-function moverOf(ids: string) {
+function moverOf(ids: string, wasQueried = true) {
   const clients = new Map();
-  const mover = new ClientMover(clients);
+  const mover = new ClientMover(clients, () => wasQueried);
   const update = (ready, nowMs = 0) =>
     mover.update({ primaries: nodes(ready), sentinels: nodes(ready.replace("a", "")) }, nowMs);
   const connect = (state = {}) => {
@@ -36,6 +36,18 @@ it("ioredis reconnects when most sentinels that it knows are replaced", () => {
   update("ade");
   expect([early, plain, late].map(({ mock }) => mock.calls.length)).toEqual([1, 0, 0]);
 });
+
+it.each([true, false])(
+  "the first other sentinels move ioredis only if this node was queried: %s",
+  (wasQueried) => {
+    const { update, connect } = moverOf("a", wasQueried);
+    const release = connect({ libraryName: "ioredis" });
+    for (const ids of ["ab", "abcd"]) update(ids);
+    expect(release.mock.calls.length > 0).toBe(wasQueried);
+    update("acd");
+    expect(release).toHaveBeenCalled();
+  },
+);
 
 it("a node that withdraws waits for transactions, and keeps clients that come back", () => {
   const { update, connect } = moverOf("abc");

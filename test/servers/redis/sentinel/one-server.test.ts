@@ -1,10 +1,12 @@
 /** Connections to different members behave as connections to one server. */
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
-import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { CremaNode } from "../../../../src/index.ts";
+import { ClientMover } from "../../../../src/servers/redis/sentinel/client-mover.ts";
 import { RespClient } from "../../../integration/resp-client.ts";
 import { waitUntil } from "../../../integration/wait-until.ts";
+import { freePorts } from "../../../support/free-ports.ts";
 
 const name = "mymaster";
 const nodes: CremaNode[] = [];
@@ -35,8 +37,7 @@ function ioredis(options) {
 }
 
 async function listenAt({ respAddress }, channel: string) {
-  // A node that learns of its first sentinels makes clients named ioredis reconnect, which this listener cannot do.
-  const redis = ioredis({ ...respAddress, disableClientInfo: true });
+  const redis = ioredis(respAddress);
   const id = await redis.client("ID");
   const heard = [];
   await redis.on("message", (_, text) => heard.push(String(text))).subscribe(channel);
@@ -77,7 +78,9 @@ it("CONFIG SET holds on all members and on later ones, except for the limits of 
   await one("CONFIG SET notify-keyspace-events E$ maxclients 77");
   expect(await one("CONFIG GET maxclients")).toEqual(["maxclients", "77"]);
   expect(await two("CONFIG GET maxclients")).not.toContain("77");
-  for (const node of [nodes[1], nodes[2], await add()]) {
+  // A later test starts a successor on these ports.
+  const [port, respPort] = await freePorts(2);
+  for (const node of [nodes[1], nodes[2], await add({ port, respPort })]) {
     const { redis, heard } = await listenAt(node, "__keyevent@0__:set");
     await one("SET noticed 1");
     await expect.poll(() => heard).toEqual(["noticed"]);
@@ -128,4 +131,17 @@ it("redirected invalidations cross members, and their receiver is closed with th
   const successor = await add({ port: clusterAddress.port, respPort: respAddress.port });
   const clients = await Promise.all([1, 2, 3, 4].map(() => connect(successor)));
   expect(await clients[0](`CLIENT KILL SKIPME no ID ${oldId}`)).toBe(0);
+});
+
+it("a node that has just joined keeps its ioredis connections when it learns of the other sentinels", async () => {
+  const learnt = vi.spyOn(ClientMover.prototype, "update");
+  onTestFinished(() => learnt.mockRestore());
+  const node = await add();
+  const redis = ioredis(node.respAddress);
+  await redis.ping();
+  // Querying the Sentinel port would change the outcome, so the test observes the node's view instead.
+  const isInformed = ([{ primaries, sentinels }]) =>
+    sentinels.length > 0 && primaries.some(({ id, isSelf }) => isSelf && id === node.nodeId);
+  await expect.poll(() => learnt.mock.calls.some(isInformed)).toBe(true);
+  expect(await redis.ping()).toBe("PONG");
 });

@@ -70,6 +70,7 @@ export default defineConfig({
   test: {
     projects: [
       project("unit", COMPUTE, { setupFiles: ["test/support/unit-guard.ts"] }),
+      project("tour", TIMING),
       project("main-compute", COMPUTE),
       project("main-timing", TIMING),
       project("full-compute", COMPUTE, WITH_TOOLS),

@@ -70,6 +70,25 @@ test.for([
   expect(checkout.mutantsReachedBy([file], MUTANTS)).toHaveLength(mutants);
 });
 
+test.for([
+  ["src/consensus/raft/deep/log.ts", "consensus/raft/log consensus/raft/votes"],
+  ["test/consensus/raft/vectors.txt", "consensus/raft/log consensus/raft/votes"],
+  ["test/consensus/raft/slow.test.ts", "consensus/raft/slow"],
+  ["src/consensus/raft-codec/entry.ts", "consensus/raft-codec/slow"],
+  ["src/sim/faults/crash.ts", "sim/seeds"],
+  ["cli/operator/show.ts", "cli/show"],
+  ["README.md", "docs/links"],
+  ["src/consensus/host/gossip.ts", ""],
+])("%s selects the tests '%s' of its module", ([file, names]) => {
+  const ofConsensus = ["raft/log", "raft/votes", "raft/slow", "raft-codec/slow"].map(
+    (name) => `consensus/${name}`,
+  );
+  for (const name of [...ofConsensus, "sim/seeds", "cli/show", "docs/links"])
+    write(`test/${name}.test.ts`, "");
+  const selected = new Checkout(root).testsOfModules([file], (path) => path.includes("slow"));
+  expect(selected.map((path) => path.slice("test/".length, -".test.ts".length)).join(" ")).toBe(names);
+});
+
 test("edited, deleted and untracked files are changes, and committed ones only since an earlier revision", () => {
   write("src/c.ts", "// committed");
   commit();

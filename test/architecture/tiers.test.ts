@@ -1,12 +1,13 @@
 /** No test is hidden: vitest runs every test file in exactly one project, and the npm scripts run every project. */
 import { execFile } from "node:child_process";
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { LONGEST } from "../support/longest-first.ts";
 import { filesOf, matches, TIER_ENTRIES } from "../support/tiers.ts";
 import { ROOT, readSource } from "./imports.ts";
+import { AREAS } from "./modules.ts";
 
 const NOT_SOURCE = new Set([".git", "node_modules", "dist", "lib", "builds"]);
 
@@ -20,17 +21,15 @@ function filesUnder(folder: string): string[] {
 
 const files = filesUnder("").filter((file) => /\.(test|spec)\.[cm]?[jt]s$/.test(file));
 
-it("every test file is in exactly one project, which npm test or npm run test:full runs", async () => {
+it("every test file is in exactly one project, and CI runs all projects", async () => {
   const argv = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json"];
   const { stdout } = await promisify(execFile)(process.execPath, argv, { cwd: ROOT });
   const listed: { file: string; projectName: string }[] = JSON.parse(stdout);
   expect(listed.map(({ file }) => relative(ROOT, file)).sort()).toEqual(files.toSorted());
 
   const { scripts } = JSON.parse(readSource("package.json"));
-  const run = [...`${scripts.test} ${scripts["test:full"]}`.matchAll(/--project ([\w-]+)/g)].map(
-    ([, name]) => name,
-  );
-  expect(run.sort()).toEqual([...new Set(listed.map(({ projectName }) => projectName))].sort());
+  expect(scripts["test:all"]).toBe("vitest run");
+  expect(readSource(".ci/run")).toMatch(/^step npm run test:all$/m);
 });
 
 it("each entry of the tier table appears once and matches a file", () => {
@@ -39,12 +38,31 @@ it("each entry of the tier table appears once and matches a file", () => {
   expect([...entries, ...LONGEST].filter((entry) => !files.some((file) => matches(entry, file)))).toEqual([]);
 });
 
-it("the files of npm test require no tool or release", () => {
+it("only the files of the full tier require a tool or release", () => {
   const required =
     /from "[./a-z]*\/(requirements|certificates|chromium|driven-page|old-release|releases)\.ts"/;
   expect(
-    ["unit", "main-compute", "main-timing"]
+    ["unit", "tour", "main-compute", "main-timing"]
       .flatMap(filesOf)
       .filter((file) => required.test(readSource(file))),
   ).toEqual([]);
+});
+
+it("a test lies in the folder of its module, or in one of the suites that span modules", () => {
+  const suites = [
+    "architecture",
+    "bench",
+    "conformance",
+    "ecosystem",
+    "fuzz",
+    "integration",
+    "support",
+    "upgrade",
+  ];
+  const misplaced = files.filter((file) => {
+    const [, first, second] = file.split("/");
+    const subjects = AREAS[first] ? [`src/${first}/${second}`] : [first, `src/${first}`];
+    return !suites.includes(first) && !subjects.some((path) => existsSync(join(ROOT, path)));
+  });
+  expect(misplaced).toEqual([]);
 });

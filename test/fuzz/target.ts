@@ -8,7 +8,7 @@ export interface Target {
   readonly name: string;
   /** Its share of the time of a long run, relative to the other targets. */
   readonly weight: number;
-  /** The seeds that `npm test` runs. A number N stands for 1 to N. */
+  /** The seeds that `npm run test:all` runs. A number N stands for 1 to N. */
   readonly quickSeeds: number | readonly number[];
   /** Heap cap of its process in MB. Default: 256. */
   readonly heapMb?: number;

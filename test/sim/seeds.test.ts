@@ -1,5 +1,5 @@
 /**
- * Whole fleets under every fault there is, a fixed set of seeds: what `npm test` runs of the simulator. `npm run sim` runs
+ * Whole fleets under every fault there is, a fixed set of seeds: what `npm run test:all` runs of the simulator. `npm run sim` runs
  * random ones, and `npx crema sim run --seed N --trace` tells what happened in one.
  */
 import { describe, expect, test } from "vitest";

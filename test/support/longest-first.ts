@@ -5,7 +5,7 @@ import { matches } from "./tiers.ts";
 
 /** Entries as in `tiers.ts`, by elapsed time. */
 export const LONGEST = `
-  sim/seeds sim/scenarios fuzz/quick storage/shard/metering/entry-meter
+  sim/short-seeds sim/seeds sim/scenarios fuzz/quick storage/shard/metering/entry-meter
   network/discovery/local-providers integration/durability/backup-restore integration/durability/durable-restart integration/processes
   integration/workers/lifecycle upgrade/rolling streams/import/follow integration/redis-replicas ecosystem/next-sites integration/chaos/unattended-fleet
   upgrade/data-directories examples/kubernetes-rollout integration/soak/soak integration/durability/automatic-backups upgrade/mixed-fleet

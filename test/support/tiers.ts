@@ -11,38 +11,58 @@
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-export type Project = "unit" | "main-compute" | "main-timing" | "full-compute" | "full-timing";
+export type Project = "unit" | "tour" | "main-compute" | "main-timing" | "full-compute" | "full-timing";
 
 const TESTS = fileURLToPath(new URL("../", import.meta.url));
 const SUFFIX = ".test.ts";
 
 const entries = (text: string): readonly string[] => text.trim().split(/\s+/);
 
-/** `npm test` runs the unit and main projects, which need only Node.js and a POSIX shell. Only the full ones may import `requirements.ts`. */
+/** `npm test` runs `unit` and `tour`. They and the main projects need only Node.js and a POSIX shell, and may not import `requirements.ts`. */
 const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
+  tour: ["integration/tour"],
   "main-compute": [
-    // The simulator, and clusters in virtual time.
-    ...entries(
-      "library/api/ streams/changes/stream/ keyspaces/eventual/ foundation/logging/ control/node/ control/placement-rules/ control/reshard/ library/services/ sim/ control/status/",
-    ),
+    // Modules whose tests run whole clusters in virtual time.
+    ...entries(`
+      library/api/ streams/changes/stream/ keyspaces/eventual/ library/eventual-api/ library/services/ control/
+    `),
+    // Files that take more than about a second.
+    ...entries(`
+      conformance/eventual-storage conformance/keyspace conformance/log-store consensus/disk/damage consensus/disk/level-log-store
+      consensus/disk/power-cut consensus/disk/store-size consensus/disk/tidying consensus/log-store/store-record
+      consensus/raft/schedule execution/scripts/replicas fleet/cluster/controller fleet/cluster/founding/founding
+      fleet/cluster/partial-names fleet/cluster/rebalancing/leadership-ramp fleet/placement/plan fleet/placement/planner
+      fleet/placement/planner-properties foundation/encoding/packed-values library/local/interruption library/local/store
+      network/swim/partition network/transport/bulk requests/pubsub/logged-messages requests/replica/capacity/volatile-policies
+      requests/replica/expiry-sweep requests/routing/blocking/idle-crowds requests/routing/job-round-trips
+      requests/routing/leased-reads requests/routing/pipeline-round-trips requests/routing/resent-writes sim/eventual-fleet
+      sim/linearizability/check-history sim/linearizability/search sim/mutants/mutants sim/seeds storage/rdb/dump-budget
+      storage/rdb/rdb-records storage/shard-codec/log-op-codec storage/shard/eviction/eviction
+      storage/shard/execution/incremental-query storage/shard/long-strings storage/shard/metering/copied-values
+      storage/shard/ops/encoded-set storage/shard/snapshot/key-blocks storage/shard/transactions/two-phase-participant
+      storage/shard/undo-journal storage/store/collections/page-seals storage/store/collections/text-list
+      storage/store/engine/segment-keyspace streams/backup/split-history streams/changes/change-tap
+    `),
     // Compilers and other child processes that only compute.
-    ...entries(
-      "architecture/changed architecture/purity architecture/tiers cli/sim-run docs/snippets execution/lua/stack",
-    ),
+    ...entries(`
+      architecture/changed architecture/purity architecture/tiers sim/determinism cli/sim-run docs/snippets execution/lua/stack
+    `),
   ],
   "main-timing": [
     // Servers and clients on loopback, and short-lived child processes.
     ...entries(`
-      streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/load/resp-load cli/ library/client/ conformance/package-export
-      network/discovery/local-providers consensus/disk/block-size docs/ servers/http/ library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/
-      execution/commands/bitmap/ execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/server/ execution/commands/stream/xread execution/commands/string/
+      streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/load/resp-load support/ cli/ library/client/
+      conformance/package-export network/discovery/local-providers consensus/disk/block-size docs/ servers/http/
+      library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/ execution/commands/bitmap/
+      execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/server/
+      execution/commands/stream/xread execution/commands/string/
     `),
     // The main job of each feature on real processes.
     ...entries(`
       ecosystem/adapters ecosystem/platforms/three-nodes integration/changes-command integration/client integration/collections
-      integration/durability/backup-restore integration/durability/durable-restart integration/eventual
-      integration/local-command integration/membership/fourth-joins-under-load integration/messages integration/placement-rules
-      integration/processes integration/request-meter integration/security/users integration/splits integration/workers/workers
+      integration/durability/backup-restore integration/durability/durable-restart integration/eventual integration/local-command
+      integration/membership/fourth-joins-under-load integration/messages integration/placement-rules integration/processes
+      integration/request-meter integration/security/users integration/splits integration/workers/workers
     `),
   ],
   "full-compute": [
@@ -50,23 +70,26 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     ...entries("fuzz/ upgrade/same-results upgrade/split-relays"),
     // Too slow for the tier that they would otherwise have.
     ...entries(`
-      streams/changes/stream/change-stream fleet/cluster/founding-schedules execution/commands/set/set library/local/kernel library/local/model control/node/faults control/node/growing-fleet
-      control/node/lifecycle/restart control/node/storm library/read-replica/splits streams/backup/backups requests/replica/capacity/capacity control/reshard/split-calls
-      control/reshard/split-faults control/reshard/split-losses execution/scripts/bounds storage/shard/eviction/hit-ratio storage/shard/execution/precomputations
-      storage/shard/metering/entry-meter sim/checkers/mutants sim/checkers/quiet-cluster sim/scenarios sim/swim-fleet/ control/status/port-watch
-      storage/store/collections/sorted-set network/swim/large-group
+      streams/changes/stream/change-stream fleet/cluster/founding-schedules execution/commands/set/set library/local/kernel
+      library/local/model control/node/faults control/node/growing-fleet control/node/lifecycle/restart control/node/storm
+      library/read-replica/splits streams/backup/backups requests/replica/capacity/capacity control/reshard/split-calls
+      control/reshard/split-faults control/reshard/split-losses execution/scripts/bounds storage/shard/eviction/hit-ratio
+      storage/shard/execution/precomputations storage/shard/metering/entry-meter sim/checkers/mutants sim/checkers/quiet-cluster
+      sim/scenarios sim/swim-fleet/ control/status/port-watch storage/store/collections/sorted-set network/swim/large-group
     `),
   ],
   "full-timing": [
     // Real processes, other programs, earlier releases and privileges.
     ...entries(`
       integration/chaos/ ecosystem/ examples/ streams/import/ integration/ packaging/ ecosystem/platforms/ integration/soak/ upgrade/
-      streams/backup/location streams/backup/rdb-cut streams/buckets/s3-store network/discovery/aws-settings network/discovery/platforms keyspaces/eventual-disk/eventual-storages network/net/datagrams web/large-cluster
+      streams/backup/location streams/backup/rdb-cut streams/buckets/s3-store network/discovery/aws-settings
+      network/discovery/platforms keyspaces/eventual-disk/eventual-storages network/net/datagrams web/large-cluster
     `),
     // These create certificates with openssl.
     ...entries(`
-      streams/changes/feed/change-reader library/client/user-limits library/client/user-logins library/client/same-rights library/client/call-rights library/client/withdrawn-rights
-      library/client/long-strings servers/export/export network/net/secret/link-proof library/read-replica/reads
+      streams/changes/feed/change-reader library/client/user-limits library/client/user-logins library/client/same-rights
+      library/client/call-rights library/client/withdrawn-rights library/client/long-strings servers/export/export
+      network/net/secret/link-proof library/read-replica/reads
     `),
     // Too slow for the main tier.
     ...entries("library/local/kill library/local/threads servers/redis/split-pipelines"),

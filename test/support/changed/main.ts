@@ -1,11 +1,11 @@
-/** `npm run test:changed`: runs the test files and planted bugs that the changed files reach. */
+/** `npm run test:changed`: runs the tests of the changed modules, or with `--imports` all tests and planted bugs that the changes reach. */
 import { spawnSync } from "node:child_process";
 import { parseArgs } from "node:util";
 import { ALL_MUTANTS } from "../../sim/mutants/all-mutants.ts";
 import { projectOf } from "../tiers.ts";
 import { Checkout } from "./selection.ts";
 
-const USAGE = "usage: npm run test:changed -- [--list] [--no-full] [REVISION]";
+const USAGE = "usage: npm run test:changed -- [--list] [--imports] [--no-full] [REVISION]";
 
 try {
   process.exitCode = main() ? 0 : 1;
@@ -19,20 +19,26 @@ try {
 /** Returns whether everything has passed. */
 function main(): boolean {
   const { values: flags, positionals } = parseArgs({
-    options: { list: { type: "boolean" }, "no-full": { type: "boolean" } },
+    options: { list: { type: "boolean" }, imports: { type: "boolean" }, "no-full": { type: "boolean" } },
     allowPositionals: true,
   });
   if (positionals.length > 1) throw new RangeError("give at most one revision");
   const checkout = new Checkout(process.cwd());
   const changed = checkout.changedSince(positionals[0] ?? "HEAD");
-  const tests = checkout
-    .testsReachedBy(changed)
-    .filter((file) => !(flags["no-full"] && projectOf(file).startsWith("full")));
-  const mutants = checkout.mutantsReachedBy(changed, ALL_MUTANTS).map(({ name }) => name);
+  const isFull = (file: string): boolean => projectOf(file).startsWith("full");
+  const selected = flags.imports
+    ? checkout.testsReachedBy(changed)
+    : checkout.testsOfModules(changed, isFull);
+  const tests = selected.filter((file) => !(flags["no-full"] && isFull(file)));
+  const mutants = flags.imports
+    ? checkout.mutantsReachedBy(changed, ALL_MUTANTS).map(({ name }) => name)
+    : [];
   console.error(
     `changed files: ${changed.length}; test files: ${tests.length} of ${checkout.tests.length}; ` +
       `planted bugs: ${mutants.length} of ${ALL_MUTANTS.length}`,
   );
+  if (!flags.imports && changed.length > 0 && tests.length === 0)
+    console.error("the changed files have no tests of their own; --imports selects the tests that use them");
   if (flags.list) {
     for (const line of [...tests, ...mutants.map((name) => `mutant ${name}`)]) console.log(line);
     return true;

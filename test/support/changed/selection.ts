@@ -2,6 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { AREAS } from "../../architecture/modules.ts";
 import type { Mutant } from "../../sim/mutants/mutant.ts";
 import { FileGraph, isCode } from "./file-graph.ts";
 
@@ -45,6 +46,20 @@ export class Checkout {
     ];
   }
 
+  /**
+   * Returns the changed test files, and the tests of the modules that have another changed file. A module's tests for which `isSlow`
+   * is true are left out, unless it has no others.
+   */
+  testsOfModules(changed: readonly string[], isSlow: (file: string) => boolean): string[] {
+    const { tests } = this;
+    const folders = new Set(changed.filter((file) => !file.endsWith(".test.ts")).map(testFolderOf));
+    const ofModules = [...folders].flatMap((folder) => {
+      const all = tests.filter((file) => file.startsWith(folder));
+      return all.every(isSlow) ? all : all.filter((file) => !isSlow(file));
+    });
+    return tests.filter((file) => changed.includes(file) || ofModules.includes(file));
+  }
+
   testsReachedBy(changed: readonly string[]): string[] {
     if (changed.some((file) => SHARED_BY_ALL.includes(file))) return this.tests;
     const reached = this.#graph.reachedBy(changed);
@@ -75,4 +90,11 @@ export class Checkout {
     if (result.error !== undefined) throw result.error;
     return result;
   }
+}
+
+/** Returns the folder with the tests of the module that `file` belongs to, which may not exist. */
+function testFolderOf(file: string): string {
+  if (file.endsWith(".md")) return "test/docs/";
+  const [first, second] = file.replace(/^(src|test)\//, "").split("/");
+  return AREAS[first] ? `test/${first}/${second}/` : `test/${first}/`;
 }

@@ -52,49 +52,58 @@ export function kubernetesProvider(name: string, source: KubernetesSource): Seed
       );
     }
   };
+  async function* podsIn(phase: string, namespace: string, signal: AbortSignal): AsyncGenerator<Pod> {
+    // Read anew each time, because Kubernetes rotates the token.
+    const [token, ca] = await Promise.all([read("token"), read("ca.crt")]);
+    const headers = { authorization: `Bearer ${token}`, accept: "application/json" };
+    const query = new URLSearchParams({
+      labelSelector: source.selector,
+      fieldSelector: `status.phase=${phase}`,
+      limit: String(PAGE_SIZE),
+    });
+    do {
+      const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?${query}`;
+      const page = await fetchPage({
+        host,
+        port: apiPort,
+        path,
+        headers,
+        ca,
+        rejectUnauthorized: true,
+        agent: false,
+        signal,
+      });
+      yield* page.items ?? [];
+      query.set("continue", page.metadata?.continue ?? "");
+    } while (query.get("continue") !== "");
+  }
   let advice: string | null = null;
   return {
     name,
     advice: () => advice,
     async list({ port, signal }) {
-      // Read anew each time, because Kubernetes rotates the token.
-      const [token, ca, namespace] = await Promise.all([
-        read("token"),
-        read("ca.crt"),
-        source.namespace ?? read("namespace"),
-      ]);
-      const headers = { authorization: `Bearer ${token}`, accept: "application/json" };
-      const query = new URLSearchParams({
-        labelSelector: source.selector,
-        fieldSelector: "status.phase=Running",
-        limit: String(PAGE_SIZE),
-      });
+      const namespace = source.namespace ?? (await read("namespace"));
       const addresses: Address[] = [];
       const terminating: string[] = [];
-      do {
-        const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods?${query}`;
-        const page = await fetchPage({
-          host,
-          port: apiPort,
-          path,
-          headers,
-          ca,
-          rejectUnauthorized: true,
-          agent: false,
-          signal,
-        });
-        for (const { metadata, spec, status } of page.items ?? []) {
-          if (metadata?.deletionTimestamp && metadata.name) terminating.push(metadata.name);
-          const named = spec?.containers
-            ?.flatMap(({ ports = [] }) => ports)
-            .find((each) => each.name === PORT_NAME);
-          if (status?.podIP)
-            addresses.push({ host: status.podIP, port: source.port ?? named?.containerPort ?? port });
-        }
-        query.set("continue", page.metadata?.continue ?? "");
-      } while (query.get("continue") !== "");
+      for await (const { metadata, spec, status } of podsIn("Running", namespace, signal)) {
+        if (metadata?.deletionTimestamp && metadata.name) terminating.push(metadata.name);
+        const named = spec?.containers
+          ?.flatMap(({ ports = [] }) => ports)
+          .find((each) => each.name === PORT_NAME);
+        if (status?.podIP)
+          addresses.push({ host: status.podIP, port: source.port ?? named?.containerPort ?? port });
+      }
       advice = adviceOn(terminating, namespace);
       return addresses;
+    },
+    async hasPending({ signal }) {
+      for await (const { metadata } of podsIn(
+        "Pending",
+        source.namespace ?? (await read("namespace")),
+        signal,
+      ))
+        if (!metadata?.deletionTimestamp) return true;
+      return false;
     },
   };
 }

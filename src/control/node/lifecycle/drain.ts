@@ -8,10 +8,13 @@ import { findMember } from "../../../fleet/cluster/cluster-map.ts";
 import { type Loss, lossText } from "../../../fleet/cluster/loss.ts";
 import type { Member } from "../../../fleet/member/member.ts";
 import { CremaError } from "../../../foundation/base/errors.ts";
+import { SYSTEM_GROUP } from "../../../foundation/base/ids.ts";
 import { DRAIN_OVERTIME_MS_MAX } from "../../../foundation/base/limits.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
+import { quorumLoss } from "../../../requests/routing/group-quorum.ts";
 import type { Router } from "../../../requests/routing/router.ts";
+import type { StartingNodes } from "../membership/starting-nodes.ts";
 import { acceptsLoss, type DrainPolicy, shorterPolicy } from "./drain-policy.ts";
 import { handOverEventual } from "./eventual-hand-over.ts";
 import { lossNow } from "./leave-check.ts";
@@ -27,7 +30,8 @@ import { holdsNothing } from "./without-data.ts";
 
 export interface DrainingMember extends Member {
   readonly router: Pick<Router, "outstanding" | "locks" | "refusal">;
-  readonly eventual: Pick<Eventual, "beforeLeaving" | "seal">;
+  readonly eventual: Pick<Eventual, "beforeLeaving" | "replica" | "seal">;
+  readonly membership: { readonly startingNodes: Pick<StartingNodes, "evidence"> };
 }
 
 /** How long the leave message may take to spread before the node closes anyway. */
@@ -46,6 +50,7 @@ const NO_SUCCESSOR_MS_MAX = 5_000;
 export const EXIT_NOTICE_MS = 5_000;
 const EXIT_NOTICE_REPEAT_MS = 250;
 const OVERTIME_RECHECK_MS = 1_000;
+const SUCCESSOR_RECHECK_MS = 1_000;
 
 export class Drain {
   readonly #node: DrainingMember;
@@ -87,6 +92,7 @@ export class Drain {
       await node.waitFor(() => !node.control.isAdmitting || otherMembers(node).length > 0, this.#leftMs);
     // Its leave message is enough for the cluster to remove such a node.
     const isEmpty = holdsNothing(node);
+    if (!isEmpty && isSurvivor(node)) await this.#awaitSuccessor();
     if (!isEmpty && node.control.isListed && otherMembers(node).length > 0) {
       // One early attempt moves the bulk, and leaves the last hand-over little to do.
       const earlyUntilMs = node.clock.nowMs() + this.#leftMs / 2;
@@ -123,6 +129,7 @@ export class Drain {
     if (isSurvivor(node) && (await lossNow(node)) === null) return;
     for (;;) {
       await this.#handOver();
+      if (await this.#awaitSuccessor()) continue;
       if (this.#isFree()) return;
       const loss = await lossNow(node);
       if (loss !== null && acceptsLoss(this.#policy) && this.#extendFor(loss)) continue;
@@ -137,6 +144,30 @@ export class Drain {
       node.log("warn", `waiting for other nodes to take over before leaving: the cluster would lose ${held}`);
       this.#deadlineMs = node.clock.nowMs() + RECHECK_MS;
     }
+  }
+
+  /**
+   * Waits for a new member if none stays, the cluster's data is only in memory, and there is evidence that a node is starting.
+   * Resolves with true if a member that stays has appeared meanwhile.
+   */
+  async #awaitSuccessor(): Promise<boolean> {
+    const node = this.#node;
+    const hasSuccessor = (): boolean => !isWholeStop(node) && !isSurvivor(node);
+    // Under `until-safe` the drain itself waits, without evidence.
+    if (node.durable || this.#policy === "until-safe" || hasSuccessor()) return false;
+    const canAdmit = (): boolean =>
+      !node.lifecycle.isClosed && node.control.isListed && quorumLoss(node, SYSTEM_GROUP) === null;
+    // The final backup keeps half of the time.
+    const reserveMs = node.options.backupTo === "" ? 0 : this.#budgetMs / 2;
+    const isOver = (): boolean => hasSuccessor() || !canAdmit() || this.#leftMs <= reserveMs;
+    for (let isFirst = true; !isOver(); isFirst = false) {
+      const evidence = await node.membership.startingNodes.evidence();
+      if (evidence === null || (isFirst && !(await hasData(node)))) break;
+      if (isFirst)
+        node.log("info", `waiting for a new node to take over the last copies, because ${evidence}`);
+      await node.waitFor(isOver, SUCCESSOR_RECHECK_MS);
+    }
+    return hasSuccessor();
   }
 
   #giveUpVotesInTime(): void {
@@ -197,6 +228,13 @@ export class Drain {
   #isFree(): boolean {
     return !this.#node.control.isListed || (this.#policy !== "until-safe" && isWholeStop(this.#node));
   }
+}
+
+/** Whether the cluster has data. A member that holds none of it may still be needed for a majority. */
+async function hasData({ control, eventual }: DrainingMember): Promise<boolean> {
+  if (!eventual.replica.isUnused) return true;
+  const reports = await control.gatherReports();
+  return [...reports.values()].some(({ group, stateBytes }) => group !== SYSTEM_GROUP && stateBytes > 0);
 }
 
 /** A durable node loses nothing: its data stays on its disk. A final backup reports its own failure. */

@@ -46,7 +46,7 @@ export interface ShutdownDeps extends DrainingMember {
   readonly standing: NodeStanding;
   readonly calls: Rpc;
   readonly background: Pick<Background, "hurry">;
-  readonly membership: Pick<Membership, "leaves" | "timelines">;
+  readonly membership: Pick<Membership, "leaves" | "startingNodes" | "timelines">;
   readonly watches: Pick<Watches, "finish">;
   readonly messageApi: Pick<MessageApi, "finish">;
 }

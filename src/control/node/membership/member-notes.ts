@@ -29,6 +29,8 @@ export interface Notes {
   readonly removal?: Removal | undefined;
   /** The machines of members that this node's trusted seed provider is known to list. */
   readonly listed?: readonly string[];
+  /** The id under which the node has joined, until it is ready for the first time. */
+  readonly newMember?: string | undefined;
 }
 
 export class MemberNotes {

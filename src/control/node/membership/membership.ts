@@ -39,6 +39,7 @@ import { formerAddress, formerSelfAt } from "./duplicate-id-check.ts";
 import { ListedMembers } from "./listed-members.ts";
 import type { MemberAddresses, SeekingMember } from "./member-addresses.ts";
 import { MemberNotes } from "./member-notes.ts";
+import { StartingNodes } from "./starting-nodes.ts";
 
 /** A node that a cluster may take in, and give up again. */
 export interface BelongingNode extends SeekingMember {
@@ -67,10 +68,12 @@ export interface MembershipDeps {
 export class Membership {
   readonly witness: LossWitness;
   readonly timelines: Timelines;
+  readonly startingNodes: StartingNodes;
   /** null: this node trusts no seed provider. */
   readonly #listed: ListedMembers | null;
   readonly #parts: MembershipDeps;
   readonly #memory: NodeMemory;
+  readonly #notes: MemberNotes;
   readonly #joining: Joining;
   readonly #seedWatch: SeedWatch;
   readonly #cloneWatch: CloneWatch;
@@ -87,6 +90,7 @@ export class Membership {
     this.#parts = parts;
     this.#memory = new NodeMemory(ports.store, node, past, storeVersion);
     const notes = new MemberNotes(ports.notes ?? new VolatileNoteFile(), (text) => node.log("warn", text));
+    this.#notes = notes;
     this.timelines = new Timelines({ ...parts, notes, onRemoved: (members) => this.outcast(members) });
     this.#joining = new Joining({
       identity,
@@ -106,11 +110,15 @@ export class Membership {
       acceptor: past?.founding == null ? null : decodeAcceptorState(past.founding),
       keepPromise: ports.store.durable ? (state) => this.#memory.promised(state) : null,
       members: () => places.met(),
-      onSeedsResolved: (addresses) => places.seedsResolved(addresses),
+      onSeedsResolved: (addresses) => {
+        places.seedsResolved(addresses);
+        this.startingNodes.seedsResolved(addresses);
+      },
       onReport: (report) => this.#reported(report),
       checkCluster: (address) => this.timelines.refuseSuperseded(address),
       onRefusedForEver: (address) => this.outcast([address]),
     });
+    this.startingNodes = new StartingNodes(node, calls, this.#joining);
     const poller = options.trustSeedProvider ? this.#joining.poller : null;
     this.#listed = poller && new ListedMembers({ node, poller, resolver: ports.resolver, notes });
     this.witness = new LossWitness({
@@ -156,6 +164,16 @@ export class Membership {
   /** Why new nodes with this node's seeds could not join its cluster; null if they could. */
   get seedProblem(): string | null {
     return this.#seedWatch.problem;
+  }
+
+  /** Whether this node has joined, and has not been ready since. A restart does not change that. */
+  get isNew(): boolean {
+    return this.#notes.value.newMember === this.#parts.node.nodeId;
+  }
+
+  /** Records that this node has the replicas which the cluster needs from it. */
+  established(): void {
+    if (this.isNew && !this.#parts.node.lifecycle.isClosed) this.#notes.update({ newMember: undefined });
   }
 
   get formerBoots(): readonly BootNonce[] {
@@ -247,7 +265,10 @@ export class Membership {
     this.#seedWatch.start();
     node.loneStarts.tell();
     // Somebody took it in.
-    if (!founded && ports.past?.node?.clusterId !== clusterId) node.otherClusters.companyMet();
+    if (!founded && ports.past?.node?.clusterId !== clusterId) {
+      node.otherClusters.companyMet();
+      this.#notes.update({ newMember: node.nodeId });
+    }
     node.events.emit({ type: founded ? "founded" : "joined", clusterId });
     // A restore reports it if it finds no backup.
     if (founded && this.#joining.hasSeeds && !node.options.restoreFrom)
@@ -257,6 +278,7 @@ export class Membership {
   mapChanged(map: ClusterMap, previous: ClusterMap | null): void {
     const { node } = this.#parts;
     this.#memory.learned(map);
+    this.startingNodes.mapChanged(map, previous);
     node.moves.mapChanged(map);
     node.eventual.membersChanged();
     node.events.emit({ type: "map-changed", version: map.version });

@@ -218,6 +218,12 @@ export class Joining {
     return () => this.#setFixedSeeds(this.#fixedSeeds.filter((seed) => !news.includes(seed)));
   }
 
+  /** Asks the providers and resolves the names now, and resolves when `onSeedsResolved` has had the result. */
+  async refreshSeeds(): Promise<void> {
+    await this.#poller?.refresh();
+    if (!this.#closed) await this.#resolveAll(this.#seeds);
+  }
+
   #setFixedSeeds(seeds: readonly Address[]): void {
     if (this.#closed) return;
     this.#fixedSeeds = seeds;

@@ -49,6 +49,8 @@ interface Polled {
   /** The deadline of the call in progress, or else the pause. */
   timer: Timer | null;
   call: AbortController | null;
+  /** Resolves when the latest call has ended. */
+  ended: Promise<void>;
 }
 
 export class SeedPoller {
@@ -56,6 +58,7 @@ export class SeedPoller {
   readonly #polled: readonly Polled[];
   #pace: PollingPace = "off";
   #fastUntilMs = Number.NEGATIVE_INFINITY;
+  #pendingCall: Pick<Polled, "call" | "timer"> = { call: null, timer: null };
   #isClosed = false;
 
   /** Nothing is polled before {@link setPace}. */
@@ -70,6 +73,7 @@ export class SeedPoller {
       endedAtMs: Number.NEGATIVE_INFINITY,
       timer: null,
       call: null,
+      ended: Promise.resolve(),
     }));
   }
 
@@ -116,6 +120,34 @@ export class SeedPoller {
     if (!wasFast) for (const each of this.#polled) if (each.call === null) this.#schedule(each);
   }
 
+  /** Polls now each provider that has no call in progress, and resolves when all calls have ended. */
+  async refresh(): Promise<void> {
+    if (this.#isClosed) return;
+    for (const each of this.#polled) if (each.call === null) this.#begin(each);
+    await Promise.all(this.#polled.map(({ ended }) => ended));
+  }
+
+  /** Whether a provider reports pending nodes. One that fails is logged, and counts as reporting none. */
+  async hasPending(): Promise<boolean> {
+    const { clock, log, port } = this.#deps;
+    const call = new AbortController();
+    const timer = clock.setTimer(LIST_TIMEOUT_MS, () => call.abort());
+    this.#pendingCall = { call, timer };
+    const answers = await Promise.all(
+      this.#polled.map(async ({ provider }) => {
+        try {
+          return await provider.hasPending?.({ port, signal: call.signal });
+        } catch (error) {
+          if (!this.#isClosed)
+            log("warn", `seed provider ${provider.name} failed to report pending nodes: ${messageOf(error)}`);
+          return false;
+        }
+      }),
+    );
+    timer.cancel();
+    return answers.includes(true);
+  }
+
   setPace(pace: PollingPace): void {
     if (pace === this.#pace) return;
     this.#pace = pace;
@@ -139,7 +171,7 @@ export class SeedPoller {
   /** Aborts the calls in progress. The providers stay open. */
   close(): void {
     this.#isClosed = true;
-    for (const { timer, call } of this.#polled) {
+    for (const { timer, call } of [...this.#polled, this.#pendingCall]) {
       timer?.cancel();
       call?.abort();
     }
@@ -153,10 +185,14 @@ export class SeedPoller {
     const intervalMs = each.provider.intervalMs ?? INTERVAL_MS[pace];
     const meanMs = backoffMs(intervalMs, BACKOFF_INTERVALS_MAX * intervalMs, each.failures);
     const pauseMs = meanMs * (1 - JITTER + 2 * JITTER * random.nextFloat());
-    each.timer = clock.setTimer(
-      Math.max(0, each.endedAtMs + pauseMs - clock.nowMs()),
-      () => void this.#poll(each),
+    each.timer = clock.setTimer(Math.max(0, each.endedAtMs + pauseMs - clock.nowMs()), () =>
+      this.#begin(each),
     );
+  }
+
+  #begin(each: Polled): void {
+    each.timer?.cancel();
+    each.ended = this.#poll(each);
   }
 
   async #poll(each: Polled): Promise<void> {

@@ -7,6 +7,7 @@ import { createServer, request } from "node:https";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
+import { openProviders } from "../../../../dist/src/network/discovery/open-providers.js";
 import { CremaNode } from "../../../../lib/index.js";
 import { folder, formsOneCluster, listed, start, until, usesRealServers } from "./isolated.mjs";
 
@@ -140,6 +141,9 @@ assert.equal(
   new Set((await listed(seed("app=many"))).filter((address) => address.endsWith(":7000"))).size,
   120,
 );
+const providers = await openProviders([seed("app=crema"), seed("app=many")], { defer() {} });
+const asked = { port: 7946, signal: AbortSignal.timeout(60_000) };
+assert.deepEqual(await Promise.all(providers.map((each) => each.hasPending(asked))), [true, false]);
 CremaNode.open({ seeds: [seed("app=blocked")], bootstrapExpect: 1, port: 7000, httpPort: 7980 });
 await until("/readyz names the remedy", async () =>
   (await (await fetch("http://127.0.0.1:7980/readyz")).text()).includes(

@@ -142,8 +142,9 @@ export class ClusterHttp {
   /** `reason` is null when the node can serve; `problems` are there all the same. */
   async readiness(
     timeoutMs: number,
+    path: "/readyz" | "/servingz" = "/readyz",
   ): Promise<{ readonly reason: string | null; readonly problems: readonly string[] }> {
-    const answer = await this.#exchange({ method: "GET", path: "/readyz", timeoutMs });
+    const answer = await this.#exchange({ method: "GET", path, timeoutMs });
     const text = answer.body.toString();
     if (answer.status !== 503 || !text.includes('"reason"')) accepted(answer);
     const {

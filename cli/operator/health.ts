@@ -27,6 +27,11 @@ export const healthCommand: OperatorCommand = {
       placeholder: null,
     },
     {
+      name: "serving",
+      meaning: "check instead whether the node should be sent requests",
+      placeholder: null,
+    },
+    {
       name: "wait",
       meaning: "repeat the check for up to this long [default: 0]",
       placeholder: "duration",
@@ -44,19 +49,22 @@ export const healthCommand: OperatorCommand = {
     if (timeoutMs === 0) throw new UsageError("--timeout must be above 0");
     const deadlineMs = performance.now() + (durationOf(given, "wait") ?? 0);
     const toStop = given.flags["safe-to-stop"] !== undefined;
+    const isServing = given.flags.serving !== undefined;
+    if (toStop && isServing) throw new UsageError("--safe-to-stop and --serving are mutually exclusive");
+    const check = toStop ? "safe to stop" : isServing ? "serving" : "ready";
     if (toStop) cluster.requireOne("--safe-to-stop");
     for (;;) {
-      const { problems, ...verdict } = await look(cluster, toStop, timeoutMs);
+      const { problems, ...verdict } = await look(cluster, check, timeoutMs);
       const { reason } = verdict;
       const leftMs = deadlineMs - performance.now();
       if (reason === null || leftMs <= 0) {
         const document = toStop
           ? { safe: reason === null, ...verdict }
-          : { ready: reason === null, reason, problems };
+          : { [check]: reason === null, reason, problems };
         if (reason !== null && given.flags.json === undefined)
-          throw new CommandFailed(`${toStop ? "not safe to stop" : "not ready"}: ${reason}`);
+          throw new CommandFailed(`not ${check}: ${reason}`);
         const warnings = problems.map((problem) => `\nwarning: ${problem}`);
-        writeOutcome(given, context, document, `${toStop ? "safe to stop" : "ready"}${warnings.join("")}`);
+        writeOutcome(given, context, document, `${check}${warnings.join("")}`);
         return reason === null ? 0 : 1;
       }
       await delay(Math.min(ASK_AGAIN_MS, leftMs));
@@ -67,11 +75,12 @@ export const healthCommand: OperatorCommand = {
 /** `reason`: why the answer is no; null when it is yes. A node that cannot be asked is no reason to stop waiting. */
 async function look(
   cluster: ClusterHttp,
-  toStop: boolean,
+  check: "ready" | "serving" | "safe to stop",
   timeoutMs: number,
 ): Promise<StopVerdict & { readonly problems: readonly string[] }> {
   try {
-    if (!toStop) return await cluster.readiness(timeoutMs);
+    if (check !== "safe to stop")
+      return await cluster.readiness(timeoutMs, check === "ready" ? "/readyz" : "/servingz");
     const verdict = await cluster.safeToStop(timeoutMs);
     return { ...verdict, problems: verdict.warning === undefined ? [] : [verdict.warning] };
   } catch (error) {

@@ -135,6 +135,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
+            # Pods have addresses of their own, so only this name shows which of them fail together.
+            - name: CREMA_MACHINE
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             # The zone is empty unless Kubernetes copies this label from the machine to its pods (PodTopologyLabelsAdmission).
             - name: CREMA_ZONE
               valueFrom:
@@ -154,6 +159,8 @@ spec:
               value: "0.0.0.0"
             - name: CREMA_MAX_MEMORY
               value: "512mb"
+            - name: CREMA_REPLACE_NAMESAKE
+              value: "true"
             - name: CREMA_SECRET_FILE
               value: "/etc/crema/cluster.key"
             - name: CREMA_SEED
@@ -177,15 +184,15 @@ spec:
             httpGet: { path: /healthz, port: http, scheme: HTTP }
             periodSeconds: 5
             failureThreshold: 60
-          # Liveness must not use /readyz. After a quorum loss no pod is ready, and killing the survivors could lose their data.
+          # Liveness must not use /readyz or /servingz. A quorum loss can fail both, and killing the survivors could lose their data.
           livenessProbe:
             httpGet: { path: /healthz, port: http, scheme: HTTP }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # An election makes every node briefly not ready, so only three failures in a row remove a pod from the Service.
+          # A starting pod passes once it has its replicas, which paces rollouts. Unlike /readyz, it then passes while any shard serves.
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            httpGet: { path: /servingz, port: http, scheme: HTTP }
             periodSeconds: 5
             timeoutSeconds: 3
             failureThreshold: 3

@@ -54,6 +54,15 @@ async function run(...argv: readonly string[]): Promise<{ readonly code: number;
 }
 
 describe("crema health", () => {
+  it("asks /servingz with --serving", async () => {
+    answer = says(200, { serving: true, reason: null });
+    expect(await run("--serving")).toEqual({ code: 0, output: "serving\n" });
+    expect(asked).toEqual(["GET /servingz"]);
+    answer = says(503, { serving: false, reason: "leaving" });
+    await expect(run("--serving")).rejects.toThrow("not serving: leaving");
+    await expect(run("--serving", "--safe-to-stop")).rejects.toThrow(UsageError);
+  });
+
   it("is 0 when the node can serve", async () => {
     answer = says(200, { ready: true, reason: null });
     expect(await run()).toEqual({ code: 0, output: "ready\n" });

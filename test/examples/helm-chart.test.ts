@@ -22,7 +22,13 @@ function render(values, flags = "") {
   const pod = ofKind("StatefulSet").spec.template.spec;
   const [container] = pod.containers;
   const environment = Object.fromEntries(container.env.map(({ name, value = "" }) => [name, value]));
-  return { objects, ofKind, pod, container, environment: { ...environment, CREMA_ADVERTISE: "10.0.0.5" } };
+  return {
+    objects,
+    ofKind,
+    pod,
+    container,
+    environment: { ...environment, CREMA_ADVERTISE: "10.0.0.5", CREMA_NAME: "shop-0" },
+  };
 }
 
 describe.skipIf(lacksPrograms("helm"))("the Helm chart", () => {

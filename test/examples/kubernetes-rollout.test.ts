@@ -155,10 +155,10 @@ class Pod {
     return { status: response.status, text: await response.text() };
   }
 
-  /** Resolves once /readyz answers with `status`, and in its text `words`; who is ready has said so in its log, too. */
+  /** Resolves once /servingz answers with `status`, and in its text `words`; who is ready has said so in its log, too. */
   async until(status: number, words = ""): Promise<void> {
     await waitUntil(`${this.name} answers ${status} ${words}`, 60_000, async () => {
-      const answer = await this.ask("/readyz");
+      const answer = await this.ask("/servingz");
       if (answer.status !== status || !answer.text.includes(words)) throw new Error(answer.text);
       if (status === 200 && this.clusterId === undefined) throw new Error("its log has not arrived");
       return true;

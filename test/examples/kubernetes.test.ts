@@ -77,6 +77,7 @@ interface Manifest {
 const FIELDS: Labels = {
   "status.podIP": "10.244.1.7",
   "metadata.name": "crema-1",
+  "spec.nodeName": `${"a-long-name.".repeat(20)}example`,
   "metadata.labels['topology.kubernetes.io/zone']": "",
 };
 
@@ -177,7 +178,7 @@ describe.each([
       "/healthz",
       "/healthz",
     ]);
-    expect(readinessProbe.httpGet.path).toBe("/readyz");
+    expect(readinessProbe.httpGet.path).toBe("/servingz");
   });
 
   it("asks before SIGTERM whether the pod may go, and gives both enough time", async () => {

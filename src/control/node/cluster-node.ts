@@ -9,7 +9,7 @@ import type { ClusterId } from "../../foundation/base/ids.ts";
 import { randomBootNonce, randomNodeId } from "../../foundation/base/ids.ts";
 import type { NodeOptions } from "../../foundation/config/options.ts";
 import type { NodeMetrics } from "../../servers/admin/status.ts";
-import { notReadyReason } from "../status/health/readiness.ts";
+import { notReadyReason, notServingReason } from "../status/health/readiness.ts";
 import { collectMetrics } from "../status/node-metrics.ts";
 import type { BaseLayer } from "./assembly/base-layer.ts";
 import { createBaseLayer } from "./assembly/base-layer.ts";
@@ -36,6 +36,8 @@ export interface ClusterNode extends NodeLayers {
   start(): void;
   /** Why the node cannot serve now; null when it can. */
   notReadyReason(): string | null;
+  /** Returns why the node should not be sent requests, or null. It serves even while some shards are down. */
+  notServingReason(): string | null;
   metrics(): NodeMetrics;
   /** @see Shutdown.leave */
   leave(closeServers: CloseServers, options?: DrainOptions): Promise<void>;
@@ -144,6 +146,7 @@ function withOperations(node: NodeLayers, ports: NodePorts): ClusterNode {
     },
     start: () => startNode(node, ports),
     notReadyReason: metered.notReadyReason,
+    notServingReason: () => notServingReason(node),
     metrics: () => collectMetrics(metered),
     leave: (closeServers, options) => shutdown.leave(closeServers, options),
     stop: (closeServers) => shutdown.stop(closeServers),

@@ -22,7 +22,7 @@ import type { SplitDriver } from "../reshard/split-driver.ts";
 import type { MemberEvents } from "../status/events/member-events.ts";
 import type { HealthReports } from "../status/health/health-reports.ts";
 import type { ServingMember } from "../status/health/member-health.ts";
-import { notReadyReason, ReadinessWatch } from "../status/health/readiness.ts";
+import { notReadyReason, outageReason, ReadinessWatch } from "../status/health/readiness.ts";
 import type { StartGate } from "../status/health/start-gate.ts";
 import type { OutageWatch } from "../status/outage-watch.ts";
 import type { ShardMoves } from "../status/shard-moves.ts";
@@ -97,13 +97,11 @@ export class NodeSweep {
 
   /** Tells whoever listens whether the node is ready, if that has changed. */
   checkReadiness(): void {
-    const { router, events } = this.#node;
+    const { router, events, startGate } = this.#node;
     this.#node.knownLeaders.recall();
     const ready = this.#readiness.change();
-    if (this.#readiness.isServing) {
-      router.prepare();
-      this.#node.startGate.poll();
-    }
+    if (this.#readiness.isServing) router.prepare();
+    if (startGate.reason !== null && outageReason(this.#node) === null) startGate.poll();
     if (ready === true) events.emit({ type: "ready" });
     if (ready === false)
       events.emit({ type: "not-ready", reason: notReadyReason(this.#node) ?? "for a moment" });

@@ -18,6 +18,7 @@ import {
 import { type BootNonce, type NodeId, SHARDS_MAX, shardId } from "../../foundation/base/ids.ts";
 import {
   FORMER_BOOTS_MAX,
+  MACHINE_NAME_LENGTH_MAX,
   MEMBERS_MAX,
   REMOVED_MEMBERS_MAX,
   REPLICATION_FACTOR_MAX,
@@ -397,7 +398,7 @@ function withAdditions(reader: ByteReader, identity: MemberIdentity, since: numb
 
 /** Reads a machine name, and adds it to `identity` unless it is empty. */
 export function withMachineName(reader: ByteReader, identity: MemberIdentity): MemberIdentity {
-  const machineName = reader.utf8(TEXT_BYTES_MAX);
+  const machineName = reader.utf8(4 * MACHINE_NAME_LENGTH_MAX);
   return machineName === "" ? identity : { ...identity, machineName };
 }
 

@@ -13,7 +13,7 @@ import type { Member } from "./member.ts";
 const ATTEMPT_MS = 1_000;
 
 /** Returns the members that have the name of `node`, except itself and its fellow workers. */
-export function namesakesOf({ control, nodeId, options, worker }: Member): readonly MapMember[] {
+function namesakesOf({ control, nodeId, options, worker }: Member): readonly MapMember[] {
   return (control.map?.members ?? []).filter(
     (member) =>
       member.name === options.name && member.nodeId !== nodeId && machineOf(member) !== worker?.machine,

@@ -78,3 +78,6 @@ export const COPIED_BYTES_MAX = 16 * 1024;
 export const LOCAL_KEY_BYTES_MAX = 32 * 1024;
 /** A value, collection or session of an embedded store. */
 export const LOCAL_VALUE_BYTES_MAX = 256 * 1024 * 1024;
+
+/** The maximum number of characters in `--machine`, which is that of a DNS name and of a Kubernetes node name. */
+export const MACHINE_NAME_LENGTH_MAX = 253;

@@ -243,8 +243,11 @@ export function text<const Flag extends string | null>(
 }
 
 /** A text that gossip carries and people read. */
-export function label<const Flag extends string | null>(words: OptionWords<Flag>): OptionSpec<string, Flag> {
-  const spec = text(64, words);
+export function label<const Flag extends string | null>(
+  words: OptionWords<Flag>,
+  lengthMax = 64,
+): OptionSpec<string, Flag> {
+  const spec = text(lengthMax, words);
   const check = (name: string, value: string): void => {
     spec.check(name, value);
     if (/[\p{Cc}\p{Cs}]/u.test(value))

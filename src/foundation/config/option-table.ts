@@ -6,6 +6,7 @@
 
 import { SHARDS_MAX } from "../../foundation/base/ids.ts";
 import { IDLE_MS_MAX, REPLICATION_FACTOR_MAX, SLOW_REQUESTS_KEPT_MAX } from "../../foundation/base/limits.ts";
+import { MACHINE_NAME_LENGTH_MAX } from "../base/limits.ts";
 import { ADVERTISED_PORT_OPTIONS } from "./advertised-ports.ts";
 import { BACKUP_OPTIONS } from "./backup-options.ts";
 import { EXPORT_OPTIONS } from "./export-options.ts";
@@ -260,13 +261,16 @@ export const NODE_OPTIONS = Object.freeze({
     placeholder: "zone",
   }),
   /** The machine that runs this node. Replicas are placed on different machines where possible. Takes effect at cluster version 7. */
-  machine: label({
-    flag: "machine",
-    group: "cluster",
-    meaning: "machine that runs this node; replicas are spread over machines",
-    placeholder: "name",
-    defaultText: "its host",
-  }),
+  machine: label(
+    {
+      flag: "machine",
+      group: "cluster",
+      meaning: "machine of this node; replicas are spread over machines",
+      placeholder: "name",
+      defaultText: "its host",
+    },
+    MACHINE_NAME_LENGTH_MAX,
+  ),
   /** Display name of this node. */
   name: label({
     flag: "name",

@@ -125,6 +125,7 @@ export function replicaInterfaces(
       unpause: membersOnly,
       redirect: async () => null,
     },
+    notServingReason: () => replica.refusal?.message ?? null,
     notReadyReason: () => replica.refusal?.message ?? null,
     problems: () => problems.list(),
     clusterProblems: async () => listOwnProblems(problems.list()).problemList,

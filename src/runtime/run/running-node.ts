@@ -464,6 +464,8 @@ export class RunningNode {
       placement: placementApi(current),
       position: (timeoutMs) => this.node.changes.position({ timeoutMs }),
       backups: backupApi(() => this.#restored(), this.settings),
+      notServingReason: () =>
+        this.#named(this.node.notServingReason() ?? worker?.machineState.notServingReason ?? null),
       notReadyReason: () =>
         this.#named(this.node.notReadyReason() ?? worker?.machineState.notReadyReason ?? null),
       problems: () => this.node.ownProblems.list(),

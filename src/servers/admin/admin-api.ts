@@ -69,6 +69,8 @@ export interface AdminApi {
   readonly restores: RestoreApi;
   /** Why the node is not ready to serve, for people; null when it is. */
   notReadyReason(): string | null;
+  /** Returns why the node should not be sent requests, or null. It serves even while some shards are down. */
+  notServingReason(): string | null;
   /** The problems that this node has detected in itself. It may be ready with them. */
   problems(): readonly Finding[];
   /** The `problemList` of the status, at most five seconds old. */

@@ -31,6 +31,15 @@ describe("the replicas of a part of a keyspace", () => {
     expect(found).toEqual(GOLDEN);
   });
 
+  test.each([2, 3, 4])("are on as many hosts as there are, with %i replicas", (replicas) => {
+    const members = [..."xxxyz"].map((host, at) => ({ ...member(at + 1), host }));
+    const all = owners({ replicas }, members);
+    for (let branch = 0; branch < BRANCHES; branch++) {
+      const hosts = members.filter(({ id }) => holders(all, branch).includes(id)).map(({ host }) => host);
+      expect([hosts.length, new Set(hosts).size]).toEqual([replicas, Math.min(3, replicas)]);
+    }
+  });
+
   test("are in as many zones as there are", () => {
     const zoneOf = new Map(FLEET.map(({ id, zone }) => [id, zone]));
     for (let branch = 0; branch < BRANCHES; branch++) {

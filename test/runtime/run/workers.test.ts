@@ -105,6 +105,7 @@ describe("the parent", () => {
               membership: "named",
               isListening: true,
               notReadyReason: null,
+              notServingReason: null,
               gaveWay: null,
               ...changes,
             },
@@ -146,6 +147,17 @@ describe("the parent", () => {
     expect([started[0].machine().notReadyReason, onReady.mock.calls.length]).toEqual([null, 1]);
     started[1].report({ notReadyReason: "disk full" });
     expect(started[0].machine().notReadyReason).toBe("worker 2: disk full");
+  });
+
+  it("serves when all workers do, although they have never been ready", () => {
+    const { started } = supervise();
+    const unready = { notReadyReason: "a shard is down" };
+    started[0].report(unready);
+    expect(started[0].machine().notServingReason).toBe("worker 2 is starting");
+    started[1].report({ ...unready, notServingReason: "copying" });
+    expect(started[0].machine().notServingReason).toBe("worker 2: copying");
+    started[1].report(unready);
+    expect(started[0].machine().notServingReason).toBeNull();
   });
 
   it("doubles the pause before each restart up to 30 s, while the machine stays ready", () => {

@@ -165,7 +165,13 @@ describe("whoever gives no password", () => {
       const { status } = await ask(path.replace(/<\w+>/, "1"), undefined, { method });
       if (status !== 401) open.push(name);
     }
-    expect(open).toEqual(["GET /healthz", "GET /readyz", "GET /safe-to-stop", "GET /dashboard/here"]);
+    expect(open).toEqual([
+      "GET /healthz",
+      "GET /readyz",
+      "GET /servingz",
+      "GET /safe-to-stop",
+      "GET /dashboard/here",
+    ]);
     expect(fixture.door.asked).toEqual([]);
   });
 

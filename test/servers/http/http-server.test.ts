@@ -25,6 +25,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
     routes: [
       "GET /healthz",
       "GET /readyz",
+      "GET /servingz",
       "GET /safe-to-stop",
       "GET /status",
       "GET /metrics",

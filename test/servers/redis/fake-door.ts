@@ -451,6 +451,12 @@ export class FakeAdmin implements AdminApi {
     return this.leading;
   }
 
+  notServing: string | null = null;
+
+  notServingReason(): string | null {
+    return this.notServing;
+  }
+
   notReadyReason(): string | null {
     return this.notReady;
   }

@@ -2,6 +2,8 @@
 {{- define "crema.derivedSettings" -}}
 {{- $name := .Release.Name }}
 secret-file: /etc/crema/cluster.key
+# Kubernetes starts a container only after the previous one of its pod name has ended.
+replace-namesake: true
 drain-timeout: {{ .Values.stop.drainSeconds }}s
 {{- if .Values.persistence.enabled }}
 # Two of these three pods must meet to found the cluster. Pods with higher numbers only join.
@@ -42,7 +44,7 @@ server-name: {{ include "crema.serverName" . | quote }}
 {{- define "crema.environment" -}}
 {{- $settings := include "crema.derivedSettings" . | fromYaml }}
 {{- range $flag, $value := .Values.settings }}
-{{- if or (hasKey $settings $flag) (has $flag (list "port" "resp-port" "http-port" "advertise" "name" "zone" "data-dir")) }}
+{{- if or (hasKey $settings $flag) (has $flag (list "port" "resp-port" "http-port" "advertise" "name" "machine" "zone" "data-dir")) }}
 {{- fail (printf "settings.%s is set by the chart; see values.yaml" $flag) }}
 {{- end }}
 {{- $_ := set $settings $flag $value }}
@@ -65,6 +67,11 @@ server-name: {{ include "crema.serverName" . | quote }}
   valueFrom:
     fieldRef:
       fieldPath: metadata.name
+# Pods have addresses of their own, so only this name shows which of them fail together.
+- name: CREMA_MACHINE
+  valueFrom:
+    fieldRef:
+      fieldPath: spec.nodeName
 # The zone is empty unless Kubernetes copies this label from the machine to its pods (PodTopologyLabelsAdmission).
 - name: CREMA_ZONE
   valueFrom:

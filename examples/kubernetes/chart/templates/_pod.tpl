@@ -80,15 +80,15 @@ spec:
         httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 5
         failureThreshold: 60
-      # Liveness must not use /readyz. After a quorum loss no pod is ready, and killing the survivors could lose their data.
+      # Liveness must not use /readyz or /servingz. A quorum loss can fail both, and killing the survivors could lose their data.
       livenessProbe:
         httpGet: { path: /healthz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 10
         timeoutSeconds: 5
         failureThreshold: 6
-      # An election makes every node briefly not ready, so only three failures in a row remove a pod from the Service.
+      # A starting pod passes once it has its replicas, which paces rollouts. Unlike /readyz, it then passes while any shard serves.
       readinessProbe:
-        httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+        httpGet: { path: /servingz, port: http, scheme: {{ $scheme }} }
         periodSeconds: 5
         timeoutSeconds: 3
         failureThreshold: 3

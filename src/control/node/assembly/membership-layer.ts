@@ -192,7 +192,7 @@ export function createMembershipLayer({
   const splitWatch = new SplitWatch(node);
   const serving = { ...node, otherClusters, membership, automaticBackups, splitWatch };
   const exportProblems = new ExportProblems(node, calls);
-  const startGate = new StartGate(node);
+  const startGate = new StartGate(serving);
   const figures = new MemberMetrics(nodeId, calls);
   const cacheCounters = new CacheCounters(node.groups);
   const ownProblems = new OwnProblems({ ...serving, relays, portWatch, startGate, cacheCounters });

@@ -38,8 +38,8 @@ const UNSAID: MemberTrouble = Object.freeze({
   reason: "the node is transferring leadership: its disk is full or stalled, or it is about to stop",
 });
 
-/** Why `node` cannot serve, whatever the others do; null when it can. */
-export function ownHindrance(node: ServingMember): MemberTrouble | null {
+/** Returns why `node` should get no request at all, whatever the other members do, or null. */
+export function totalHindrance(node: ServingMember): MemberTrouble | null {
   if (node.lifecycle.isClosed) return trouble("stopping", "the node is closed");
   if (node.lifecycle.isEnding) return trouble("stopping", "the node is leaving");
   if (node.standing.isRemoved)
@@ -49,12 +49,6 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
       "store-failed",
       `log store failed (${node.standing.storeFailure.message}); writes are refused until restart`,
     );
-  const { diskFull, takesRemovals } = node.standing;
-  if (diskFull !== null)
-    return trouble(
-      "disk-full",
-      `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
-    );
   if (node.control.map === null) return trouble("waiting", node.membership.waitingFor);
   if (node.otherClusters.refusal !== null) return trouble("barred", node.otherClusters.refusal);
   if (!node.control.isListed)
@@ -63,6 +57,21 @@ export function ownHindrance(node: ServingMember): MemberTrouble | null {
   if (missing !== null) return trouble("waiting", missing);
   if (isRestoring(node.control.map))
     return trouble("waiting", withObstacle(node.router?.refusal ?? RESTORING, node.control.map));
+  return null;
+}
+
+/** Returns why `node` cannot serve every request, whatever the other members do, or null if it can. */
+export function ownHindrance(node: ServingMember): MemberTrouble | null {
+  const total = totalHindrance(node);
+  // A full disk may be the reason why the node is waiting.
+  if (total !== null && total.kind !== "waiting" && total.kind !== "barred") return total;
+  const { diskFull, takesRemovals } = node.standing;
+  if (diskFull !== null)
+    return trouble(
+      "disk-full",
+      `${diskFull}: read-only${takesRemovals ? ", except for deletions," : ""} until space is freed`,
+    );
+  if (total !== null || node.control.map === null) return total;
   const { size } = repairStateOf(node.control.map.shared).closed;
   if (size > 0)
     return trouble("waiting", withObstacle(`${size} recovered shards are being refilled`, node.control.map));

@@ -1,12 +1,12 @@
 /**
- * Whether a node can serve, and why not, from what it knows without asking. `/readyz`, the readiness events, the gauges behind the alerts
- * and the node's health report all use these verdicts.
+ * Whether a node can serve, and why not, from what it knows without asking. `/readyz`, `/servingz`, the readiness events, the gauges behind
+ * the alerts and the node's health report all use these verdicts.
  */
 import type { GroupId, NodeId } from "../../../foundation/base/ids.ts";
 import { shardsOf } from "../../../foundation/sharding/shard-map.ts";
 import { quorumLoss, quorumLossWithout } from "../../../requests/routing/group-quorum.ts";
 import { quorumLossAdvice } from "../loss-advice.ts";
-import { ownHindrance, type ServingMember } from "./member-health.ts";
+import { ownHindrance, type ServingMember, totalHindrance } from "./member-health.ts";
 import type { StartGate } from "./start-gate.ts";
 
 /** Shards that a ready node looks at each time: all of a cluster of the default size, a part of a larger one. */
@@ -33,6 +33,23 @@ export function servingObstacle(node: ReadinessView): string | null {
 /** null when `node` can serve, and its start has made it safe to stop another node. */
 export function notReadyReason(node: StartedView): string | null {
   return servingObstacle(node) ?? node.startGate.reason;
+}
+
+/** Returns null if `node` is a member, and reaches a majority of at least one shard. Elections and full disks do not count. */
+export function outageReason(node: ReadinessView): string | null {
+  const hindrance = totalHindrance(node);
+  if (hindrance !== null) return hindrance.reason;
+  return shardsOf(node.control.map).groups.some((group) => verdictOn(node, group) !== "unreachable")
+    ? null
+    : reasonOfShards(node);
+}
+
+/**
+ * Returns null if `node` should be sent requests. A starting node first waits for its replicas, because Kubernetes has one probe
+ * for both traffic and rollouts.
+ */
+export function notServingReason(node: StartedView): string | null {
+  return outageReason(node) ?? node.startGate.catchUpReason;
 }
 
 /** Notices that a node has become ready, or is not any more. It is asked ten times a second on every node, and looks no further than it must. */

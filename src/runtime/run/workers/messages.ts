@@ -33,6 +33,7 @@ export interface WorkerState {
   readonly membership: "none" | "needs-upgrade" | "unnamed" | "named";
   readonly isListening: boolean;
   readonly notReadyReason: string | null;
+  readonly notServingReason: string | null;
   /** Why it refuses clients for the sake of another cluster. @see OtherClusters */
   readonly gaveWay: string | null;
 }
@@ -40,6 +41,7 @@ export interface WorkerState {
 /** What every worker says of the machine, so that it does not matter which one is asked. */
 export interface MachineState {
   readonly notReadyReason: string | null;
+  readonly notServingReason: string | null;
   readonly problems: readonly string[];
   readonly running: number;
   readonly gaveWay: string | null;

@@ -122,6 +122,7 @@ export class RunningWorker {
         member === null ? "none" : member.worker?.machine === this.#link.machine ? "named" : unnamed,
       isListening: this.#link.isListening,
       notReadyReason: node.notReadyReason(),
+      notServingReason: node.notServingReason(),
       gaveWay: node.otherClusters.machineRefusal,
     };
   }

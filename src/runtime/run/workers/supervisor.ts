@@ -229,7 +229,10 @@ export class Supervisor {
     const { count, log } = this.#deps;
     const staying = this.#staying;
     const serving = staying.filter(({ state }) => state?.isListening === true);
-    const unready = serving.find(({ state }) => state?.notReadyReason !== null);
+    const firstOf = (reason: "notReadyReason" | "notServingReason"): string | null => {
+      const slot = serving.find(({ state }) => state?.[reason] !== null);
+      return slot === undefined ? null : `worker ${slot.number}: ${slot.state?.[reason]}`;
+    };
     const missing = staying.filter((slot) => !serving.includes(slot));
     const problems = [
       ...missing.map(
@@ -247,8 +250,8 @@ export class Supervisor {
     }
     const starting = this.#phase === "starting" ? (problems[0] ?? "the workers are starting") : null;
     const state: MachineState = {
-      notReadyReason:
-        unready === undefined ? starting : `worker ${unready.number}: ${unready.state?.notReadyReason}`,
+      notReadyReason: firstOf("notReadyReason") ?? starting,
+      notServingReason: firstOf("notServingReason") ?? (missing.length > 0 ? starting : null),
       problems,
       running: serving.length,
       gaveWay: this.#slots[0]?.state?.gaveWay ?? null,

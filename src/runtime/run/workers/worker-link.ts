@@ -20,6 +20,7 @@ export class WorkerLink implements WorkerPlace, OtherWorkers {
   readonly send: (message: ToParent) => void;
   machineState: MachineState = {
     notReadyReason: "the workers are starting",
+    notServingReason: "the workers are starting",
     problems: [],
     running: 0,
     gaveWay: null,

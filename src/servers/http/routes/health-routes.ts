@@ -36,6 +36,15 @@ export function healthRoutes({ admin, metrics }: HttpServices): readonly Route[]
     },
     {
       method: "GET",
+      path: "/servingz",
+      right: "nothing",
+      run(request) {
+        const reason = toldTo(request, admin.notServingReason());
+        return { status: reason === null ? 200 : 503, body: { serving: reason === null, reason } };
+      },
+    },
+    {
+      method: "GET",
       path: "/safe-to-stop",
       right: "nothing",
       async run(request) {

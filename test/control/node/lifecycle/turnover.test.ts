@@ -79,23 +79,6 @@ test("each node can be killed as soon as the replacement of the one before is re
   expect(await read(added)).toEqual(KEYS);
 });
 
-test("a new node does not wait for a member with a disk that is expected back", async () => {
-  const { fleet, machines } = await filled(3, { durable: true, deadGraceMs: 600_000 });
-  fleet.powerOff(machines[0]);
-  const added = fleet.addMachine();
-  fleet.start(added, machines);
-  await fleet.until(() => isReady(added), 30_000);
-});
-
-test("a new node without memory for a copy becomes ready", async () => {
-  const { fleet, machines } = await filled(2);
-  const large = "x".repeat(900_000);
-  await fleet.result(Promise.all(KEYS.map((key) => machines[0].life.node.cache.put(key, large))));
-  const added = fleet.addMachine();
-  fleet.start(added, machines, { maxMemoryBytes: 1 << 20, evictionPolicy: "none" });
-  await fleet.until(() => isReady(added), 30_000);
-});
-
 test("the deciding one of two machines hands over although gossip does not report its stop", async () => {
   const { fleet, machines, read, stop } = await filled(2, { durable: true });
   const [deciding, standby] = machines.toSorted((left) => (left.life.node.control.system.isLeader ? -1 : 1));

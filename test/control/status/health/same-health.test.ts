@@ -30,7 +30,11 @@ function rolesIn(cluster: VirtualCluster) {
   return { leader, followers, others: cluster.living.filter(({ node }) => !wanted.includes(node.nodeId)) };
 }
 
-async function expectEverywhere(cluster: VirtualCluster, expected: object): Promise<void> {
+async function expectEverywhere(
+  cluster: VirtualCluster,
+  expected: object,
+  unready?: VirtualMember,
+): Promise<void> {
   for (const member of cluster.living) {
     const { gauges } = member.node.metrics();
     const { shards, members } = await cluster.settle(member.node.view.status());
@@ -40,7 +44,9 @@ async function expectEverywhere(cluster: VirtualCluster, expected: object): Prom
       dead: gauges.members_dead,
       states: shards.map((shard) => groupState(shard, members)),
     };
-    expect(seen, `machine ${machineOf(member)}`).toEqual(expected);
+    expect(seen, `machine ${machineOf(member)}`).toEqual(
+      member === unready ? { ...expected, ready: false } : expected,
+    );
   }
 }
 
@@ -85,7 +91,7 @@ test("a shard with a dead voter has two copies everywhere, also on a node that j
   const { leader, followers } = rolesIn(cluster);
   cluster.kill(leader, "power-lost");
   await cluster.run(15_000);
-  await cluster.startDurable(4, followers.map(machineOf), OPTIONS);
+  const added = await cluster.startDurable(4, followers.map(machineOf), OPTIONS);
   await cluster.run(15_000);
-  await expectEverywhere(cluster, { ready: true, withoutQuorum: 0, dead: 1, states: ["two copies"] });
+  await expectEverywhere(cluster, { ready: true, withoutQuorum: 0, dead: 1, states: ["two copies"] }, added);
 });

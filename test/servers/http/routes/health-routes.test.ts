@@ -35,6 +35,17 @@ test("/readyz tells what is wrong with the network of a node that serves", async
   fixture.admin.wrong = [];
 });
 
+test("/servingz is independent of /readyz", async () => {
+  fixture.admin.notReady = "a shard is down";
+  expect(await fixture.json("/servingz")).toEqual({ status: 200, body: { serving: true, reason: null } });
+  Object.assign(fixture.admin, { notReady: null, notServing: "leaving" });
+  expect(await fixture.json("/servingz")).toEqual({
+    status: 503,
+    body: { serving: false, reason: "leaving" },
+  });
+  fixture.admin.notServing = null;
+});
+
 test("/safe-to-stop tells why stopping would hurt", async () => {
   expect(await fixture.json("/safe-to-stop")).toEqual({ status: 200, body: { safe: true, reason: null } });
   fixture.admin.unsafeToStop = "shard 3 would have one voter less than it needs";

@@ -23,6 +23,7 @@ import {
   fillOf,
   type MachineCapacity,
   NO_USAGE,
+  PARTIAL_REPAIR_FILL,
   SIMILAR_RATIO,
   scaleUsage,
   type Usage,
@@ -45,8 +46,6 @@ const CROWDING_MAX = 100;
 /** Only a full node sheds a shard below this share of its average one. */
 const TINY_SHARE = 0.1;
 
-/** If the fleet lacks the memory for all copies, third copies fill a node only this far. The rest stays free for writes. */
-const PARTIAL_REPAIR_FILL = 0.8;
 /** A node that refuses writes has a fill in this range, because the leaders of its shards stop at slightly different times. */
 const REFUSING_FILL = Object.freeze({ min: 0.99, max: 1.05 });
 

@@ -6,6 +6,8 @@ import type { PlacementMember } from "./placement-member.ts";
 export const FILL_MAX = 0.9;
 /** A fuller machine evicts keys or refuses writes, or is about to. */
 export const FULL = 0.95;
+/** If the fleet lacks the memory for all copies, third copies fill a node only this far. The rest stays free for writes. */
+export const PARTIAL_REPAIR_FILL = 0.8;
 
 export const USAGE_UNITS = ["bytes", "entries", "heapBytes"] as const;
 

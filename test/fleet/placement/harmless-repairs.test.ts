@@ -44,6 +44,21 @@ describe.each([true, false])("with eviction %s", (evicts) => {
     },
   );
 
+  test("a repair does not count on a machine that is down, but still within its grace", () => {
+    const fleet = filled("abcabc", 75, { evicts });
+    const [first, second] = fleet.map.members.filter(({ zone }) => zone === "c");
+    const { usage } = fleet;
+    // The leader keeps the last limit that a member has reported.
+    Object.defineProperty(fleet, "usage", {
+      get: () => ({ ...Reflect.get(ModelFleet.prototype, "usage", fleet), machines: usage.machines }),
+    });
+    fleet.crash(first.nodeId);
+    fleet.tick();
+    fleet.tick();
+    fleet.crash(second.nodeId);
+    expect(fleet.settle().peak).toBeLessThanOrEqual(0.8);
+  });
+
   test("a zone outage is repaired if all copies fit", () => {
     expect(copies(loseZone(filled("abcabc", 60, { evicts }), "c"))).toEqual(Array(16).fill(3));
   });

@@ -4,7 +4,7 @@
  */
 import { unreachable } from "../../../foundation/base/assert.ts";
 import { groupOfShard, type NodeId, SYSTEM_GROUP, shardId } from "../../../foundation/base/ids.ts";
-import { FILL_MAX, FULL, scaleUsage } from "../../placement/usage.ts";
+import { FILL_MAX, FULL, PARTIAL_REPAIR_FILL, scaleUsage } from "../../placement/usage.ts";
 import type { ClusterMap } from "../cluster-map.ts";
 import type { ControlSituation } from "../control-situation.ts";
 import { FleetSnapshot } from "../fleet-snapshot.ts";
@@ -66,14 +66,22 @@ export function planPlacement(situation: ControlSituation, movesMax: number): Se
     if (map.split?.isDoubling === true && !fleet.isCache && exceeds(1)) return true;
     return nowMs - membersChangedAtMs < SPLIT_WAIT_MS_MAX && exceeds(FILL_MAX) && fleet.isMakingRoom;
   };
-  // A replacement may join before its predecessor's grace has passed. Moves for balance must not take the memory that the repair needs.
   const isRoomReserved = fleet.needsAllRoomWithout(
     map.members.flatMap(({ nodeId }) => (facts.isAlive(nodeId) && !facts.isHealthy(nodeId) ? nodeId : [])),
   );
+  // The plan still counts on a member that is down within its grace. Until that is decided, moves for balance must not take the memory
+  // of its replacement, and third copies must not take the memory that writes would need.
+  const awaitsGrace = ({ shard, current, wanted, urgency }: Move): boolean => {
+    const receivers = wanted.filter((node) => !current.includes(node));
+    if (!isRoomReserved || receivers.length === 0) return false;
+    if (urgency === URGENCY.balance) return true;
+    if (fleet.isCache || current.filter((node) => facts.isHealthy(node)).length < 2) return false;
+    return receivers.some(
+      (node) => !facts.isHealthy(node) || fleet.fillOf(node, fleet.sizeOf([shard])) > PARTIAL_REPAIR_FILL,
+    );
+  };
   const fits = (move: Move): boolean =>
-    (!isRoomReserved ||
-      move.urgency > URGENCY.balance ||
-      move.wanted.every((node) => move.current.includes(node))) &&
+    !awaitsGrace(move) &&
     !awaitsSplit(move) &&
     (plan.overfilling.has(move.shard) ||
       fleet.hasRoomFor(move.shard, move.wanted, move.urgency > URGENCY.balance));

@@ -13,10 +13,27 @@ import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { writeOutcome } from "./outcome.ts";
 
 export const ACTIVITY_COMMANDS: readonly OperatorCommand[] = [
-  activityCommand("clients", "", "list the busiest clients of all nodes", clientTables),
+  clientsCommand(),
   activityCommand("hotkeys", "[prefix]", "list the keys and prefixes with the most requests", hotKeyTables),
   activityCommand("locks", "[prefix]", "list the holders and waiters of locks", lockTables),
 ];
+
+function clientsCommand(): OperatorCommand {
+  const list = activityCommand("clients", "", "list the busiest clients of all nodes", clientTables);
+  return {
+    ...list,
+    flags: [
+      ...list.flags,
+      { name: "unpause", meaning: "end a CLIENT PAUSE on all nodes instead", placeholder: null },
+    ],
+    async run(given, context) {
+      if (given.flags.unpause === undefined) return list.run(given, context);
+      await context.cluster.unpauseClients();
+      writeOutcome(given, context, { paused: false }, "Redis clients are not paused");
+      return 0;
+    },
+  };
+}
 
 /** The command `name` shows the response of the HTTP route with the same name. */
 function activityCommand<Report extends object>(

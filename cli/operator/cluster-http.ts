@@ -317,6 +317,11 @@ export class ClusterHttp {
     await this.#order(`/rebalance/${paused ? "pause" : "resume"}`, {});
   }
 
+  /** Ends a `CLIENT PAUSE` on all members. */
+  async unpauseClients(): Promise<void> {
+    await this.#order("/clients/unpause", {});
+  }
+
   async keyspaces(): Promise<readonly KeyspaceStatus[]> {
     const answer = await this.#exchange({ method: "GET", path: "/keyspaces", timeoutMs: STATUS_TIMEOUT_MS });
     const keyspaces: readonly KeyspaceStatus[] = this.parse(accepted(answer).toString());

@@ -114,7 +114,7 @@ describe("docs/architecture.md", () => {
   it("lists the modules in the order of their layers, each with its purity", () => {
     const drawn = [...readSource("docs/architecture.md").matchAll(/^\| `(src\/[\w/-]+)` \|.*\| (\w+) \|$/gm)];
     const folders = Object.keys(MODULES).filter((name) => existsSync(join(ROOT, pathOf(name))));
-    expect(drawn.map(([, path, purity]) => [path, purity]).sort()).toEqual(
+    expect(drawn.map(([, path, purity]) => [path, purity])).toEqual(
       folders.map((name) => [pathOf(name), MODULES[name].purity]),
     );
   });

@@ -112,7 +112,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
     deterministic(`status/cluster-view.ts admin changes routing replica contracts member cluster placement raft transport shard store config
      scheduler sharding encoding base`),
   status:
-    deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts admin backup changes routing replica traffic pubsub
+    deterministic(`placement-rules/rule-suggestions.ts client-access/connected-clients.ts client-access/redis/cluster-pause.ts admin backup changes routing replica traffic pubsub
      eventual member cluster placement host raft transport swim shard-codec shard config scheduler ports sharding encoding base`),
   "placement-rules": deterministic(
     "routing replica contracts member cluster transport shard-codec shard sharding base",

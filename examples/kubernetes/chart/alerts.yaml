@@ -39,8 +39,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A shard or the system group has lost replicas{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
-          description: "Restart the missing machines. Otherwise spare machines take their replicas after --dead-grace; add one if there is none."
+          summary: "A shard or the system group lacks replicas{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Restart the missing machines. Otherwise spare machines take their replicas after --dead-grace; add one if none has the memory."
 
       - alert: CremaNodeNotReady
         expr: crema_ready{job="crema"} == 0 or on() max by (node) (crema_problems{job="crema",kind="not-ready"}) > 0
@@ -299,6 +299,51 @@ groups:
         annotations:
           summary: "A runtime setting overrides a flag of a node{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Remove a cluster setting with crema config unset, or change the flag to match it."
+
+      - alert: CremaCannotLoseMachine
+        expr: max by (node) (crema_problems{job="crema",kind="cannot-lose-machine"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The loss of one machine could stop a shard, or leave it without all copies{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Run nodes on at least three machines, with the memory to replace the copies of one."
+
+      - alert: CremaCannotLoseZone
+        expr: max by (node) (crema_problems{job="crema",kind="cannot-lose-zone"}) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The loss of one zone could stop a shard, or leave it without all copies{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Run nodes in at least three zones, with the memory to replace the copies of one."
+
+      - alert: CremaClientsPaused
+        expr: max by (node) (crema_problems{job="crema",kind="clients-paused"}) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "CLIENT PAUSE holds back the Redis clients of all nodes{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "If the pause is not intended, end it with crema clients --unpause. A restart does not end it."
+
+      - alert: CremaSeedsGone
+        expr: max by (node) (crema_problems{job="crema",kind="seeds-gone"}) > 0
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: "No seed of a node is a member any more{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Give new and restarting nodes a running member as --seed, or use a seed provider."
+
+      - alert: CremaClientStalls
+        expr: max by (node) (crema_problems{job="crema",kind="client-stalled"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Requests of a CremaClient time out because its program blocks the event loop{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Look for long synchronous work, a CPU quota or swapping in the client that crema status names."
 
       - alert: CremaMisconfigured
         expr: max by (node) (crema_problems{job="crema",kind="misconfigured"}) > 0

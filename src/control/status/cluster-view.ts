@@ -3,7 +3,8 @@
  * their groups. Every shard of the cluster, whichever node is asked.
  */
 
-import { capacityStatus } from "../../fleet/cluster/capacity/capacity-status.ts";
+import { type CapacityStatus, capacityStatus } from "../../fleet/cluster/capacity/capacity-status.ts";
+import type { FleetUsage } from "../../fleet/cluster/capacity/fleet-usage.ts";
 import { type ClusterMap, findMember, type MapMember } from "../../fleet/cluster/cluster-map.ts";
 import { FleetSnapshot } from "../../fleet/cluster/fleet-snapshot.ts";
 import type { GroupReport } from "../../fleet/cluster/group-report.ts";
@@ -27,6 +28,7 @@ import type {
   MemberStatus,
   StopVerdict,
 } from "../../servers/admin/status.ts";
+import { describePause, type PausingMember } from "../../servers/client-access/redis/cluster-pause.ts";
 import type { AutomaticBackups } from "../../streams/backup/automatic-backups.ts";
 import type { BackupStatus } from "../../streams/backup/backup-api.ts";
 import type { RuleSuggestions } from "../placement-rules/rule-suggestions.ts";
@@ -42,6 +44,7 @@ import { differencesIn, type SettingDifferences } from "./setting-differences.ts
 
 /** A member that knows what the others run. */
 export interface ReportingMember extends ServingMember {
+  readonly clockSkew: PausingMember["clockSkew"];
   readonly releases: MemberReleases;
   readonly settings: SettingDifferences;
   readonly suggestions: RuleSuggestions;
@@ -60,6 +63,8 @@ const HANDS_OVER_SINCE = 2;
 const REPORTS_FRESH_MS = 250;
 /** Scrapes use a list of problems again for this long, so that frequent ones do not load all members. */
 const PROBLEMS_FRESH_MS = 5_000;
+/** Scrapes reuse the assessment of capacity for longer, because it plans the loss of every machine. */
+const CAPACITY_FRESH_MS = 60_000;
 
 export class ClusterView {
   readonly #node: ReportingMember;
@@ -68,6 +73,8 @@ export class ClusterView {
   #gatheredAtMs = Number.NEGATIVE_INFINITY;
   /** The version of the shared settings at that time. A status right after a change of them must show its effect. */
   #gatheredSettings = 0;
+  #capacity: CapacityStatus | null = null;
+  #capacityAtMs = Number.NEGATIVE_INFINITY;
   #problems: readonly Problem[] = [];
   #problemsAtMs = Number.NEGATIVE_INFINITY;
 
@@ -113,7 +120,12 @@ export class ClusterView {
     ]);
     const differences = differencesIn(settings);
     const { map } = this.#node.control;
-    const { reports, members, system, shards, discarded, listed } = this.#assess(survey, backup, exports);
+    const { capacity, members, system, shards, discarded, listed } = this.#assess(
+      survey,
+      backup,
+      exports,
+      usage,
+    );
     const recovery = timelineOf(map ?? {});
     const isFixed = map !== null && usage !== null && shardModeOf(map) !== "auto" && map.split === undefined;
     const splitNeed = isFixed ? new FleetSnapshot({ map, usage }).suggestedSplit : null;
@@ -128,7 +140,7 @@ export class ClusterView {
       members,
       system,
       shards,
-      ...(map === null || usage === null ? {} : { capacity: capacityStatus(map, usage, reports) }),
+      ...(capacity === null ? {} : { capacity }),
       ...(recovery === undefined ? {} : { recovery }),
       ...(discarded.length === 0 ? {} : { discarded }),
       ...listed,
@@ -141,8 +153,14 @@ export class ClusterView {
 
   /** The list of problems that the status has, or had at most {@link PROBLEMS_FRESH_MS} ago. */
   async recentProblems(): Promise<readonly Problem[]> {
-    if (this.#node.clock.nowMs() - this.#problemsAtMs < PROBLEMS_FRESH_MS) return this.#problems;
-    return this.#assess(...(await this.#gatherHealth())).listed.problemList;
+    const { clock, control } = this.#node;
+    if (clock.nowMs() - this.#problemsAtMs < PROBLEMS_FRESH_MS) return this.#problems;
+    const needsUsage = clock.nowMs() - this.#capacityAtMs >= CAPACITY_FRESH_MS;
+    const [health, usage] = await Promise.all([
+      this.#gatherHealth(),
+      needsUsage && control.map !== null ? control.usage.gather(control.map) : null,
+    ]);
+    return this.#assess(...health, usage).listed.problemList;
   }
 
   /** Why stopping this node now would put some group below full tolerance; null when it is safe. */
@@ -191,8 +209,13 @@ export class ClusterView {
     return Promise.all([this.#survey(), automaticBackups.status(), exportProblems.gather()]);
   }
 
-  /** The states of members and groups, and the problems. */
-  #assess(survey: HealthSurvey, backup: BackupStatus | null, exports: readonly string[]) {
+  /** The states of members and groups, and the problems. Without `usage`, the last assessment of capacity stands. */
+  #assess(
+    survey: HealthSurvey,
+    backup: BackupStatus | null,
+    exports: readonly string[],
+    usage: FleetUsage | null,
+  ) {
     const { nodeId, clock, control, splitWatch } = this.#node;
     const { map } = control;
     const { quarantined } = survey;
@@ -209,10 +232,16 @@ export class ClusterView {
     const system = groupStatus(reports.get(SYSTEM_GROUP), map?.systemVoters ?? [], isDead);
     const discarded = discardReports(map?.shared, clock.wallMs(), map?.shardCount);
     const state = { nodeId, members, system, shards, shardCount: map?.shardCount ?? 0 };
-    const listed = listProblems({ ...state, survey, backup, exports, discarded });
+    if (map !== null && usage !== null) {
+      this.#capacity = capacityStatus(map, usage, reports);
+      this.#capacityAtMs = clock.nowMs();
+    }
+    const capacity = this.#capacity;
+    const pause = describePause(this.#node);
+    const listed = listProblems({ ...state, capacity, pause, survey, backup, exports, discarded });
     this.#problems = listed.problemList;
     this.#problemsAtMs = clock.nowMs();
-    return { ...state, reports, discarded, listed };
+    return { ...state, capacity, discarded, listed };
   }
 
   #survey(): Promise<HealthSurvey> {

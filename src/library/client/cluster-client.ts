@@ -211,6 +211,7 @@ export class ClusterClient {
     this.router = new Router(
       {
         ...surroundings,
+        isClient: true,
         boot: self.boot,
         leaders: this.#leaders,
         forwarding: this.#forwarding,

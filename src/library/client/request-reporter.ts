@@ -9,6 +9,7 @@ import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
+import { StalledClientError } from "../../requests/routing/stalled-client-error.ts";
 import {
   type ClientReport,
   METHOD_REPORT,
@@ -80,7 +81,9 @@ export class RequestReporter implements RequestRecorder {
     if (slowest.length === REPORTED_SLOW_MAX) this.slowMs = 1.1 * (slowest.at(-1)?.tookMs ?? 0) + 0.001;
   }
 
-  recordFailure(name: string, { code, message }: CremaError, tookMs: number): void {
+  recordFailure(name: string, error: CremaError, tookMs: number): void {
+    const { code, message } = error;
+    if (error instanceof StalledClientError) this.#counts.stalled++;
     this.#counts.failures++;
     if (this.#errors.length < REPORTED_ERRORS_MAX)
       this.#errors.push({ name, code, message: message.slice(0, REPORTED_MESSAGE_CHARACTERS_MAX), tookMs });
@@ -132,11 +135,12 @@ export class RequestReporter implements RequestRecorder {
   }
 
   #takeReport(): ClientReport {
-    const { reads, writes, failures } = this.#counts;
+    const { reads, writes, failures, stalled } = this.#counts;
     const report = {
       reads: { counts: [...reads.counts], totalMs: reads.totalMs },
       writes: { counts: [...writes.counts], totalMs: writes.totalMs },
       failures,
+      ...(stalled > 0 ? { stalled } : {}),
       errors: this.#errors,
       slowest: this.#slowest,
       keys: this.#keys.uses(),

@@ -12,6 +12,7 @@ import type { RouterDeps } from "./router-deps.ts";
 import { ShardLane } from "./shard-lane.ts";
 import { Handover, type HandoverDeps } from "./splits/handover.ts";
 import type { RoutingLayout } from "./splits/routing-layout.ts";
+import { attributeTimeout } from "./stalled-client-error.ts";
 
 /** How often deadlines are checked and stalled lanes tried again. */
 export const SWEEP_MS = 25;
@@ -40,6 +41,8 @@ export class Lanes {
   /** Requests in all lanes. */
   #inLanes = 0;
   #sweepTimer: Timer | null = null;
+  /** The lateness of a client's sweep while it runs, and otherwise 0. */
+  #sweepLateMs = 0;
   #closed = false;
 
   constructor(deps: LanesDeps) {
@@ -176,19 +179,22 @@ export class Lanes {
       if (isShardSplit(reply)) this.of(request.shard).routedBy = 0;
       if (UNDECIDED.has(error.code)) node.undecided(request.shard);
       if (isRefused) node.misplaced?.();
-      request.sink.fail(error);
+      request.sink.fail(attributeTimeout(error, this.#sweepLateMs));
     }
   }
 
   #armSweep(): void {
     if (this.#sweepTimer !== null || this.#closed) return;
-    const { clock } = this.#deps;
+    const { clock, node } = this.#deps;
+    const dueMs = clock.nowMs() + SWEEP_MS;
     this.#sweepTimer = clock.setTimer(SWEEP_MS, () => {
       this.#sweepTimer = null;
       const nowMs = clock.nowMs();
       this.dropEnded();
+      if (node.isClient) this.#sweepLateMs = nowMs - dueMs;
       for (const lane of this.#lanes.values()) lane.sweep(nowMs);
-      this.handover.sweep(nowMs);
+      this.handover.sweep(nowMs, this.#sweepLateMs);
+      this.#sweepLateMs = 0;
       if (this.outstanding > 0) this.#armSweep();
     });
   }

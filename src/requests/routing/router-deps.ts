@@ -8,6 +8,8 @@ import type { KnownLayout } from "./splits/routing-layout.ts";
 export interface RouterDeps extends Omit<LaneDeps, "batching" | "counters" | "finish"> {
   /** Runs `work` once at the end of this turn, if possible before the turn's messages leave. */
   beforeSending(work: () => void): void;
+  /** Marks the router of a `CremaClient`. */
+  readonly isClient?: true;
   readonly commands: ShardCommands;
   /** null until the cluster map is known. */
   layout(): KnownLayout | null;

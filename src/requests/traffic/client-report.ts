@@ -38,6 +38,8 @@ export interface ClientReport {
   readonly reads: ReportedDurations;
   readonly writes: ReportedDurations;
   readonly failures: number;
+  /** The number of those failures that the client's own blocked event loop caused. Absent before release 0.7.0. */
+  readonly stalled?: number;
   /** The first failures, for the log. */
   readonly errors: readonly ReportedError[];
   /** The slowest requests, however fast they were. The member applies its own threshold. */
@@ -47,11 +49,13 @@ export interface ClientReport {
 
 /** Checks every field, because the sender may be any user. */
 export function isClientReport(value: unknown): value is ClientReport {
-  const { reads, writes, failures, errors, slowest, keys } = fieldsOf(value);
+  const { reads, writes, failures, stalled = 0, errors, slowest, keys } = fieldsOf(value);
   return (
     isDurations(reads) &&
     isDurations(writes) &&
     isCount(failures) &&
+    isCount(stalled) &&
+    stalled <= failures &&
     isList(errors, REPORTED_ERRORS_MAX, isError) &&
     isList(slowest, REPORTED_SLOW_MAX, isSlow) &&
     isList(keys, REPORTED_KEYS_MAX, isKeyUse)

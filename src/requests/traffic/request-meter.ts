@@ -62,6 +62,8 @@ export class RequestCounts {
   readonly reads = new LatencyBuckets();
   readonly writes = new LatencyBuckets();
   failures = 0;
+  /** The failures that a client caused by blocking its own event loop. */
+  stalled = 0;
 
   record(isWrite: boolean, tookMs: number, count = 1): void {
     (isWrite ? this.writes : this.reads).observe(tookMs, count);

@@ -37,7 +37,7 @@ export interface MemberClientsApi {
   /** Unblocks a client with `error`, or as if it had timed out if `error` is null. Resolves with whether the client was blocked. */
   unblock(user: string, id: number, error: string | null): Promise<boolean>;
   /** Pauses the connections of all members, including this one. Resolves when their running writes have ended. */
-  pause(mode: PauseMode, forMs: number): Promise<void>;
+  pause(mode: PauseMode, forMs: number, clientAddress: string): Promise<void>;
   unpause(): Promise<void>;
   /** Returns a function that sends invalidations to the client `id` on another member, or null if there is no such client. */
   redirect(user: string, id: number, redirection: Redirection): Promise<Invalidate | null>;

@@ -12,6 +12,10 @@ import { RecentRate } from "../../requests/traffic/recent-rate.ts";
 import type { RequestMeter, RequestOrigin } from "../../requests/traffic/request-meter.ts";
 import { ServedRequestMeter } from "./legacy/served-request-meter.ts";
 
+/** A client that has blocked its event loop is reported for this long, even if it disconnects. */
+const STALL_REPORTED_MS = 60_000;
+const STALLS_REPORTED_MAX = 5;
+
 export interface ConnectedClient {
   /** The client's newest connection. */
   readonly channel: Channel;
@@ -31,6 +35,8 @@ export class ConnectedClients {
   readonly #meter: RequestMeter;
   readonly #clock: Clock;
   readonly #clients = new Map<NodeId, ConnectedClient>();
+  /** The clients that have most recently blocked their event loops, latest first. */
+  #stalls: readonly { readonly client: string; readonly atMs: number }[] = [];
 
   constructor(meter: RequestMeter, calls: Rpc, clock: Clock) {
     this.#meter = meter;
@@ -46,6 +52,13 @@ export class ConnectedClients {
 
   all(): IterableIterator<ConnectedClient> {
     return this.#clients.values();
+  }
+
+  /** Returns a sentence for each client whose requests have recently timed out because its event loop was blocked. */
+  stallProblems(): readonly string[] {
+    return this.#stalls
+      .filter(({ atMs }) => this.#clock.nowMs() - atMs < STALL_REPORTED_MS)
+      .map(({ client }) => `${client} blocks its own event loop, so its requests time out`);
   }
 
   opened(channel: Channel): MeterTarget {
@@ -75,6 +88,14 @@ export class ConnectedClients {
     counts.reads.merge(report.reads.counts, report.reads.totalMs);
     counts.writes.merge(report.writes.counts, report.writes.totalMs);
     counts.failures += report.failures;
+    if (report.stalled) {
+      counts.stalled += report.stalled;
+      const others = this.#stalls.filter(({ client }) => client !== origin.description);
+      this.#stalls = [{ client: origin.description, atMs: this.#clock.nowMs() }, ...others].slice(
+        0,
+        STALLS_REPORTED_MAX,
+      );
+    }
     rate.add(counts.reads.total + counts.writes.total - before, this.#clock.nowMs());
     for (const { name, code, message, tookMs } of report.errors) {
       // The code needs no check, because the log ignores unknown codes. Control characters are removed, because they could forge

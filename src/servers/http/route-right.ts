@@ -14,7 +14,7 @@ import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
  */
 export type RouteRight = "nothing" | OneRight | readonly OneRight[];
 
-type OneRight = "position" | "client|list" | CremaRight | SettingsRight | CommandRight;
+type OneRight = "position" | "client|list" | "client|unpause" | CremaRight | SettingsRight | CommandRight;
 type SettingsRight = "acl|list" | "acl|setuser" | "acl|deluser" | "config|get" | "config|set";
 type CremaRight = "crema|status" | "crema|manage" | "crema|backup" | "crema|restore";
 type CommandRight =

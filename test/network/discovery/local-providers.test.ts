@@ -127,10 +127,11 @@ it("nodes found from a file that is empty at first, warn when it leads nowhere, 
   write(vacant);
   await first.logs(`warn: no seed leads to this cluster (no member at 127.0.0.1:${vacant})`);
   // The status includes the problems of the other nodes, which read the file at their own times.
-  expect((await nodes[0].status()).problems).toContainEqual(expect.stringContaining("no seed leads"));
+  const kinds = async () => (await nodes[0].status()).problemList.map(({ kind }) => kind);
+  expect(await kinds()).toContain("seeds-gone");
   write(ports[2]);
   await first.logs("a seed leads to this cluster again");
-  await expect.poll(async () => (await nodes[0].status()).problems).toBeUndefined();
+  await expect.poll(kinds).not.toContain("seeds-gone");
 });
 
 it("a client follows a program's provider to a new cluster, and closes it", async () => {

@@ -1,11 +1,12 @@
 /** CLIENT PAUSE through one member, as the Redis clients of another notice it. */
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from "vitest";
 import { CremaNode } from "../../../src/index.ts";
+import { crema } from "../../integration/durability/backup-process.ts";
 import { RespClient } from "../../integration/resp-client.ts";
 
 /** Longer than one timer of Node.js can wait. */
 const LONG = 2 ** 32;
-const OPTIONS = { port: 0, respPort: 0, shards: 2 };
+const OPTIONS = { port: 0, respPort: 0, httpPort: 0, shards: 2 };
 let first: CremaNode;
 let second: CremaNode;
 let operator: RespClient;
@@ -33,6 +34,19 @@ async function untilBlocked(count: number, node = second) {
     .poll(() => ask(observer, "INFO clients"), { timeout: 10_000 })
     .toContain(`blocked_clients:${count}\r`);
 }
+
+it("a pause fails the check with its origin, until crema ends it", async () => {
+  const node = { ready: { http: `127.0.0.1:${second.httpAddress.port}` } };
+  await ask(operator, `CLIENT PAUSE ${LONG}`);
+  const held = ask(await connect(), "SET unpaused 1");
+  expect(await crema(node, "status", "--check")).toMatchObject({
+    code: 1,
+    output: expect.stringMatching(/CLIENT PAUSE from 127\.0\.0\.1:\d+ through node .* all commands/),
+  });
+  expect(await crema(node, "clients", "--unpause")).toMatchObject({ code: 0 });
+  expect(await held).toBe("OK");
+  expect((await second.status()).problemList.map(({ kind }) => kind)).not.toContain("clients-paused");
+});
 
 it("WRITE holds whatever may write and what follows it, and serves reads and errors", async () => {
   const [reader, pipeline, transaction] = await Promise.all([connect(), connect(), connect()]);

@@ -88,6 +88,7 @@ test("an unknown route answers 404 and lists every route there is", async () => 
       "DELETE /keys/<key>",
       "GET /memory",
       "GET /clients",
+      "POST /clients/unpause",
       "GET /hotkeys",
       "GET /locks",
     ],

@@ -8,6 +8,7 @@ import { type Address, formatAddress, sameAddress } from "../../../foundation/ba
 import { CremaError } from "../../../foundation/base/errors.ts";
 import type { Timer } from "../../../foundation/ports/clock.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
+import { type Finding, findings } from "../../../servers/admin/problems.ts";
 import type { OwnAddress } from "../membership/own-address.ts";
 import { METHOD_WHO } from "./invitations.ts";
 import type { OtherClusters } from "./other-clusters.ts";
@@ -46,6 +47,13 @@ export class SeedWatch {
       addresses.length === 0 ? [] : [`no member at ${addresses.slice(0, SHOWN_MAX).join(", ")}${more}`];
     const causes = [...tried, ...this.#deps.providerProblems()].join("; ") || "no seed name resolves";
     return `no seed leads to this cluster (${causes}), so new nodes with these seeds cannot join: update --seed or what it refers to`;
+  }
+
+  /** Seeds that are gone are a note, because every fleet outlives its first machines. A provider that fails is a problem. */
+  get findings(): readonly Finding[] {
+    return findings(this.#deps.providerProblems().length > 0 ? "misconfigured" : "seeds-gone", [
+      this.problem,
+    ]);
   }
 
   /** Call when the node has entered a cluster. A node without seeds is never warned. */

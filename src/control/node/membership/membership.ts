@@ -24,6 +24,7 @@ import type { Eventual } from "../../../keyspaces/eventual/eventual.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { PubSub } from "../../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../../requests/routing/router.ts";
+import type { Finding } from "../../../servers/admin/problems.ts";
 import type { OutageWatch } from "../../status/outage-watch.ts";
 import type { ShardMoves } from "../../status/shard-moves.ts";
 import type { NodeHooks } from "../assembly/base-layer.ts";
@@ -161,9 +162,9 @@ export class Membership {
     return this.#listed?.omitted ?? [];
   }
 
-  /** Why new nodes with this node's seeds could not join its cluster; null if they could. */
-  get seedProblem(): string | null {
-    return this.#seedWatch.problem;
+  /** Why new nodes with this node's seeds could not join its cluster; empty if they could. */
+  get seedFindings(): readonly Finding[] {
+    return this.#seedWatch.findings;
   }
 
   /** Whether this node has joined, and has not been ready since. A restart does not change that. */

@@ -2,6 +2,8 @@
  * The problems that follow from the states of members and groups. Moving replicas and leaving machines are none. A node adds them to its
  * list of problems. `crema status` and the dashboard derive them only for a node before release 0.6.0, which sends no list.
  */
+
+import { isMajority } from "../../../fleet/cluster/quorum.ts";
 import { type Problem, type ProblemKind, problem } from "../../../servers/admin/problems.ts";
 import type {
   ClusterStatus,
@@ -14,6 +16,9 @@ import { labelsOf } from "../node-labels.ts";
 
 /** The state of a shard that has lost replicas, while no replacement is planned. */
 const COPIES = ["one copy", "two copies"];
+
+/** The system group gains further voters as the fleet grows, which is no repair. */
+const SYSTEM_COPIES_MIN = 3;
 
 const TROUBLE_WORDS: Readonly<Record<MemberTroubleKind, string>> = {
   "disk-full": "disk full",
@@ -60,7 +65,8 @@ export function groupState(group: GroupStatus, members: readonly MemberStatus[])
   const { leader, voters, wanted, unavailable = [] } = group;
   if (group.splitting === true) return "splitting";
   if (leader === null) return hasQuorum(group, members) ? "no leader" : "no quorum";
-  if (unavailable.length > 0 && unavailable.length * 2 >= voters.length) return "no quorum";
+  if (unavailable.length > 0 && !isMajority(voters, (node) => !unavailable.includes(node)))
+    return "no quorum";
   if (group.joint) return "changing";
   const gone = [...new Set([...voters, ...wanted])].filter(
     (node) => unavailable.includes(node) || isGone(node, members),
@@ -144,14 +150,27 @@ function subjectsOf(members: readonly MemberStatus[]): readonly (readonly [strin
 function troubledGroups({ system, shards, members, shardCount }: ClusterState): readonly Problem[] {
   const counts = new Map<string, number>();
   for (const shard of shards) {
-    const state = groupState(shard, members);
+    const state = worstState(shard, members, shard.wanted.length);
     if (isTrouble(state) && state !== "quarantined") counts.set(state, (counts.get(state) ?? 0) + 1);
   }
   const ofShards = [...counts].map(([state, count]) =>
     groupProblem(state, `${count} of ${shardCount} shards`),
   );
-  const ofMap = shardCount > 0 ? groupState(system, members) : "ok";
+  const ofMap =
+    shardCount > 0 ? worstState(system, members, Math.min(system.wanted.length, SYSTEM_COPIES_MIN)) : "ok";
   return isTrouble(ofMap) ? [groupProblem(ofMap, "system group"), ...ofShards] : ofShards;
+}
+
+/** Returns the state of a group for the list of problems. A replica that is planned, or is still being filled, is no copy yet. */
+function worstState(group: GroupStatus, members: readonly MemberStatus[], copiesMin: number): string {
+  const state = groupState(group, members);
+  if (state !== "moving" && state !== "changing") return state;
+  const copies = group.voters.filter(
+    (node) => !group.unavailable?.includes(node) && !isGone(node, members),
+  ).length;
+  return copies < copiesMin
+    ? `${COPIES[copies - 1] ?? "few copies"}, until new replicas have caught up`
+    : state;
 }
 
 function groupProblem(state: string, subject: string): Problem {
@@ -179,7 +198,7 @@ function hasQuorum(
     const state = members.find(({ nodeId }) => nodeId === voter)?.state;
     return unavailable.includes(voter) || state === "dead" || state === "suspect" || state === "left";
   });
-  return deciding.length === 0 || silent.length * 2 < deciding.length;
+  return deciding.length === 0 || isMajority(deciding, (voter) => !silent.includes(voter));
 }
 
 function sameNodes(left: readonly string[], right: readonly string[]): boolean {

@@ -201,7 +201,10 @@ export class CounterProblems {
 /** The counts of requests that the rules read. */
 export function requestCounts(meter: RequestMeter): Counts {
   const { reads_total, writes_total, request_failures_total } = meter.counters();
-  return { requests: reads_total + writes_total, requestsFailed: request_failures_total };
+  return {
+    requests: reads_total + writes_total,
+    requestsFailed: request_failures_total - meter.counts.client.stalled,
+  };
 }
 
 /**

@@ -10,6 +10,7 @@ import { type Capacity, NEAR_SHARE } from "../../../requests/replica/capacity/ca
 import type { Router } from "../../../requests/routing/router.ts";
 import type { RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import { type Finding, findings } from "../../../servers/admin/problems.ts";
+import type { ConnectedClients } from "../../../servers/client-access/connected-clients.ts";
 import type { CacheCounters } from "../cache-counters.ts";
 import { weightProblem } from "../health/data-members.ts";
 import type { ServingMember } from "../health/member-health.ts";
@@ -23,9 +24,10 @@ const START_MS_MAX = 60_000;
 
 /** The parts of a member that can have a problem. */
 export interface ExaminedMember extends ServingMember {
-  readonly membership: ServingMember["membership"] & { readonly seedProblem: string | null };
+  readonly membership: ServingMember["membership"] & { readonly seedFindings: readonly Finding[] };
   readonly ownAddress: { readonly problem: string | null };
   readonly clockSkew: { readonly problem: string | null };
+  readonly connectedClients: ConnectedClients;
   readonly router: Router;
   readonly meter: RequestMeter;
   readonly capacity: Capacity;
@@ -70,7 +72,9 @@ export class OwnProblems {
     const counted = this.#counters.findings();
     const memory = this.#memoryFinding(counted.some(({ kind }) => kind === "writes-refused"));
     return [
-      ...findings("misconfigured", [ownAddress.problem, membership.seedProblem, weightProblem(this.#node)]),
+      ...findings("misconfigured", [ownAddress.problem, weightProblem(this.#node)]),
+      ...membership.seedFindings,
+      ...findings("client-stalled", this.#node.connectedClients.stallProblems()),
       ...findings("port-blocked", portWatch.problems()),
       ...findings("link-relayed", relays.problems()),
       ...findings("clock-skew", [clockSkew.problem]),

@@ -3,6 +3,8 @@
  * The status, `crema status --check`, the dashboard, the metrics and the alerts show this list and add nothing to it.
  */
 
+import type { CapacityStatus, LossOutcome } from "../../../fleet/cluster/capacity/capacity-status.ts";
+import { sizeText } from "../../../fleet/cluster/loss.ts";
 import type { DiscardedWrites } from "../../../fleet/cluster/settings/discard-reports.ts";
 import { type Finding, type Problem, type ProblemKind, problem } from "../../../servers/admin/problems.ts";
 import type { MemberStatus } from "../../../servers/admin/status.ts";
@@ -21,6 +23,8 @@ const NODES_NAMED_MAX = 5;
  */
 const FIRST_PERSON_KINDS: readonly ProblemKind[] = [
   "misconfigured",
+  "seeds-gone",
+  "client-stalled",
   "port-blocked",
   "link-relayed",
   "workers-missing",
@@ -30,6 +34,10 @@ const FIRST_PERSON_KINDS: readonly ProblemKind[] = [
 export interface ProblemFacts extends ClusterState {
   readonly survey: HealthSurvey;
   readonly backup: BackupStatus | null;
+  /** null on a node that has no cluster map. */
+  readonly capacity: CapacityStatus | null;
+  /** The description of a `CLIENT PAUSE` that is in force. */
+  readonly pause: string | null;
   /** One sentence for each stalled export. */
   readonly exports: readonly string[];
   readonly discarded: readonly DiscardedWrites[];
@@ -47,13 +55,15 @@ export interface ListedProblems {
 
 /** Returns all problems of the cluster. Problems that fail `crema status --check` come first. */
 export function listProblems(facts: ProblemFacts): ListedProblems {
-  const { survey, backup, exports, discarded } = facts;
+  const { survey, backup, exports, discarded, pause, capacity } = facts;
   const omitted = [...new Set([...survey.health.values()].flatMap((report) => report.omitted))].sort();
   const reported = [
     ...memberFindings(facts),
     ...(backup?.problem == null ? [] : [problem("backup-failing", backup.problem)]),
     ...exports.map((text) => problem("export-stalled", text)),
     ...memberObstacles(facts),
+    ...(pause === null ? [] : [problem("clients-paused", pause)]),
+    ...(capacity === null ? [] : capacityProblems(capacity, facts.shardCount)),
     ...(omitted.length === 0 ? [] : [problem("misconfigured", omissionText(omitted))]),
     ...discarded.map((each) =>
       problem("writes-discarded", `${describeDiscard(each)}. 'crema recover --acknowledge' clears this`),
@@ -109,6 +119,23 @@ function memberFindings({ survey, members, nodeId: self }: ProblemFacts): readon
     if (!FIRST_PERSON_KINDS.includes(kind)) return problem(kind, `${subjectOf(nodes)}: ${text}`, nodes);
     return problem(kind, isOwn ? text : `${text} (reported by ${subjectOf(nodes)})`, nodes);
   });
+}
+
+/** Reports the copies that lack memory, and the failures that the cluster could not absorb. */
+function capacityProblems(
+  { missingCopies: missing, machineLoss, zoneLoss }: CapacityStatus,
+  shardCount: number,
+): readonly Problem[] {
+  const notes = [...lossNotes("machine", machineLoss), ...lossNotes("zone", zoneLoss)];
+  if (missing === undefined) return notes;
+  const text = `${missing.shards} of ${shardCount} shards lack copies, which need memory for ${sizeText(missing.bytes)} and ${missing.keys} keys`;
+  return [problem("few-copies", text), ...notes];
+}
+
+function lossNotes(domain: "machine" | "zone", outcome: LossOutcome | null): readonly Problem[] {
+  if (outcome === null || outcome === "safe") return [];
+  const harm = outcome === "no-room" ? "leave too little memory for all copies" : "cost a group its majority";
+  return [problem(`cannot-lose-${domain}`, `the loss of a ${domain} could ${harm}`)];
 }
 
 function subjectOf(nodes: readonly string[]): string {

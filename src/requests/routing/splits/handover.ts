@@ -29,6 +29,7 @@ import { heirOf, isRouted } from "../../../storage/shard/split/split-routing.ts"
 import { isScript } from "../../../storage/shard/transactions/step.ts";
 import { misplacedError, type PendingRequest, type RoutedRequest } from "../pending-request.ts";
 import type { ShardLane } from "../shard-lane.ts";
+import { attributeTimeout } from "../stalled-client-error.ts";
 import { type Merge, mergeOf, ownerOf, replan } from "./replan.ts";
 import type { RoutingLayout } from "./routing-layout.ts";
 import { gathered, spreadJob } from "./spread-requests.ts";
@@ -163,10 +164,10 @@ export class Handover {
     return isRefused;
   }
 
-  /** Fails the requests whose deadline has passed. */
-  sweep(nowMs: number): void {
+  /** Fails the requests whose deadline has passed. `lateMs` is the time for which a client's event loop was blocked. */
+  sweep(nowMs: number, lateMs: number): void {
     const late = (held: Held): boolean => held.request.deadlineMs <= nowMs;
-    if (this.#held.length > 0) this.#fail(late, unsplitError());
+    if (this.#held.length > 0) this.#fail(late, attributeTimeout(unsplitError(), lateMs));
   }
 
   /** Fails all requests that are in no lane. */

@@ -13,7 +13,7 @@ import type { NodeId } from "../../../foundation/base/ids.ts";
 import type { Rpc } from "../../../network/transport/rpc.ts";
 import type { PauseMode, ServedClientsApi } from "../../admin/member-clients-api.ts";
 
-/** The value of this setting is the mode and the end, separated by a comma. */
+/** The value of this setting is the mode, the end and the origin, separated by commas. Release 0.6.0 omits and ignores the origin. */
 const SETTING = "client-pause";
 const METHOD_SETTLE = "node.settle-pause";
 
@@ -25,6 +25,8 @@ export class ClusterPause {
   readonly #node: PausingMember;
   readonly #calls: Rpc;
   readonly #served: () => ServedClientsApi | null;
+  /** The setting of the pause that was logged last. */
+  #logged: string | undefined;
 
   constructor(node: PausingMember, calls: Rpc, served: () => ServedClientsApi | null) {
     this.#node = node;
@@ -36,17 +38,25 @@ export class ClusterPause {
   /** Passes the cluster's pause to the Redis server. Call it with each new cluster map. */
   apply(): void {
     const { mode, untilMs } = pauseIn(this.#node.control.map?.shared);
-    this.#served()?.setPause(mode, untilMs - this.#clusterTimeMs());
+    this.#served()?.setPause(mode, untilMs - clusterTimeMs(this.#node));
+    const setting = this.#node.control.map?.shared?.restore.get(SETTING);
+    if (setting === this.#logged) return;
+    this.#logged = setting;
+    const description = describePause(this.#node);
+    if (description !== null) this.#node.log("warn", description);
+    else if (setting === undefined) this.#node.log("info", "the pause of Redis clients was ended");
   }
 
   /** As in Redis, a pause during another one results in the later end and the stricter mode. */
-  async begin(mode: PauseMode, forMs: number): Promise<void> {
+  async begin(mode: PauseMode, forMs: number, clientAddress: string): Promise<void> {
     const { control, options, gossip, nodeId } = this.#node;
     await control.settings.change((settings) => {
-      const nowMs = this.#clusterTimeMs();
+      const nowMs = clusterTimeMs(this.#node);
       const present = pauseIn(settings);
       const strictest = present.untilMs > nowMs && present.mode === "all" ? "all" : mode;
-      return [restoreSetting(SETTING, `${strictest},${Math.max(present.untilMs, Math.ceil(nowMs + forMs))}`)];
+      const own = { untilMs: Math.ceil(nowMs + forMs), origin: `${clientAddress} through node ${nodeId}` };
+      const { untilMs, origin } = present.untilMs > own.untilMs ? present : own;
+      return [restoreSetting(SETTING, `${strictest},${untilMs},${origin}`)];
     }, options.requestTimeoutMs);
     const version = control.map?.shared?.version ?? 0;
     const running = otherMembers(this.#node).filter((node) =>
@@ -85,13 +95,22 @@ export class ClusterPause {
       throw error;
     }
   }
-
-  #clusterTimeMs(): number {
-    return this.#node.clock.wallMs() - this.#node.clockSkew.skewMs;
-  }
 }
 
-function pauseIn(settings: SharedSettings | undefined): { mode: PauseMode; untilMs: number } {
-  const [mode, untilMs = 0] = settings?.restore.get(SETTING)?.split(",") ?? [];
-  return { mode: mode === "all" ? mode : "write", untilMs: Number(untilMs) };
+/** Describes the pause that is in force, for the log and the list of problems. Returns null if there is none. */
+export function describePause(node: PausingMember): string | null {
+  const { mode, untilMs, origin } = pauseIn(node.control.map?.shared);
+  const seconds = Math.ceil((untilMs - clusterTimeMs(node)) / 1_000);
+  if (untilMs === 0 || seconds <= 0) return null;
+  const held = mode === "all" ? "all commands" : "the writes";
+  return `CLIENT PAUSE from ${origin} holds back ${held} of Redis clients for another ${seconds} s; 'crema clients --unpause' ends it`;
+}
+
+function clusterTimeMs({ clock, clockSkew }: PausingMember): number {
+  return clock.wallMs() - clockSkew.skewMs;
+}
+
+function pauseIn(settings: SharedSettings | undefined): { mode: PauseMode; untilMs: number; origin: string } {
+  const [mode, untilMs = 0, origin = "an unknown client"] = settings?.restore.get(SETTING)?.split(",") ?? [];
+  return { mode: mode === "all" ? mode : "write", untilMs: Number(untilMs), origin };
 }

@@ -78,8 +78,8 @@ export class MemberClients implements MemberClientsApi {
     return owner !== null && (await this.#call(owner, user, id, ["unblock", error])) === true;
   }
 
-  pause(mode: PauseMode, forMs: number): Promise<void> {
-    return this.#pause.begin(mode, forMs);
+  pause(mode: PauseMode, forMs: number, clientAddress: string): Promise<void> {
+    return this.#pause.begin(mode, forMs, clientAddress);
   }
 
   unpause(): Promise<void> {

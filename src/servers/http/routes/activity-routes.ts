@@ -14,6 +14,7 @@ import { badRequest } from "../http-failure.ts";
 import type { HttpRequest } from "../http-request.ts";
 import type { Route } from "../http-route.ts";
 import type { HttpServices } from "../http-services.ts";
+import { order } from "./admin-routes.ts";
 
 const LIMIT_DEFAULT = 20;
 const LIMIT_MAX = 1_000;
@@ -29,8 +30,13 @@ export function activityRoutes({ admin }: HttpServices): readonly Route[] {
     right,
     run: async (request) => ({ body: await list(admin.activity, request, limitIn(request)) }),
   });
+  const unpause = order("/clients/unpause", async () => {
+    await admin.clients.unpause();
+    return { paused: false };
+  });
   return [
     route("/clients", "client|list", listClients),
+    { ...unpause, right: "client|unpause" },
     route("/hotkeys", "crema|status", listHotKeys),
     route("/locks", "crema|status", listLocks),
   ];

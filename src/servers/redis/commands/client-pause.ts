@@ -44,7 +44,7 @@ export const PAUSE: Subcommand<Request> = {
     else {
       client.runningPauses++;
       const paused = client.services.admin.clients
-        .pause(mode, Number(forMs))
+        .pause(mode, Number(forMs), client.connection.remoteAddress)
         .finally(() => client.runningPauses--);
       answerWhenDone(request, paused, () => request.ok());
     }

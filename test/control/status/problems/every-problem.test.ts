@@ -5,6 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { statusCommand } from "../../../../cli/operator/show.ts";
 import { PLAIN } from "../../../../cli/terminal/colours.ts";
+import { stateProblems } from "../../../../src/control/status/health/status-problems.ts";
 import { addDiscardReport } from "../../../../src/fleet/cluster/settings/discard-reports.ts";
 import { shardId } from "../../../../src/foundation/base/ids.ts";
 import { PROBLEM_KINDS, type ProblemKind } from "../../../../src/servers/admin/problems.ts";
@@ -132,8 +133,19 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     clock.wallMs = () => wallMs() + 120_000;
   },
   "flag-overridden": reportedByProcess("flag-overridden"),
+  "cannot-lose-machine": ({ fleet, machines }) => fleet.result(fleet.leave(machines[1].life)),
+  "cannot-lose-zone": ({ fleet, machines }) => fleet.add(1, machines, { zone: "second" }),
+  "clients-paused": ({ fleet, troubled }) =>
+    fleet.result(troubled.clients.pause("all", 3_600_000, "10.1.1.1:5000")),
+  "seeds-gone": async ({ fleet, machines }) => {
+    await fleet.add(1, [machines[1]]);
+    await fleet.result(fleet.leave(machines[1].life));
+  },
+  "client-stalled": ({ troubled }) => {
+    troubled.connectedClients.stallProblems = () => ["a client blocks its own event loop"];
+  },
   misconfigured: ({ troubled }) =>
-    Object.defineProperty(troubled.membership, "seedProblem", { value: "no seed leads to this cluster" }),
+    Object.defineProperty(troubled.ownAddress, "problem", { value: "the address is unreachable" }),
   other: reportedByProcess("a-kind-of-a-later-release"),
 };
 
@@ -239,4 +251,16 @@ test("a burst of failures, as in a failover, is no problem", async () => {
   const { troubled, repeat, status } = await startFleet();
   await repeat(10, () => (troubled.meter.counts.client.failures += 1_000));
   await repeat(50, async () => expect((await status()).problemList).toEqual([]));
+});
+
+test("a shard lacks a copy until its replacement votes", async () => {
+  const healthy = await (await startFleet()).status();
+  const [shard] = healthy.shards;
+  const problemsWith = (change) => stateProblems({ ...healthy, shards: [{ ...shard, ...change }] });
+  const others = shard.voters.filter((node) => node !== shard.leader);
+  for (const learners of [[], others])
+    expect(problemsWith({ voters: [shard.leader], learners })).toMatchObject([
+      { kind: "few-copies", text: expect.stringContaining("one copy") },
+    ]);
+  expect(problemsWith({ learners: ["newcomer"] })).toEqual([]);
 });

@@ -162,7 +162,8 @@ describe("a document", () => {
       ...FLAG_NAMES,
       ...COMMANDS.flatMap(({ flags }) => flags.map(({ name }) => name)),
     ]);
-    for (const extra of ["http", "user", "server-ca", "server-name", "help", "version"]) known.add(extra);
+    for (const extra of ["imports", "no-full", "http", "user", "server-ca", "server-name", "help", "version"])
+      known.add(extra);
     const named = [...readSource(file).matchAll(/`--([a-z][a-z-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !known.has(name))).toEqual([]);
   });

@@ -65,7 +65,7 @@ describe("a source comment", () => {
     ["/** @see calls/nothing.ts */", ["calls/nothing.ts"]],
     ["run(); // as in `nothing.test.ts`", ["nothing.test.ts"]],
     [" * (docs/decisions/0099), and decision 0098", ["0099", "0098"]],
-    [" * @see raft/standby.ts, ../swim/swim.ts, decisions/0030, https://example.com/spec.md", []],
+    [" * @see raft/standby.ts, ../host/gossip.ts, decisions/0030, https://example.com/spec.md", []],
     ['import { nothing } from "./nothing.ts";', []],
   ])("is checked in %s", (line, broken) => {
     expect(brokenNamesIn("src/consensus/raft/raft.ts", line)).toEqual(broken);
@@ -90,7 +90,7 @@ describe("the check for paths", () => {
     "src/nothing/<name>.ts",
     ".ci/nothing",
     "nothing.test.ts",
-    "chaos/voter-dies",
+    "integration/voter-dies",
   ])("rejects %s", (code) => {
     expect(brokenPathsIn(code)).toHaveLength(1);
   });

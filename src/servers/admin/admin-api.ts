@@ -113,7 +113,7 @@ export interface AdminApi {
   upgradePlan(): Promise<UpgradePlan>;
   /** Has the cluster use what the newer release brought, for good. @see Upgrade.run */
   upgrade(by: string): Promise<UpgradePlan>;
-  /** Writes the section of one shard, as `wire/backup/backup-codec.ts` describes it. @see Backups.send */
+  /** Writes the section of one shard, as `backup/format/backup-codec.ts` describes it. @see Backups.send */
   backupShard(shard: ShardId, sink: BackupSink, signal: AbortSignalLike): Promise<void>;
   /** All keys and their changes, for a replica of Redis. @see Feeds.open */
   openFeed(options: FeedOptions): Feed;

@@ -147,7 +147,7 @@ export class ShardState<Components extends ShardComponents = ShardComponents> {
   fence: KeyFence | null = null;
   /** The number of shards that this one is one of, or was until it retired; 0 while it is as it was founded. */
   splitCount = 0;
-  /** By which senders must route; 0 while the shard is as it was founded. @see placement/layout-version.ts */
+  /** By which senders must route; 0 while the shard is as it was founded. @see sharding/layout-version.ts */
   layoutVersion = 0;
   split: SplitState = NO_SPLITS;
   /** Call {@link place} after changing its `halvings` or `isRetired`. */

@@ -1,4 +1,4 @@
-/** Formats the reports of `contracts/activity.ts` as tables of text, which the command line and the dashboard both show. */
+/** Formats the reports of `traffic/activity.ts` as tables of text, which the command line and the dashboard both show. */
 import type {
   ClientList,
   Coverage,

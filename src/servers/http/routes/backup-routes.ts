@@ -1,6 +1,6 @@
 /**
  * Backup and restore by HTTP: what there is, the section of one shard as a stream, and one block of entries put back.
- * What the bytes mean is in `wire/backup/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
+ * What the bytes mean is in `backup/format/backup-codec.ts`; `crema backup` and `crema restore` are the clients.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";

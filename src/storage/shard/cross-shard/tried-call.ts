@@ -1,4 +1,4 @@
-/** Runs a call on the copy of one key. Steps on parts of a string are tried as calls too. @see string-steps.ts */
+/** Runs a call on the copy of one key. Steps on parts of a string are tried as calls too. @see workspace.ts */
 import { STRING_COMMANDS } from "../changes/apply-record.ts";
 import { checkedCommand } from "../execution/command-table.ts";
 import { runCall } from "../execution/run-command.ts";

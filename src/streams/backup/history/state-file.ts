@@ -1,4 +1,4 @@
-/** The state at a restore point as a backup file. @see wire/backup/backup-codec.ts */
+/** The state at a restore point as a backup file. @see backup/format/backup-codec.ts */
 
 import { shardId } from "../../../foundation/base/ids.ts";
 import type { HashModulo } from "../../../foundation/sharding/shard-map.ts";

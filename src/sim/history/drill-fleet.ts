@@ -78,6 +78,13 @@ export class DrillFleet {
     return [...new Set(lives.map(nameOf))].map((name) => lives.filter((life) => nameOf(life) === name));
   }
 
+  /** Draws a member for a request. It avoids those that are starting, which may learn of their removal and never respond. */
+  drawMember(): FleetLife {
+    const { fleet, random } = this.#episode;
+    const started = fleet.members.filter(({ node }) => node.startGate.reason === null);
+    return pick(random, started.length > 0 ? started : fleet.members);
+  }
+
   /** Returns a group that would have no leader or no majority of running voters without the nodes `lost`. */
   stoppedGroup(lost: readonly FleetLife[] = []): GroupId | undefined {
     const running = this.#episode.fleet.lives.flatMap((life) =>

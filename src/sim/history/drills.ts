@@ -150,7 +150,7 @@ class Drills {
     const { view } = this.#nodes;
     const promise = "a node that is safe to stop takes nothing with it";
     const life = pick(random, fleet.lives);
-    if (random.nextBelow(4) > 0) await this.#crash(life);
+    await this.#crash(life);
     let needsHandOver = false;
     const isSafe = async (): Promise<boolean> => {
       // The only voter of a group may stop because it hands over to its standby.
@@ -198,8 +198,8 @@ class Drills {
 
   /** Returns the status from any member. It must list a problem if a shard lacked a copy both before and after the request. */
   async #status(): Promise<ClusterStatus> {
-    const { fleet, random } = this.#episode;
-    const life = pick(random, fleet.members);
+    const { fleet } = this.#episode;
+    const life = this.#nodes.drawMember();
     const due = Math.min(COPIES, fleet.members.filter(({ node }) => node.notReadyReason() === null).length);
     const lacksCopy = (group: GroupId): boolean =>
       group !== SYSTEM_GROUP && this.#nodes.copiesOf(group) < due;
@@ -220,12 +220,11 @@ class Drills {
 
   /** Requires all data and every majority, from the nodes that run now. */
   async #verify(promise: string): Promise<void> {
-    const { fleet, random } = this.#episode;
     await until(this.#episode, promise, () => {
       const stopped = this.#nodes.stoppedGroup();
       return stopped === undefined ? null : `group ${stopped} has no leader with a majority`;
     });
-    const lost = this.#data.whatIsLost(pick(random, fleet.members));
+    const lost = this.#data.whatIsLost(this.#nodes.drawMember());
     demand(this.#episode, promise, await call(this.#episode, promise, lost));
   }
 

@@ -45,6 +45,7 @@ export interface BootOptions
       | "deadGraceMs"
       | "drainTimeoutMs"
       | "maxMemoryBytes"
+      | "maxEntries"
       | "evictionPolicy"
       | "snapshotBytesPerSecondMax"
     >

@@ -43,6 +43,14 @@ async function missingAfter(fleet: Fleet, limitMs: number): Promise<string | nul
   }
 }
 
+/** Whether the cluster reports copies that it has no memory for. A full cache does not count, because it must evict keys for them. */
+export async function lacksMemoryForCopies(fleet: Fleet): Promise<boolean> {
+  const snapshot = fleet.members[0]?.node.control.snapshot();
+  if (snapshot === undefined || !(await fleet.settle(snapshot, REQUEST_LIMIT_MS))) return false;
+  const { missingCopies, isCache } = await snapshot;
+  return missingCopies !== null && !isCache;
+}
+
 /** Whether transactions still hold keys anywhere. Each client that died with one delays the others by two seconds. */
 export function holdsKeys({ lives }: Fleet): boolean {
   for (const { node } of lives)

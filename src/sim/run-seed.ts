@@ -51,7 +51,7 @@ import { WITHOUT_DATA } from "./faults/without-data-faults.ts";
 import { Fleet } from "./fleet.ts";
 import { playEpisodes } from "./history/episodes.ts";
 import { describeThrown, Judge } from "./judge.ts";
-import { becomesWhole, holdsKeys, keepsLimits, servesEverywhere } from "./liveness.ts";
+import { becomesWhole, holdsKeys, keepsLimits, lacksMemoryForCopies, servesEverywhere } from "./liveness.ts";
 import type { FleetLife, Machine } from "./machine.ts";
 import { FeatureMix, nodeOptionsOf, workerAt } from "./mix/feature-mix.ts";
 import { FEATURES } from "./mix/features.ts";
@@ -313,7 +313,18 @@ class Run {
   }
 
   async #becomeWhole(promise: string, limitMs?: number): Promise<void> {
-    const missing = await becomesWhole(this.#fleet, limitMs);
+    let missing = await becomesWhole(this.#fleet, limitMs);
+    for (let added = 0; missing !== null && added < this.#options.nodes; added++) {
+      if (this.#limits === null || !(await lacksMemoryForCopies(this.#fleet))) break;
+      const machine = this.#fleet.addMachine();
+      this.#fleet.trace.say(
+        this.#fleet.nowMs,
+        "storm",
+        "copies lack memory, so a machine without limits is added",
+      );
+      this.#fleet.boot(machine, this.#seedsFor(machine), { maxMemoryBytes: 0, maxEntries: 0 });
+      missing = await becomesWhole(this.#fleet, limitMs);
+    }
     if (missing !== null) this.#judge.fail("liveness", promise, missing, this.#judge.everybody());
   }
 

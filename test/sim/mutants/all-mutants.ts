@@ -2,6 +2,7 @@
  * Every mutant there is. A new one is added to the list of its module.
  */
 
+import { ASSURANCE_MUTANTS } from "./assurance-mutants.ts";
 import { BACKUP_MUTANTS } from "./backup-mutants.ts";
 import { CACHE_MUTANTS } from "./cache-mutants.ts";
 import { CHANGE_MUTANTS } from "./change-mutants.ts";
@@ -75,6 +76,7 @@ export const ALL_MUTANTS: readonly Mutant[] = Object.freeze([
   ...REDIS_MUTANTS,
   ...DRAIN_MUTANTS,
   ...PLANNER_MUTANTS,
+  ...ASSURANCE_MUTANTS,
   ...SLOW_MUTANTS,
   ...FOUND_BUGS,
 ]);

@@ -30,7 +30,7 @@ export const PLACEMENT_MUTANTS: readonly Mutant[] = Object.freeze([
   mutant(
     "rule-is-checked-only-before-the-fence",
     "The keys are not checked again behind the fence: one that was created in between is stranded.",
-    "fleet/placement-rules/rule-changes.ts",
+    "control/placement-rules/rule-changes.ts",
     "await this.#checkAll(pending, checked, what)",
     "checked",
   ),

@@ -45,7 +45,8 @@ test("a recovery puts nothing on members of weight 0, and does not wait for one 
   await cluster.until(() => cluster.ready, 20_000);
   await cluster.run(3_000);
   for (const member of holders.slice(1)) cluster.kill(member);
-  await cluster.run(10_000);
+  const knowsDeaths = ({ node }) => node.gossip.livingCount === cluster.living.length;
+  expect(await cluster.until(() => cluster.living.every(knowsDeaths), 30_000)).toBe(true);
   const { recovery } = coordinator.node.control;
   const { lost, steps } = await cluster.settle(recovery.plan());
   expect(steps.some(({ lastIndex }) => lastIndex === 0)).toBe(true);

@@ -5,7 +5,7 @@
 export { CremaClient } from "./crema-client.ts";
 export type { Address } from "./foundation/base/address.ts";
 export { CremaError, type CremaErrorCode } from "./foundation/base/errors.ts";
-export type { SeedProvider, SeedRequest } from "./foundation/ports/seed-provider.ts";
+export type { SeedProvider, SeedRequest } from "./foundation/config/seed-provider.ts";
 export { type Consistency, TooFewAnswersError } from "./keyspaces/eventual/consistency.ts";
 export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
 export type { CacheStats, Codec } from "./library/api/cache-api.ts";

@@ -41,7 +41,7 @@ export {
   type NodeOptions,
 } from "./foundation/config/options.ts";
 export type { GivenReplicaOptions } from "./foundation/config/replica-options.ts";
-export type { SeedProvider, SeedRequest } from "./foundation/ports/seed-provider.ts";
+export type { SeedProvider, SeedRequest } from "./foundation/config/seed-provider.ts";
 export { type Consistency, TooFewAnswersError } from "./keyspaces/eventual/consistency.ts";
 export type { KeyspaceSettings } from "./keyspaces/eventual/settings.ts";
 export type { EventualStorage, StoredChange } from "./keyspaces/eventual/storage.ts";

@@ -81,10 +81,8 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   opentelemetry: system("api/crema-cache.ts contracts base", "@opentelemetry/api"),
   index:
     deterministic(`crema-replica crema-node status/events/event-text.ts admin eventual-api services api backup/backup-api.ts changes contracts
-     eventual member cluster config ports/seed-provider.ts base`),
-  "client-index": deterministic(
-    "crema-client client eventual-api api changes contracts eventual ports/seed-provider.ts base",
-  ),
+     eventual member cluster config base`),
+  "client-index": deterministic("crema-client client eventual-api api changes contracts eventual base"),
   "crema-replica": deterministic("crema-node run admin api/crema-cache.ts contracts config base"),
   "crema-node": deterministic(
     "run placement-rules admin eventual-api services api contracts eventual member cluster config sharding base",
@@ -213,7 +211,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
 
   member: deterministic("cluster host transport config ports base"),
   cluster: deterministic(
-    "placement host log-store raft transport swim-codec shard-codec scheduler ports sharding encoding base",
+    "placement host log-store raft transport swim-codec shard-codec config/seed-provider.ts scheduler ports sharding encoding base",
   ),
   placement: pure("base"),
 
@@ -225,7 +223,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   "raft-codec": deterministic("raft encoding base"),
   raft: pure("base"),
 
-  discovery: system("config ports/seed-provider.ts base", "node:* @aws-sdk/client-ec2 multicast-dns"),
+  discovery: system("config base", "node:* @aws-sdk/client-ec2 multicast-dns"),
   net: system("transport/name-cache.ts transport/network.ts swim-codec ports encoding base"),
   transport: deterministic("scheduler ports encoding base", "node:buffer"),
   "swim-codec": deterministic("swim encoding base"),
@@ -247,7 +245,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   store: pure("base"),
   "log-files": pure("ports/clock.ts"),
 
-  config: deterministic("ports/seed-provider.ts base"),
+  config: deterministic("base"),
   logging: deterministic("scheduler ports base"),
   scheduler: pure("ports"),
   ports: pure("base"),

@@ -9,13 +9,13 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../../foundation/base/address.ts";
-import type { SeedProvider } from "../ports/seed-provider.ts";
 import { checkBackupOptions } from "./backup-options.ts";
 import { checkExportOptions } from "./export-options.ts";
 import type { OptionValue } from "./option-kinds.ts";
 import { DEFAULT_CLUSTER_PORT, NODE_OPTIONS } from "./option-table.ts";
 import { checkRecoveryOptions } from "./recovery-options.ts";
 import type { REPLICA_OPTIONS } from "./replica-option-table.ts";
+import type { SeedProvider } from "./seed-provider.ts";
 import { CUSTOM_PREFIX, isProviderSeed } from "./seed-source.ts";
 
 export {

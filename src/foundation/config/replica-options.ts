@@ -1,9 +1,9 @@
 /** Which options a read replica takes. It refuses the others, and a member refuses those of a replica. */
 
 import type { Address } from "../../foundation/base/address.ts";
-import type { SeedProvider } from "../ports/seed-provider.ts";
 import { NODE_OPTIONS } from "./option-table.ts";
 import { type NodeOptions, resolveNodeOptions } from "./options.ts";
+import type { SeedProvider } from "./seed-provider.ts";
 
 type OptionName = keyof NodeOptions;
 type OwnName = Extract<OptionName, `replica${Capitalize<string>}`>;

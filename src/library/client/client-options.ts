@@ -5,7 +5,7 @@
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { PASSWORD_BYTES_MAX, USER_BYTES_MAX } from "../../network/transport/format/login-codec.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 

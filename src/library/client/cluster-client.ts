@@ -26,8 +26,8 @@ import {
   shardId,
 } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import { FallbackConnection } from "../../network/transport/fallback-connection.ts";

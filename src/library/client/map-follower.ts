@@ -18,8 +18,8 @@ import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts
 import type { NodeId } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { DEFAULT_CLUSTER_PORT } from "../../foundation/config/options.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { type Clock, sleep, type Timer } from "../../foundation/ports/clock.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import type { Identity } from "../../network/transport/format/handshake-codec.ts";
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";

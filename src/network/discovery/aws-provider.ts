@@ -1,7 +1,7 @@
 /** `aws:tag=KEY=VALUE`: running EC2 instances. Credentials and settings are those of the AWS tools. */
 import type { Instance } from "@aws-sdk/client-ec2";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { AwsSource } from "../../foundation/config/seed-source.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import { AwsConnection } from "./aws-connection.ts";
 import { readAwsSettings } from "./aws-settings.ts";
 import { loadPackage } from "./load-package.ts";

@@ -1,7 +1,7 @@
 /** `exec:COMMAND`: the standard output of a program, which runs without a shell and without the node's secrets. */
 import { spawn } from "node:child_process";
 import { errorCode } from "../../foundation/base/system-error.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { LIST_BYTES_MAX, readAddressList } from "./address-list.ts";
 
 const ERROR_CHARACTERS_MAX = 300;

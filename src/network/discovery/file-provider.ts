@@ -1,7 +1,7 @@
 /** `file:PATH`. The file is read every second, which also works where change notifications do not: on network and projected volumes. */
 import { readFile, stat } from "node:fs/promises";
 import { resolve } from "node:path";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { LIST_BYTES_MAX, readAddressList } from "./address-list.ts";
 
 export function fileProvider(given: string): SeedProvider {

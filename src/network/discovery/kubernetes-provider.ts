@@ -9,9 +9,9 @@ import type { IncomingMessage } from "node:http";
 import { get, type RequestOptions } from "node:https";
 import { join } from "node:path";
 import type { Address } from "../../foundation/base/address.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { KubernetesSource } from "../../foundation/config/seed-source.ts";
 import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 
 const ACCOUNT = "/var/run/secrets/kubernetes.io/serviceaccount";
 /** A pod's description has several kilobytes, and a page is parsed in one turn. */

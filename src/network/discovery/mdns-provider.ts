@@ -17,7 +17,7 @@ import {
   isWildcardHost,
   parseAddress,
 } from "../../foundation/base/address.ts";
-import type { SeedProvider, SeedRequest } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider, SeedRequest } from "../../foundation/config/seed-provider.ts";
 import { loadPackage } from "./load-package.ts";
 
 const SERVICE = "_crema._tcp.local";

@@ -4,8 +4,8 @@ import type { Address } from "../../foundation/base/address.ts";
 import { unreachable } from "../../foundation/base/assert.ts";
 import type { CloseStack } from "../../foundation/base/close-stack.ts";
 import { isSeedProvider } from "../../foundation/config/options.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { isProviderSeed, parseSeedSource } from "../../foundation/config/seed-source.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 
 /** The providers among `seeds`, registered in `resources`. Rejects with `TypeError` if one cannot work in this process. */
 export async function openProviders(

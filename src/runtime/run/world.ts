@@ -22,12 +22,12 @@ import {
   type GivenNodeOptions,
   type NodeOptions,
 } from "../../foundation/config/options.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { UnusableSetting } from "../../foundation/config/unusable-setting.ts";
 import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../foundation/logging/request-log.ts";
 import type { DataBounds } from "../../foundation/ports/machine.ts";
 import { type NoteFile, VolatileNoteFile } from "../../foundation/ports/note-file.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
 import { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import { type KeyHash, loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { Replica } from "../../keyspaces/eventual/replica.ts";

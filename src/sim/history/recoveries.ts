@@ -5,7 +5,7 @@
  */
 
 import { CremaError } from "../../foundation/base/errors.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { FleetLife, Machine } from "../machine.ts";
 import { pick } from "../pick.ts";
 import { type Episode, namesOf } from "./episode.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { Address } from "../../foundation/base/address.ts";
-import type { SeedProvider } from "../../foundation/ports/seed-provider.ts";
+import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import type { Machine } from "../machine.ts";
 import type { Scenario } from "./scenario.ts";
 import type { ScenarioWorld } from "./scenario-world.ts";

@@ -11,8 +11,8 @@ import {
 } from "../../../foundation/base/address.ts";
 import { backoffMs } from "../../../foundation/base/backoff.ts";
 import type { Random } from "../../../foundation/base/random.ts";
+import type { SeedProvider } from "../../../foundation/config/seed-provider.ts";
 import type { Clock, Timer } from "../../../foundation/ports/clock.ts";
-import type { SeedProvider } from "../../../foundation/ports/seed-provider.ts";
 import { ListingHistory } from "./listing-history.ts";
 
 export const LIST_TIMEOUT_MS = 10_000;

@@ -82,7 +82,9 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   index:
     deterministic(`crema-replica crema-node status/events/event-text.ts admin eventual-api services api backup/backup-api.ts changes contracts
      eventual member cluster config base`),
-  "client-index": deterministic("crema-client client eventual-api api changes contracts eventual base"),
+  "client-index": deterministic(
+    "crema-client client eventual-api api changes contracts eventual config/seed-provider.ts base",
+  ),
   "crema-replica": deterministic("crema-node run admin api/crema-cache.ts contracts config base"),
   "crema-node": deterministic(
     "run placement-rules admin eventual-api services api contracts eventual member cluster config sharding base",

@@ -12,7 +12,7 @@ export function mergeObstacles(fleet: FleetSnapshot, reports: readonly SplitRepo
   return [
     ...(mayHalve(fleet.map) ? [] : ["a restore, a repair or a change of the placement rules is in progress"]),
     ...[...clients].map((client) => `${client} is connected`),
-    ...(fleet.map.split?.mergePhase === undefined ? fleet.unreported : []).map(
+    ...(fleet.map.split?.mergePhase === undefined ? fleet.silent : []).map(
       (node) => `member ${node} has not reported its free memory`,
     ),
     ...memoryShortages(fleet),

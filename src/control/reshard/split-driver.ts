@@ -9,6 +9,7 @@ import type { AdvanceMerge, MapCommand } from "../../fleet/cluster/map-command.t
 import { isMerging, isSplitting, servingVersion } from "../../fleet/cluster/split-commands.ts";
 import { askMembers } from "../../fleet/member/ask-members.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
+import type { NodeId } from "../../foundation/base/ids.ts";
 import { halvingsIn } from "../../foundation/sharding/layout-version.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import { mergeObstacles } from "./merge-obstacles.ts";
@@ -72,9 +73,12 @@ export class SplitDriver {
     map: ClusterMap,
   ): Promise<{ readonly pairsReady: number; readonly obstacles: readonly string[] }> {
     const isHalving = map.split?.mergePhase === "halving";
+    // A member that is down holds no copies in memory, so the merge does not wait for its report.
+    const isUp = (node: NodeId): boolean =>
+      !["dead", "left"].includes(this.#node.gossip.member(node)?.state ?? this.#node.presumedState(node));
     const [reports, fleet] = await Promise.all([
       this.gatherReports(),
-      isHalving ? null : this.#node.control.snapshot({ map }),
+      isHalving ? null : this.#node.control.snapshot({ map, isUp }),
     ]);
     return {
       pairsReady: readyPairs(map, reports),

@@ -129,6 +129,11 @@ export class FleetSnapshot {
     );
   }
 
+  /** The {@link unreported} members that are up, and so may be short of memory. */
+  get silent(): readonly NodeId[] {
+    return this.unreported.filter((node) => this.#isUp(node));
+  }
+
   /** The placement that the leader of the system group works towards. */
   get plan(): PlacementPlan {
     this.#plan ??= placementPlan(this.map, this.#facts.usage, this.#trends);

@@ -1,9 +1,10 @@
 /**
  * Ports for servers that must know each other's address before they start. Any other server should listen on port 0.
  *
- * A port cannot stay bound until its server starts, so each has a lock: the TCP port {@link COUNT} above it, on which this process
- * listens until it exits. No other call, in any process, then returns that port, not even while its server is down for a restart.
- * Both ranges lie below the one from which the system assigns ports.
+ * A port cannot stay bound until its server starts, so each has a lock: the UDP port {@link COUNT} above it, which this process
+ * holds until it exits. No other call, in any process, then returns that port, not even while its server is down for a restart.
+ * Both ranges lie below the one from which the system assigns ports. The lock is not a TCP port, because Redis Cluster needs that
+ * one for its bus.
  */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -27,12 +28,12 @@ export async function freePorts(count: number, span = 1): Promise<readonly numbe
 
 /** Takes the lock of `port`. Returns false if the port is reserved or in use. */
 export async function reservePort(port: number): Promise<boolean> {
-  const lock = createServer().unref();
+  const lock = createSocket("udp4").unref();
   const server = createServer();
   const socket = createSocket("udp4");
   try {
     // The lock comes first, because probing a reserved port could make the start of its server fail.
-    await once(lock.listen(port + COUNT, HOST), "listening");
+    await once(lock.bind(port + COUNT, HOST), "listening");
     await once(server.listen(port, HOST), "listening");
     await once(socket.bind(port, HOST), "listening");
     return true;

@@ -159,12 +159,8 @@ describe.each(SERVERS)("following %s", (program) => {
 
   it("follows each primary of a Redis Cluster, through a failover and a FLUSHALL on one of them", async () => {
     const start = async () => {
-      // Redis 6 puts the cluster bus 10,000 above the port.
-      const isUsable = (port: number) => (port < 55_000 ? { "cluster-enabled": "yes" } : {});
-      for (;;) {
-        const server = await startRedis(program, isUsable).catch(() => null);
-        if (server !== null && server.port < 55_000) return { ...server, redis: clientAt(server.port) };
-      }
+      const server = await startRedis(program, { "cluster-enabled": "yes" });
+      return { ...server, redis: clientAt(server.port) };
     };
     const [one, two, standby] = await Promise.all([start(), start(), start()]);
     for (const [at, { redis }] of [one, two].entries())

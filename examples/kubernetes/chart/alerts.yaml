@@ -302,7 +302,7 @@ groups:
 
       - alert: CremaCannotLoseMachine
         expr: max by (node) (crema_problems{job="crema",kind="cannot-lose-machine"}) > 0
-        for: 30m
+        for: 15m
         labels:
           severity: warning
         annotations:
@@ -311,7 +311,7 @@ groups:
 
       - alert: CremaCannotLoseZone
         expr: max by (node) (crema_problems{job="crema",kind="cannot-lose-zone"}) > 0
-        for: 30m
+        for: 15m
         labels:
           severity: warning
         annotations:
@@ -329,7 +329,7 @@ groups:
 
       - alert: CremaSeedsGone
         expr: max by (node) (crema_problems{job="crema",kind="seeds-gone"}) > 0
-        for: 1h
+        for: 15m
         labels:
           severity: info
         annotations:

@@ -77,6 +77,8 @@ describe("crema status", () => {
         "warning: system group: two copies",
         "warning: 1 of 4 shards: two copies",
         "warning: 1 of 4 shards: no quorum",
+        "warning: 1 of 4 shards: one copy, until new replicas have caught up",
+        "warning: 1 of 4 shards: two copies, until new replicas have caught up",
         "",
         "NODE  NAME    STATE      RELEASE  CLUSTER         REDIS  HTTP  LEADS  HOLDS",
         "aaaa  node-1  disk full  0.2.0    127.0.0.1:7946   6380  7980      2      4",

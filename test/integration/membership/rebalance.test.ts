@@ -38,14 +38,15 @@ it("paused through one node, it moves nothing to a newcomer but what died; resum
   const before = await cluster.status();
   await Promise.all(listeners.map((node) => untilTold(node, before.shards)));
   expect(await order(newcomers[1], "/rebalance/resume")).toEqual({ paused: false });
-  const even = await waitUntil("all is where the plan has it", 60_000, async () => {
+  // On a busy machine a member may count as slow for a while, and the plan then gives it no leaderships.
+  await waitUntil("all is where the plan has it, in equal shares", 60_000, async () => {
     const status = await rebalance(newcomers[1]);
     if (status.replicasToMove > 0 || status.leadersToMove > 0) throw new Error(JSON.stringify(status.shards));
-    return status;
+    expect(cluster.running.map((node) => shareOf(status, node))).toMatchObject(
+      Array.from({ length: 4 }, () => ({ replicas: 12, leaders: 4 })),
+    );
+    return true;
   });
-  expect(cluster.running.map((node) => shareOf(even, node))).toMatchObject(
-    Array.from({ length: 4 }, () => ({ replicas: 12, leaders: 4 })),
-  );
 
   const after = await cluster.status();
   await Promise.all(listeners.map((node) => untilTold(node, after.shards)));

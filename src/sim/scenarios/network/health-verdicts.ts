@@ -22,7 +22,8 @@ export const healthVerdicts: Scenario = {
   meaning:
     "members hang or their disks fail: status, readiness, gauges and safe-to-stop predict whether writes succeed",
   storage: "disk",
-  shards: [4],
+  // With one shard an impaired member may lead nothing, so that no missing report of a leader reveals it.
+  shards: [1, 4],
   async run(world) {
     await world.found(world.pick([3, 3, 5]), () => ({ deadGraceMs: 600_000 }));
     for (const count of [0, 1, 2]) {

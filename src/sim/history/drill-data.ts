@@ -21,7 +21,7 @@ const REQUEST = Object.freeze({ timeoutMs: 20_000 });
 export class DrillData {
   readonly #episode: Episode;
   readonly #rows: string[] = [];
-  /** For one counter in each shard, the number of acknowledged increments. */
+  /** The number of acknowledged increments of each counter. Every shard has one counter. */
   readonly #counters = new Map<string, number>();
   #timer: Timer | null = null;
 

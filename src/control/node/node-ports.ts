@@ -59,6 +59,8 @@ export interface NodePorts {
   readonly processMemory?: DataBounds;
   /** The total time in which the event loop was not waiting. Absent: the node never counts as saturated. */
   readonly busyMs?: () => number;
+  /** The share of a processor that the process gets while it has work, from 0 to 1. It is called once a second. Absent: 1. */
+  readonly processorShare?: () => number;
   readonly store: LogStore;
   /** Their owner closes them. Default: none. */
   readonly backupStores?: BackupStores;

@@ -22,6 +22,7 @@ import { SYSTEM_MACHINE } from "../../network/net/system-machine.ts";
 import type { UserTlsAcceptor } from "../../network/net/user-tls.ts";
 import { OwnRoute } from "../../network/transport/own-route.ts";
 import { fsyncPolicy } from "./fsync-policy.ts";
+import { processorShareMeter } from "./processor-share.ts";
 import type { Promotion } from "./promotion.ts";
 import { VERSION } from "./version.ts";
 import type { World } from "./world.ts";
@@ -104,6 +105,7 @@ async function open(
       backupStores: world.backupStores,
       machine: SYSTEM_MACHINE,
       busyMs: () => performance.eventLoopUtilization().active,
+      processorShare: processorShareMeter(),
       ...(whereabouts === null ? {} : { whereabouts }),
       ...(memory === null ? {} : { memory }),
       ...(processMemory === null ? {} : { processMemory }),

@@ -79,7 +79,10 @@ export interface ConsensusListener {
 
 export interface ConsensusLayerDeps {
   readonly base: BaseLayer;
-  readonly ports: Pick<NodePorts, "store" | "datagrams" | "host" | "probe" | "journal" | "leaseClock">;
+  readonly ports: Pick<
+    NodePorts,
+    "store" | "datagrams" | "host" | "probe" | "journal" | "leaseClock" | "processorShare"
+  >;
   readonly random: Readonly<Record<"groups" | "gossip" | "control", Random>>;
   readonly resources: CloseStack;
   readonly above: ListenerSlot<ConsensusListener>;
@@ -175,6 +178,7 @@ export function createConsensusLayer(deps: ConsensusLayerDeps): ConsensusLayer {
     links,
     calls,
     version,
+    processorShare: deps.ports.processorShare ?? (() => 1),
     onChange: (slowness, reason) => {
       base.standing.slownessChanged(slowness, reason);
       above.listener.identityChanged();

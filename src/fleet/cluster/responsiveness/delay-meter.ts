@@ -33,12 +33,17 @@ export class DelayMeter {
     for (const history of [this.#eventLoop, this.#disk, ...this.#links.values()]) history.endPeriod(periodMs);
   }
 
+  /** The longest recent stall of this process. */
+  get stallMs(): number {
+    return this.#eventLoop.recurringMs(LATEST_STALL, 1) ?? 0;
+  }
+
   /**
    * Returns the delays from which this node decides whether it is slow. A delay of the disk or link does not count if a stall of
    * this process explains it.
    */
   present(horizon: Horizon): Delays {
-    const stallMs = this.#eventLoop.recurringMs(LATEST_STALL, 1) ?? 0;
+    const { stallMs } = this;
     const explainedMs = stallMs < LATEST_STALL.floorMs ? 0 : 2 * stallMs;
     return this.#delays((history) => {
       const delayMs = history.presentMs(horizon);

@@ -15,7 +15,7 @@ import { SLOW_CAUSES, type SlowCause, type Slowness } from "../cluster-map.ts";
 import { HORIZONS, type Horizon } from "./delay-history.ts";
 import { DelayMeter } from "./delay-meter.ts";
 import { causeName } from "./slow-text.ts";
-import { type Delays, slowVerdict } from "./slow-verdict.ts";
+import { type Delays, lowerMedian, slowVerdict, withoutSharedThrottling } from "./slow-verdict.ts";
 
 const METHOD = "node.delays";
 const CALL = Object.freeze({ timeoutMs: 3_000, needs: SINCE.slowMembers });
@@ -32,9 +32,17 @@ export interface ResponsivenessDeps {
   readonly links: Pick<PeerLinks, "ask" | "isUp">;
   readonly calls: Rpc;
   readonly version: VersionGate;
+  /** @see NodePorts.processorShare */
+  readonly processorShare: () => number;
   /** Called when this node becomes slow, begins to recover or has recovered. `reason` is a human-readable explanation. */
   readonly onChange: (slowness: Slowness | undefined, reason: string) => void;
   readonly onError: (error: unknown) => void;
+}
+
+/** A member's response to the request for its delays. */
+interface PeerDelays extends Delays {
+  /** Left out if the member gets a whole processor, and by releases before 0.7.0. */
+  readonly processorShare?: number;
 }
 
 export class Responsiveness {
@@ -45,6 +53,7 @@ export class Responsiveness {
   readonly #comparing = new Set<Horizon>();
   #slowness: Slowness | undefined;
   #reason = "";
+  #processorShare = 1;
   #tickedAtMs: number | null = null;
   #pingedAtMs = 0;
   #periodBeganMs: number;
@@ -53,9 +62,10 @@ export class Responsiveness {
     this.#deps = deps;
     this.#warmAtMs = deps.clock.nowMs() + WARM_UP_MS;
     this.#periodBeganMs = this.#warmAtMs;
-    deps.calls.handle(METHOD, (params) =>
-      this.meter.compared(HORIZONS[params === "long" ? "long" : "short"]),
-    );
+    deps.calls.handle(METHOD, (params) => ({
+      ...this.meter.compared(HORIZONS[params === "long" ? "long" : "short"]),
+      ...(this.#processorShare < 1 && { processorShare: this.#processorShare }),
+    }));
   }
 
   /** The recurring delays of the short horizon, which are exported as metrics. */
@@ -85,6 +95,7 @@ export class Responsiveness {
     this.#periodBeganMs = nowMs;
     const peers = groups.coReplicas();
     this.meter.endPeriod(periodMs, peers);
+    this.#processorShare = this.#deps.processorShare();
     // This node compares itself with the members that share its shards, because only they can take over its leaderships. A voter
     // of the system group that has no shards is idle, and would make every busy member look slow.
     const sharing = groups.coReplicas("shards");
@@ -103,9 +114,13 @@ export class Responsiveness {
     const responses = await Promise.all(asked.map((peer) => this.#delaysOf(peer, name))).finally(() =>
       this.#comparing.delete(horizon),
     );
-    const verdict = slowVerdict(own, responses.flat(), horizon.floorMs);
+    const others = responses.flat();
+    const peersShare = lowerMedian(others.map(({ processorShare = 1 }) => processorShare)) ?? 1;
+    const judged = withoutSharedThrottling(own, this.meter.stallMs, peersShare);
+    const verdict = slowVerdict(judged, others, horizon.floorMs);
     if (verdict === null) return;
-    const { cause, ownMs, peersMs } = verdict;
+    const { cause, peersMs } = verdict;
+    const ownMs = own[cause] ?? 0;
     const finding = name === "short" ? "delays requests by" : "has stalled repeatedly for";
     this.#reason = `the ${causeName(cause)} ${finding} ${Math.round(ownMs)} ms (other members: ${Math.round(peersMs)} ms)`;
     this.#holdBack.foundSlow(cause, name === "short", this.#deps.clock.nowMs());
@@ -113,12 +128,18 @@ export class Responsiveness {
   }
 
   /** Requests the delays of `peer`. Returns an empty list if the peer does not respond. */
-  async #delaysOf(peer: NodeId, horizon: string): Promise<readonly Delays[]> {
+  async #delaysOf(peer: NodeId, horizon: string): Promise<readonly PeerDelays[]> {
     try {
-      const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ?? {}) as Partial<Delays>;
+      const response = ((await this.#deps.calls.call(peer, METHOD, horizon, CALL)) ??
+        {}) as Partial<PeerDelays>;
       const read = (value: unknown): number | null => (typeof value === "number" ? value : null);
       return [
-        { "event-loop": read(response["event-loop"]), disk: read(response.disk), link: read(response.link) },
+        {
+          "event-loop": read(response["event-loop"]),
+          disk: read(response.disk),
+          link: read(response.link),
+          processorShare: read(response.processorShare) ?? 1,
+        },
       ];
     } catch (error) {
       if (error instanceof CremaError) return [];

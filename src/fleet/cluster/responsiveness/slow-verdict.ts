@@ -28,6 +28,17 @@ export function slowVerdict(own: Delays, peers: readonly Delays[], floorMs: numb
   return null;
 }
 
+/**
+ * Returns the part of a member's delays that a successor would not have as well. Under a processor quota, the leader is the only member
+ * with enough work to be throttled. A peer that gets the share `peersShare` of a processor would stall in the same way once it led, so
+ * only that share of a stall counts. `stallMs` is the member's longest recent stall; a round trip can include two.
+ */
+export function withoutSharedThrottling(own: Delays, stallMs: number, peersShare: number): Delays {
+  const rest = (delayMs: number | null): number | null =>
+    delayMs === null ? null : delayMs - Math.min(delayMs, 2 * stallMs) * (1 - peersShare);
+  return { "event-loop": rest(own["event-loop"]), disk: rest(own.disk), link: rest(own.link) };
+}
+
 export function lowerMedian(values: readonly number[]): number | null {
   return [...values].sort((left, right) => left - right)[(values.length - 1) >> 1] ?? null;
 }

@@ -12,7 +12,10 @@ import { fromLeadershipFlags } from "../../../../src/fleet/cluster/leadership-fl
 import { HORIZONS } from "../../../../src/fleet/cluster/responsiveness/delay-history.ts";
 import { DelayMeter } from "../../../../src/fleet/cluster/responsiveness/delay-meter.ts";
 import { HoldBack } from "../../../../src/fleet/cluster/responsiveness/responsiveness.ts";
-import { slowVerdict } from "../../../../src/fleet/cluster/responsiveness/slow-verdict.ts";
+import {
+  slowVerdict,
+  withoutSharedThrottling,
+} from "../../../../src/fleet/cluster/responsiveness/slow-verdict.ts";
 import { inZone, zoneFirst } from "../../../../src/fleet/cluster/zone-members.ts";
 import { identityOf, idOf, mapOf } from "../example-map.ts";
 
@@ -37,6 +40,15 @@ test.each([
   ["peers that do not respond", delays(500, 500, 500), [], undefined],
 ])("the verdict on %s", (_, own, peers, cause) => {
   expect(slowVerdict(own, peers, 20)?.cause).toBe(cause);
+});
+
+test.each([
+  ["a throttled leader whose peers have the same quota", delays(45, 60, 70), 85, 0.15, undefined],
+  ["a throttled leader whose peers have a whole processor", delays(45, 60, 70), 85, 1, "event-loop"],
+  ["blocking code on a member whose peers have a quota", delays(400, 0, 0), 900, 0.15, "event-loop"],
+  ["a slow link of a member whose peers have a quota", delays(1, 2, 100), 3, 0.15, "link"],
+])("the verdict on %s", (_, own, stallMs, peersShare, cause) => {
+  expect(slowVerdict(withoutSharedThrottling(own, stallMs, peersShare), [FAST, FAST], 20)?.cause).toBe(cause);
 });
 
 describe("the meter", () => {

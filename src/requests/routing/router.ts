@@ -50,7 +50,6 @@ import {
   closedError,
   notReady,
   overloadError,
-  type RequestKind,
   type RoutedRequest,
 } from "./pending-request.ts";
 import type { ConfirmationResponse } from "./replica-reads/confirmation-frames.ts";
@@ -73,6 +72,15 @@ import {
 
 /** Requests of this node without an answer, at most; more answer busy. */
 export const OUTSTANDING_MAX = 100_000;
+
+/**
+ * Where a read is answered.
+ *
+ * - `nearest`: the replica on this node, or else the nearest one, without confirmation.
+ * - `zone`: a replica in this zone that holds a lease. The request travels alone.
+ * - `confirmed`: the lane batches the read, and takes the replica on this node or the leader, after a confirmation or under a lease.
+ */
+type ReadSource = "nearest" | "zone" | "confirmed";
 
 const NOT_WAITING: WaitingCall = Object.freeze({ stop: () => {}, leave: () => true });
 
@@ -259,8 +267,8 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   readString(shard: ShardId, args: ArgumentBytes, to: LocalStringSink): boolean {
-    if (!this.#promised.isEmpty || !this.#node.shards.readString(shard, args, this.floorOf(shard), to))
-      return false;
+    if (this.#sourceOf(shard, null, "local") !== "nearest") return false;
+    if (!this.#node.shards.readString(shard, args, this.floorOf(shard), to)) return false;
     this.counters.reads++;
     this.counters.localReads++;
     return true;
@@ -272,20 +280,7 @@ export class Router implements EmbeddedApi, ByteRequests {
           this.read(shard, query, consistency, leftMs, caller),
         )
       : caller;
-    this.counters.reads++;
-    let refused = this.#refusal() ?? queryLimitError(query);
-    const isLocal = consistency === "local" && !this.#promised.concerns(shard, query);
-    if (shard === ANY_SHARD)
-      refused ??= this.#startSpread({ command: null, query }, isLocal, timeoutMs, sink);
-    if (refused !== null) sink.fail(refused);
-    if (refused !== null || shard === ANY_SHARD) return;
-    if (isLocal && this.#answerHere(shard, query, sink)) return;
-    const isSingle =
-      isLocal || (this.#node.readsLeasedInZone?.() === true && this.#lanes.of(shard).readsInZone(query));
-    const batches = isSingle ? null : this.#batchesOf(shard);
-    if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink))
-      this.#lanes.countBatched();
-    else this.#ask(shard, query, isLocal ? "local-read" : "read", timeoutMs, sink);
+    this.#startRead(shard, query, consistency, timeoutMs, sink, this.#refusal(), true);
   }
 
   get usesLeases(): boolean {
@@ -324,15 +319,7 @@ export class Router implements EmbeddedApi, ByteRequests {
 
   /** As {@link read} for a step of cross-shard execution: it waits for no earlier request, and fails with CREMA_MISPLACED after a split. */
   readStep(shard: ShardId, query: Query, consistency: Consistency, timeoutMs: number, sink: ReplySink): void {
-    const refused = this.#refusal() ?? queryLimitError(query);
-    if (refused !== null) sink.fail(refused);
-    else if (consistency !== "local" || this.#promised.concerns(shard, query))
-      this.#ask(shard, query, "read", timeoutMs, sink, false);
-    else {
-      this.counters.reads++;
-      if (!this.#answerHere(shard, query, sink))
-        this.#ask(shard, query, "local-read", timeoutMs, sink, false);
-    }
+    this.#startRead(shard, query, consistency, timeoutMs, sink, this.#refusal(), false);
   }
 
   /** Runs a request that another process has addressed by `formerCount` shards (0: by an unknown number), wherever its keys are now. */
@@ -394,16 +381,14 @@ export class Router implements EmbeddedApi, ByteRequests {
   }
 
   readStats(shard: ShardId, timeoutMs: number, sink: ReplySink): void {
-    this.counters.reads++;
     const refused = (this.#barred ?? this.refusal) === null || this.#closed ? this.#refusal() : null;
-    if (refused === null) this.#ask(shard, { type: "stats" }, "read", timeoutMs, sink);
-    else sink.fail(refused);
+    this.#startRead(shard, { type: "stats" }, "linearizable", timeoutMs, sink, refused, true);
   }
 
   readHere(shard: ShardId, query: Query): Reply | undefined {
     const refused = this.#refusal() ?? queryLimitError(query);
     if (refused !== null) throw refused;
-    if (this.#promised.concerns(shard, query)) return undefined;
+    if (this.#sourceOf(shard, query, "local") !== "nearest") return undefined;
     const reply = this.#readIfHere(shard, query);
     if (reply === undefined) return undefined;
     this.counters.reads++;
@@ -476,6 +461,52 @@ export class Router implements EmbeddedApi, ByteRequests {
     return lane === undefined ? 0 : lane.localReads.floor.index;
   }
 
+  /**
+   * Chooses the source of every read that a lease on this node has not answered at once. `query` is null if it is not decoded, and may
+   * then concern any key. A local read is confirmed after all if the replicas may lack a transaction that this node has acknowledged.
+   */
+  #sourceOf(shard: ShardId, query: Query | null, consistency: Consistency): ReadSource {
+    const promised = this.#promised;
+    if (consistency === "local" && (query === null ? promised.isEmpty : !promised.concerns(shard, query)))
+      return "nearest";
+    const mayStayInZone = query !== null && shard !== ANY_SHARD && this.#node.readsLeasedInZone?.() === true;
+    return mayStayInZone && this.#lanes.of(shard).readsInZone(query) ? "zone" : "confirmed";
+  }
+
+  /** Sends a read to its source, unless there is a `refusal`. @see PendingRequest.isOrdered */
+  #startRead(
+    shard: ShardId,
+    query: Query,
+    consistency: Consistency,
+    timeoutMs: number,
+    sink: ReplySink,
+    refusal: CremaError | null,
+    isOrdered: boolean,
+  ): void {
+    this.counters.reads++;
+    let refused = refusal ?? queryLimitError(query);
+    const source = refused === null ? this.#sourceOf(shard, query, consistency) : null;
+    if (shard === ANY_SHARD)
+      refused ??= this.#startSpread({ command: null, query }, source === "nearest", timeoutMs, sink);
+    if (refused !== null) sink.fail(refused);
+    if (refused !== null || shard === ANY_SHARD) return;
+    const reply = source === "nearest" ? this.#readIfHere(shard, query) : undefined;
+    if (reply !== undefined) {
+      this.counters.localReads++;
+      if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
+      sink.reply(reply);
+      return;
+    }
+    const batches = source === "confirmed" && isOrdered ? this.#batchesOf(shard) : null;
+    if (batches !== null && this.#lanes.batcher.read(batches, query, timeoutMs, sink)) {
+      this.#lanes.countBatched();
+      return;
+    }
+    const kind = source === "nearest" ? "local-read" : "read";
+    const deadlineMs = this.#clock.nowMs() + timeoutMs;
+    this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
+  }
+
   #readIfHere(shard: ShardId, query: Query): Reply | undefined {
     const { shards } = this.#node;
     const { version } = this.#layout;
@@ -484,28 +515,6 @@ export class Router implements EmbeddedApi, ByteRequests {
       version !== 0 && query.type !== "get" && mergeOf({ command: null, query }) !== undefined;
     if (needsLayout && shards.machine(shard)?.cache.layoutVersion !== version) return undefined;
     return shards.readIfHere(shard, query, this.floorOf(shard));
-  }
-
-  /** Returns whether the replica on this node has answered. */
-  #answerHere(shard: ShardId, query: Query, sink: ReplySink): boolean {
-    const reply = this.#readIfHere(shard, query);
-    if (reply === undefined) return false;
-    this.counters.localReads++;
-    if (this.tracer !== null) this.#spanOf(query.type, shard)?.ended(null);
-    sink.reply(reply);
-    return true;
-  }
-
-  #ask(
-    shard: ShardId,
-    query: Query,
-    kind: RequestKind,
-    timeoutMs: number,
-    sink: ReplySink,
-    isOrdered = true,
-  ): void {
-    const deadlineMs = this.#clock.nowMs() + timeoutMs;
-    this.#lanes.add({ kind, shard, command: null, query, deadlineMs, sink, number: null, isOrdered });
   }
 
   /** Without a look at limits: what was begun is to be finished. */

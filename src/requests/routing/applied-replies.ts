@@ -7,16 +7,15 @@ import { LateResult } from "../../foundation/base/late-result.ts";
 import type { LogOp, SessionOp } from "../../storage/shard/log-op.ts";
 import { EncodedSet } from "../../storage/shard/ops/encoded-set.ts";
 import { ErrorReply, type Reply } from "../../storage/shard/reply.ts";
-import { KEYED_OPS } from "../replica/leases/written-keys.ts";
+import { changesNamedKeys } from "../replica/leases/written-keys.ts";
 import type { AppliedEntry } from "../replica/shard-machine.ts";
 import type { BatchQueue } from "./batches/batch-queue.ts";
 
 /**
- * The operations that end with their reply. Others, such as waiting for a key or a lock, are followed by requests that expect the leader
- * to have applied them.
+ * These operations end with their reply, as do those that change only their named keys. Others, such as waiting for a key or a lock, are
+ * followed by requests that expect the leader to have applied them.
  */
 const SELF_CONTAINED: ReadonlySet<LogOp["type"]> = new Set([
-  ...KEYED_OPS,
   "call-function",
   "end-waits",
   "run-script",
@@ -41,7 +40,10 @@ export function takeAppliedReplies(pending: BatchQueue, session: number, entry: 
     if (request.session !== session || request.sequence !== sent.sequence) return;
     if (request.inFlight !== 1 || request.uncertain !== 1) return;
     if (reply instanceof LateResult || reply instanceof ErrorReply) return;
-    if (!(sent instanceof EncodedSet || SELF_CONTAINED.has(sent.command.type))) return;
+    if (
+      !(sent instanceof EncodedSet || changesNamedKeys(sent.command) || SELF_CONTAINED.has(sent.command.type))
+    )
+      return;
     request.answered(reply as Reply, index);
   }
 }

@@ -33,6 +33,12 @@ export interface LogOpDeclaration<Op extends { readonly type: string }> {
   readonly read: (reader: FieldReader, tag: number) => Op;
   /** Names every key it touches and every value it carries. */
   readonly carry: (op: Op, payload: Payload, commands: ShardCommands) => void;
+  /**
+   * The keys that applying the operation can change while no client is blocked and no transaction is prepared. `named-keys` are those
+   * that `carry` names, and their load guards. Left out: any key, and the operation may also make later ones change other keys, as a
+   * blocked `BLMOVE` does. Leased reads wait only for the operations that can change their keys.
+   */
+  readonly changes?: "named-keys" | "no-key";
   /** By how much the shard would grow if the command were applied now, assuming that its condition holds. */
   readonly growth: (shard: ShardState, op: Op) => Growth;
   /** Whether it may make the shard grow at all. Left out: unless `growth` is `neverGrows`. */

@@ -87,7 +87,7 @@ export class LeasedReplica {
     this.#search(cache);
     return Math.max(
       raft.applied,
-      Math.min(visibleIndex, this.#written.lastWriteOf(keysReadBy(query, cache))),
+      Math.min(visibleIndex, this.#written.lastWriteOf(keysReadBy(query, cache), raft.applied)),
     );
   }
 

@@ -1,58 +1,32 @@
 /**
  * The keys that some commands may change before they are applied. A leased read of any other key need not wait for them.
- * An operation that is not listed here counts as changing every key, so a new one is safe by default.
+ * An operation counts as changing every key unless it declares `changes`, so a new one is safe by default.
  */
 import { GUARD_PREFIX } from "../../../foundation/base/computed-keys.ts";
 import { readLatin1 } from "../../../foundation/base/latin1.ts";
 import type { CacheMachine } from "../../../storage/shard/cache-machine.ts";
 import type { ShardCommands } from "../../../storage/shard/execution/command-table.ts";
 import type { LogOp, SessionOp } from "../../../storage/shard/log-op.ts";
+import { logOpSpec } from "../../../storage/shard/log-op-table.ts";
 import { EncodedSet } from "../../../storage/shard/ops/encoded-set.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import { keysOf } from "../../../storage/shard/transactions/keys-of.ts";
 
-/** The operations that change only the keys which they name, and the load guards of those keys. */
-export const KEYED_OPS: ReadonlySet<LogOp["type"]> = new Set([
-  "append",
-  "call",
-  "delete",
-  "delete-if-version",
-  "evict",
-  "expire",
-  "get-delete",
-  "get-expire",
-  "increment",
-  "increment-float",
-  "persist",
-  "remove-expired",
-  "rename",
-  "set",
-  "set-bit",
-  "set-if",
-  "set-many",
-  "set-many-expiring",
-  "set-range",
-  "take-tokens",
-] as const);
-
-/** The operations that change only the lock table. */
-const KEYLESS_OPS: ReadonlySet<LogOp["type"]> = new Set([
-  "acquire-lock",
-  "renew-lock",
-  "release-lock",
-] as const);
-
 /** Returns the keys that `command` may change, or null if that can be any key. */
 export function keysWrittenBy(command: LogOp, commands: ShardCommands): readonly string[] | null {
-  if (KEYLESS_OPS.has(command.type)) return [];
-  if (command.type === "remove-expired" || command.type === "evict")
-    return command.items.map(({ key }) => key);
+  const { changes } = logOpSpec(command);
+  if (changes === "no-key") return [];
   const isKeyed =
     command.type === "transaction"
-      ? command.steps.every((step) => step.command === null || KEYED_OPS.has(step.command.type))
-      : KEYED_OPS.has(command.type);
+      ? command.steps.every((step) => step.command === null || changesNamedKeys(step.command))
+      : changes === "named-keys";
   const keys = isKeyed ? keysOf(command, commands) : null;
   return keys?.length === 0 ? null : keys;
+}
+
+/** Whether `command` declares that it changes only the keys which it names. */
+export function changesNamedKeys(command: LogOp): boolean {
+  return logOpSpec(command).changes === "named-keys";
 }
 
 /**
@@ -91,9 +65,14 @@ export class WrittenKeys {
     this.#lastUnknown = position;
   }
 
-  /** Returns the position of the last write that may change one of `keys`, or any key if that is null. Returns 0 if there is none. */
-  lastWriteOf(keys: readonly string[] | null): number {
-    if (keys === null) return this.#last;
+  /**
+   * Returns the position of the last write that may change one of `keys`, or any key if that is null. Returns 0 if there is none.
+   *
+   * {@link keysReadBy} has seen the effects of the writes up to the position `applied`. A later write of unknown keys may block a client
+   * or prepare a transaction, and every write behind it may then change any key too.
+   */
+  lastWriteOf(keys: readonly string[] | null, applied = 0): number {
+    if (keys === null || this.#lastUnknown > applied) return this.#last;
     let last = this.#lastUnknown;
     for (const key of keys) last = Math.max(last, this.#positions.get(key) ?? 0);
     return last;

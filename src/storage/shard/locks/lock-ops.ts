@@ -79,6 +79,7 @@ export const acquireLockOp: LogOpSpec<AcquireLockOp> = {
   type: "acquire-lock",
   tags: [ACQUIRE],
   applied: "once",
+  changes: "no-key",
   write(writer, op) {
     writeTicket(writer, ACQUIRE, op);
     writeKey(writer, op.name);
@@ -106,6 +107,7 @@ export const renewLockOp: LogOpSpec<RenewLockOp> = {
   type: "renew-lock",
   tags: [RENEW],
   applied: "once",
+  changes: "no-key",
   write: (writer, op) => writeTicket(writer, RENEW, op),
   read: (reader) => ({ type: "renew-lock", ...readTicket(reader) }),
   notifies: NO_EVENTS,
@@ -118,6 +120,7 @@ export const releaseLockOp: LogOpSpec<ReleaseLockOp> = {
   type: "release-lock",
   tags: [RELEASE],
   applied: "once",
+  changes: "no-key",
   write: (writer, op) => writeTicket(writer, RELEASE, op),
   read: (reader) => ({ type: "release-lock", ...readTicket(reader) }),
   price(shard, op) {

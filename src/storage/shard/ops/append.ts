@@ -21,6 +21,7 @@ export const appendOp: LogOpSpec<AppendOp> = {
   type: "append",
   tags: [APPEND],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, value }) {
     writer.u8(APPEND);
     writeKey(writer, key);

@@ -44,6 +44,7 @@ export const callOp: LogOpSpec<CallOp> = {
   type: "call",
   tags: [CALL],
   applied: "once",
+  changes: "named-keys",
   write(writer, op) {
     writer.u8(CALL);
     writeArguments(writer, op);

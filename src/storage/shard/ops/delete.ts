@@ -20,6 +20,7 @@ export const deleteOp: LogOpSpec<DeleteOp> = {
   type: "delete",
   tags: [DELETE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { keys }) {
     writer.u8(DELETE);
     writeKeys(writer, keys);
@@ -66,6 +67,7 @@ export const deleteIfVersionOp: LogOpSpec<DeleteIfVersionOp> = {
   type: "delete-if-version",
   tags: [DELETE_IF_VERSION],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, expectedVersion }) {
     writer.u8(DELETE_IF_VERSION);
     writeKey(writer, key);
@@ -100,6 +102,7 @@ export const getDeleteOp: LogOpSpec<GetDeleteOp> = {
   type: "get-delete",
   tags: [GET_DELETE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key }) {
     writer.u8(GET_DELETE);
     writeKey(writer, key);

@@ -32,6 +32,7 @@ export const evictOp: LogOpSpec<EvictOp> = {
   type: "evict",
   tags: [EVICT],
   applied: "idempotent",
+  changes: "named-keys",
   write(writer, { reason, items, onlyExpiring }) {
     writer.u8(EVICT);
     writer.u8(onlyExpiring ? ONLY_EXPIRING : REASONS.indexOf(reason));

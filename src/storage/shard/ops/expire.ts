@@ -47,6 +47,7 @@ export const expireOp: LogOpSpec<ExpireOp> = withMoment<ExpireOp>(EXPIRE_WITH_MO
   type: "expire",
   tags: [EXPIRE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, ttlMs, condition }) {
     writer.u8(EXPIRE);
     writer.u8(CONDITIONS.indexOf(condition));
@@ -115,6 +116,7 @@ export const persistOp: LogOpSpec<PersistOp> = {
   type: "persist",
   tags: [PERSIST],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key }) {
     writer.u8(PERSIST);
     writeKey(writer, key);
@@ -147,6 +149,7 @@ export const getExpireOp: LogOpSpec<GetExpireOp> = withMoment<GetExpireOp>(GET_E
   type: "get-expire",
   tags: [GET_EXPIRE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, ttlMs }) {
     writer.u8(GET_EXPIRE);
     writeKey(writer, key);

@@ -27,6 +27,7 @@ export const incrementOp: LogOpSpec<IncrementOp> = {
   type: "increment",
   tags: [INCREMENT, INCREMENT_LARGE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, by }) {
     writer.u8(typeof by === "number" ? INCREMENT : INCREMENT_LARGE);
     writeKey(writer, key);
@@ -77,6 +78,7 @@ export const incrementFloatOp: LogOpSpec<IncrementFloatOp> = {
   type: "increment-float",
   tags: [INCREMENT_FLOAT],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, by }) {
     writer.u8(INCREMENT_FLOAT);
     writeKey(writer, key);

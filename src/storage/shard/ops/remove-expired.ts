@@ -23,6 +23,7 @@ export const removeExpiredOp: LogOpSpec<RemoveExpiredOp> = {
   type: "remove-expired",
   tags: [REMOVE_EXPIRED],
   applied: "idempotent",
+  changes: "named-keys",
   write(writer, { items }) {
     writer.u8(REMOVE_EXPIRED);
     writer.varint(items.length);

@@ -21,6 +21,7 @@ export const renameOp: LogOpSpec<RenameOp> = {
   type: "rename",
   tags: [RENAME],
   applied: "once",
+  changes: "named-keys",
   write(writer, { from, to, onlyIfAbsent }) {
     writer.u8(RENAME);
     writer.bool(onlyIfAbsent);

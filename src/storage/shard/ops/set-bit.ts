@@ -24,6 +24,7 @@ export const setBitOp: LogOpSpec<SetBitOp> = {
   type: "set-bit",
   tags: [SET_BIT],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, offset, bit }) {
     writer.u8(SET_BIT);
     writeKey(writer, key);

@@ -19,6 +19,7 @@ export const setIfOp: LogOpSpec<SetIfOp> = {
   type: "set-if",
   tags: [SET_IF],
   applied: "once",
+  changes: "named-keys",
   write(writer, { comparison, operand, isOver, set }) {
     writer.u8(SET_IF);
     writer.u8(COMPARISONS.indexOf(comparison));

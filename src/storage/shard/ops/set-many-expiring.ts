@@ -38,6 +38,7 @@ export const setManyExpiringOp: LogOpSpec<SetManyExpiringOp> = withMoment<SetMan
     type: "set-many-expiring",
     tags: [SET_MANY_EXPIRING],
     applied: "once",
+    changes: "named-keys",
     write(writer, { pairs, condition, ttlMs, isOver }) {
       writer.u8(SET_MANY_EXPIRING);
       writer.u8(CONDITIONS.indexOf(condition));

@@ -22,6 +22,7 @@ export const setManyOp: LogOpSpec<SetManyOp> = {
   type: "set-many",
   tags: [SET_MANY],
   applied: "once",
+  changes: "named-keys",
   write(writer, { pairs, onlyIfAllAbsent }) {
     writer.u8(SET_MANY);
     writer.bool(onlyIfAllAbsent);

@@ -23,6 +23,7 @@ export const setRangeOp: LogOpSpec<SetRangeOp> = {
   type: "set-range",
   tags: [SET_RANGE],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, offset, value }) {
     writer.u8(SET_RANGE);
     writeKey(writer, key);

@@ -45,6 +45,7 @@ export const setOp: LogOpSpec<SetOp> = withMoment<SetOp>(SET_WITH_MOMENT, {
   type: "set",
   tags: [SET],
   applied: "once",
+  changes: "named-keys",
   write(writer, op) {
     const { ttlMs, condition } = op;
     let flags = CONDITIONS.indexOf(condition);

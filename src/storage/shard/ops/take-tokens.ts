@@ -47,6 +47,7 @@ export const takeTokensOp: LogOpSpec<TakeTokensOp> = {
   type: "take-tokens",
   tags: [TAKE_TOKENS],
   applied: "once",
+  changes: "named-keys",
   write(writer, { key, way, count, limit, periodMs, burst }) {
     writer.u8(TAKE_TOKENS);
     writeKey(writer, key);

@@ -36,6 +36,11 @@ export interface ReplySink {
   readonly runsAlone?: true;
 }
 
+/** Returns the {@link ReplySink.overdue} of `sink`, if it has one, for a sink that wraps it. */
+export function overdueOf(sink: ReplySink): Pick<ReplySink, "overdue"> {
+  return sink.overdue === undefined ? {} : { overdue: sink.overdue.bind(sink) };
+}
+
 /**
  * `linearizable` reads are never stale. `local` reads use the local or nearest replica and may be stale, but are never
  * uncommitted or older than a write acknowledged through this node.

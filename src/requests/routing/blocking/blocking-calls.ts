@@ -28,7 +28,7 @@ export class BlockingCalls implements WaitingLines {
 
   /** @see ShardWaits.owesPutBack */
   get owesPutBack(): boolean {
-    return [...this.#lines.values()].some(({ owesPutBack }) => owesPutBack);
+    return [...this.#lines.values(), this.#crossShard()].some((waits) => waits?.owesPutBack === true);
   }
 
   of(shard: ShardId): ShardWaits {

@@ -11,7 +11,7 @@ import { Trial } from "../../../storage/shard/cross-shard/trial.ts";
 import type { WorkspaceDeps } from "../../../storage/shard/cross-shard/workspace.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
-import type { Consistency } from "../../../storage/shard/shard-api.ts";
+import type { Consistency, ReplySink } from "../../../storage/shard/shard-api.ts";
 import { promisedReply } from "../../contracts/promised-reply.ts";
 import { limitError } from "../../replica/request-limits.ts";
 import type { ShardService } from "../../replica/shard-service.ts";
@@ -103,8 +103,11 @@ export class Attempt {
     return next.value;
   }
 
-  /** Resolves false, with nothing changed, if a key has changed since it was copied. */
-  async commit(planned: readonly ShardPart[]): Promise<boolean> {
+  /**
+   * Resolves false, with nothing changed, if a key has changed since it was copied. With `onOverdue`, a commit that may have been applied
+   * outlives its deadline. @see ReplySink.overdue
+   */
+  async commit(planned: readonly ShardPart[], onOverdue: ReplySink["overdue"]): Promise<boolean> {
     const { router, commands } = this.#deps;
     const holds = this.#holds;
     const parts = holds?.takeOver(planned) ?? [...planned];
@@ -128,7 +131,12 @@ export class Attempt {
     }
     this.#holds = null;
     const { usesReserve } = this.trial;
-    const reply = await promisedReply((sink) => {
+    const reply = await promisedReply((promised) => {
+      const sink: ReplySink = {
+        reply: (value) => promised.reply(value),
+        fail: (error) => promised.fail(error),
+        ...(onOverdue && { overdue: onOverdue }),
+      };
       if (holds === null && second === undefined && first.staged === undefined && !usesReserve) {
         router.writes.send(first.shard, wholeOf(first), this.#deadlineMs, sink);
         return;

@@ -86,6 +86,10 @@ export class CrossShardExecutor implements CrossShardApi {
     return this.#waits.wait(call, forMs, timeoutMs, sink);
   }
 
+  get owesPutBack(): boolean {
+    return this.#waits.owesPutBack;
+  }
+
   async #drain(family: string): Promise<void> {
     const queue = this.#queues.get(family) as QueuedJob[];
     // After a batch has failed, its jobs run one by one, so that only those fail that have a reason to.
@@ -98,14 +102,17 @@ export class CrossShardExecutor implements CrossShardApi {
       try {
         outcome = await this.#runBatch(family, batch, () => nextBatch(queue, jobsMax));
       } catch (cause) {
-        const error =
-          cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
+        const error = asCremaError(cause);
         if (batch.length > 1 && !error.ambiguous) singles = batch.length;
         else for (const { sink } of this.#take(queue, batch.length)) sink.fail(error);
         continue;
       }
       const { replies, applied } = outcome;
       const jobs = this.#take(queue, replies.length);
+      if (outcome.overdue !== undefined) {
+        void answerLate(jobs, replies, outcome.overdue);
+        continue;
+      }
       const answer = (): void => {
         for (const [at, { sink }] of jobs.entries()) sink.reply(replies[at] ?? null);
       };
@@ -161,7 +168,9 @@ export class CrossShardExecutor implements CrossShardApi {
         if (isOutdated()) continue;
         const parts = attempt.trial.parts();
         const needsNoCheck = batch.every((job) => job.mayBeStale);
-        if (needsNoCheck || (await attempt.commit(parts))) {
+        const committed = needsNoCheck || (await commit(attempt, parts, batch));
+        if (typeof committed !== "boolean") return { replies, applied: null, overdue: committed };
+        if (committed) {
           this.#count(replies.length, parts);
           return { replies, applied: attempt.applied, publishes: attempt.trial.publishes };
         }
@@ -278,6 +287,49 @@ interface Outcome {
   readonly publishes?: boolean;
   readonly replies: readonly Reply[];
   readonly applied: Promise<void> | null;
+  /** Set if it is not known yet whether the replies hold. */
+  readonly overdue?: OverdueCommit;
+}
+
+/** A commit that has outlived its deadline. Later jobs of its family do not wait for it, and so keep their own deadlines. */
+interface OverdueCommit {
+  readonly error: CremaError;
+  readonly committed: Promise<boolean>;
+}
+
+/** Commits `attempt`. If a job of `batch` must learn its outcome, the commit goes on beyond its deadline, and is returned then. */
+function commit(
+  attempt: Attempt,
+  parts: readonly ShardPart[],
+  batch: readonly QueuedJob[],
+): Promise<boolean | OverdueCommit> {
+  if (batch.every(({ sink }) => sink.overdue === undefined)) return attempt.commit(parts, undefined);
+  return new Promise((resolve, reject) => {
+    const committed = attempt.commit(parts, (error) => resolve({ error, committed }));
+    committed.then(resolve, reject);
+  });
+}
+
+/** Reports the timeout to all `jobs`, and later the outcome to those that must learn it. */
+async function answerLate(
+  jobs: readonly QueuedJob[],
+  replies: readonly Reply[],
+  { error, committed }: OverdueCommit,
+): Promise<void> {
+  for (const { sink } of jobs) {
+    if (sink.overdue === undefined) sink.fail(error);
+    else sink.overdue(error);
+  }
+  const failure = await committed.then((isCommitted) => (isCommitted ? null : timedOut()), asCremaError);
+  for (const [at, { sink }] of jobs.entries()) {
+    if (sink.overdue === undefined) continue;
+    if (failure === null) sink.reply(replies[at] ?? null);
+    else sink.fail(failure);
+  }
+}
+
+function asCremaError(cause: unknown): CremaError {
+  return cause instanceof CremaError ? cause : new CremaError("CREMA_INTERNAL", String(cause), { cause });
 }
 
 /** A job with conditions must be the first of its batch. */

@@ -27,6 +27,8 @@ import type { Router } from "../router.ts";
 interface Group {
   readonly name: string;
   readonly lines: readonly Line[];
+  /** Whether the command can be undone from its reply. */
+  readonly canPutBack: boolean;
   size: number;
   /** Whether the latest attempt has run without an error. Otherwise each call is tried on arrival. */
   isValid: boolean;
@@ -70,11 +72,18 @@ export class CrossShardWaits {
   readonly #lines = new Map<string, Line>();
   readonly #groups = new Map<string, Group>();
   readonly #timeouts: Timeouts;
+  /** The calls that have an attempt whose outcome is not known yet. */
+  readonly #unanswered = new Set<Waiter>();
 
   constructor(router: Router, clock: Clock) {
     this.#router = router;
     this.#clock = clock;
     this.#timeouts = new Timeouts(clock);
+  }
+
+  /** @see CrossShardApi.owesPutBack */
+  get owesPutBack(): boolean {
+    return [...this.#unanswered].some(({ end, group }) => end === "over" && group.canPutBack);
   }
 
   wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall {
@@ -118,6 +127,7 @@ export class CrossShardWaits {
     const group: Group = {
       name,
       lines,
+      canPutBack: waits.undo !== undefined,
       size: 0,
       isValid: false,
       arrivals: 0,
@@ -163,8 +173,23 @@ export class CrossShardWaits {
       this.#endOverdue(group);
     };
     const timed = call.atMs === undefined ? call : { ...call, atMs: Math.floor(this.#router.wallMs()) };
+    let isLate = false;
+    const fail = (error: CremaError): void => {
+      this.#failUntried([...group.overdue], error);
+      tried(false, waiter.end === "over" ? null : () => sink.fail(error));
+    };
+    const overdue = (error: CremaError): void => {
+      isLate = true;
+      fail(error);
+    };
+    this.#unanswered.add(waiter);
     this.#router.write(ANY_SHARD, { type: "call", ...timed }, timeoutMs, {
       reply: (value) => {
+        this.#unanswered.delete(waiter);
+        if (isLate) {
+          this.#putBack(call, value);
+          return;
+        }
         const isServed = value !== null;
         if (!isServed) group.emptyUpTo = Math.max(group.emptyUpTo, arrivals);
         group.isValid = !(value instanceof ErrorReply);
@@ -172,9 +197,11 @@ export class CrossShardWaits {
         else tried(isServed, isServed || waiter.end === "time" ? () => sink.reply(value) : null);
       },
       fail: (error) => {
-        this.#failUntried([...group.overdue], error);
-        tried(false, waiter.end === "over" ? null : () => sink.fail(error));
+        this.#unanswered.delete(waiter);
+        if (!isLate) fail(error);
       },
+      // An attempt that removes an element outlives its deadline, so that a late element can be put back.
+      ...(group.canPutBack && { overdue }),
     });
   }
 
@@ -302,7 +329,7 @@ export class CrossShardWaits {
     for (const line of lines) if (--line.groups === 0) this.#advance(line);
   }
 
-  /** The client has gone while its attempt was committed. An element that was moved stays in its destination, as it would in Redis. */
+  /** The client has gone, or has received a timeout, while its attempt was committed. An element that was moved stays in its destination, as it would in Redis. */
   #putBack({ args }: CommandInvocation, answer: Reply): void {
     const key = undoing(this.#router.commands, args, answer)?.[1];
     if (key !== undefined) this.#router.putBack(this.#router.shardOf(key), args, answer);

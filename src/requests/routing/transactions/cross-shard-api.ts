@@ -12,4 +12,6 @@ export interface CrossShardApi {
   /** Replies as `Transact` does. `mayBeStale`: the job is a local read. */
   run(job: Job, mayBeStale: boolean, timeoutMs: number, sink: ReplySink): void;
   wait(call: CommandInvocation, forMs: number, timeoutMs: number, sink: ReplySink): WaitingCall;
+  /** Whether a blocking command whose caller is gone may still take an element, which must then be put back. */
+  readonly owesPutBack: boolean;
 }

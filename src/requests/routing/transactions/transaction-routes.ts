@@ -6,7 +6,7 @@ import { COMMAND_BYTES_MAX, VALUE_BYTES_MAX } from "../../../foundation/base/lim
 import type { Job } from "../../../storage/shard/cross-shard/trial.ts";
 import { detachValues, hasLongValue } from "../../../storage/shard/long-strings/op-values.ts";
 import { needsOtherShards } from "../../../storage/shard/reply.ts";
-import type { ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { overdueOf, type ReplySink, type TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { extraTimeMs } from "../../../storage/shard/transactions/extra-time.ts";
 import { isBounded } from "../../../storage/shard/transactions/journaling.ts";
 import { EXTRA_MS_MAX, type PartOptions } from "../../../storage/shard/transactions/part-options.ts";
@@ -144,6 +144,7 @@ export function restartTransaction(
   const merging: ReplySink = {
     reply: (reply) => sink.reply(Array.isArray(reply) ? merge(reply) : reply),
     fail: (error) => sink.fail(error),
+    ...overdueOf(sink),
   };
   const refused = startTransaction(router, job, Math.max(1, deadlineMs - nowMs), merging, isExclusive);
   if (refused !== null) sink.fail(refused);
@@ -174,6 +175,7 @@ function overSplits(
       else if (isExclusive) restartTransaction(router, job, count, deadlineMs, sink, true);
       else router.handover.readdress({ job, deadlineMs, sink }, count);
     },
+    ...overdueOf(sink),
   };
 }
 
@@ -188,6 +190,7 @@ export function spreadStep(
     sink: {
       reply: (replies) => sink.reply(Array.isArray(replies) ? (replies[0] ?? null) : replies),
       fail: (error) => sink.fail(error),
+      ...overdueOf(sink),
     },
   };
 }

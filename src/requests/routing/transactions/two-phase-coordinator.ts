@@ -15,7 +15,7 @@ import type { ShardId } from "../../../foundation/base/ids.ts";
 import type { LogOp } from "../../../storage/shard/log-op.ts";
 import { isLimitReply } from "../../../storage/shard/metering/limit-replies.ts";
 import { ErrorReply, type Reply } from "../../../storage/shard/reply.ts";
-import type { ReplySink, TransactionStep } from "../../../storage/shard/shard-api.ts";
+import { overdueOf, type ReplySink, type TransactionStep } from "../../../storage/shard/shard-api.ts";
 import { optionsField, type PartOptions } from "../../../storage/shard/transactions/part-options.ts";
 import type { TransactionId } from "../../../storage/shard/transactions/transaction-id.ts";
 import { type PrepareOp, VOTE } from "../../../storage/shard/transactions/two-phase-ops.ts";
@@ -242,6 +242,8 @@ export class TwoPhaseCoordinator {
           if (error.ambiguous) this.#findOut(error);
           else this.#fail(error);
         },
+        // If the decision takes that long, the leaders of the participants ask for it and release their keys.
+        ...overdueOf(this.#sink),
       },
       this.#name,
     );

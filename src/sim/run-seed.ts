@@ -30,6 +30,7 @@ import { LoadBooks, loadFaults } from "./faults/load-faults.ts";
 import { LOCK_RULES } from "./faults/lock-books.ts";
 import { LockWorkload } from "./faults/lock-faults.ts";
 import { MESSAGE_FAULTS } from "./faults/message-faults.ts";
+import { MovedJobs } from "./faults/moved-jobs.ts";
 import { PipelineWorkload } from "./faults/pipeline-workload.ts";
 import { PlacementWorkload } from "./faults/placement-workload.ts";
 import { processFaults } from "./faults/process-faults.ts";
@@ -110,6 +111,7 @@ class Run {
   readonly #locks = new LockWorkload(() => this.#fleet);
   readonly #feeds = new FeedBooks();
   readonly #waiting = new WaitingBooks();
+  readonly #movedJobs = new MovedJobs(() => this.#fleet.lives.filter((life) => !this.#fleet.isStray(life)));
   readonly #streams = new StreamBooks(() => this.#fleet.nowMs);
   readonly #checked: CheckedWorkload[] = [
     new QueueWorkload(),
@@ -393,6 +395,11 @@ class Run {
     const queues = [
       { kind: "waiting", books: this.#waiting, promise: "an element is given to one client, or still there" },
       {
+        kind: "waiting",
+        books: this.#movedJobs,
+        promise: "a job that is moved is always in one of its lists",
+      },
+      {
         kind: "streams",
         books: this.#streams,
         promise: "an entry is given to one consumer, and none is lost",
@@ -455,6 +462,7 @@ class Run {
       ...collectionFaults(this.#collections),
       this.#locks.fault,
       ...waitingFaults(this.#waiting),
+      this.#movedJobs.fault,
       ...streamFaults(this.#streams),
       ...this.#checked.map((workload) => programsFault(workload, workload.options)),
       ...feedFaults(this.#feeds),
@@ -521,6 +529,7 @@ class Run {
     this.#transactions.evicted(eviction.key);
     this.#collections.evicted(eviction.key);
     this.#waiting.evicted(eviction.key);
+    this.#movedJobs.evicted(eviction.key);
     this.#streams.evicted(eviction.key);
     for (const workload of this.#checked) workload.evicted(eviction.key);
     this.#mix.evicted(eviction.key);

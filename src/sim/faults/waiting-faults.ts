@@ -1,8 +1,11 @@
 /**
  * Clients that push to lists and others that wait for what comes, some of which go away before it does. Each element is pushed once, so each has to
- * reach one client, or still be there.
+ * reach one client, or still be there. Some clients wait for both lists, which are usually on different shards. An element may be
+ * missing only if the process of a client that may have taken it has ended.
  */
 
+import { SINCE } from "../../foundation/base/cluster-version.ts";
+import { ANY_SHARD } from "../../foundation/base/ids.ts";
 import type { Random } from "../../foundation/base/random.ts";
 import { sleep } from "../../foundation/ports/clock.ts";
 import type { FleetLife } from "../machine.ts";
@@ -13,7 +16,7 @@ const KEYS = ["wait1", "wait2"];
 const ELEMENTS_MAX = 3;
 const WAIT_MS = { min: 20, max: 3_000 };
 const TIMEOUT_MS = { min: 300, max: 4_000 };
-/** Longer than any fault: what a shard has taken without an answer in time is nobody's, as after any write that timed out. */
+/** The timeout of a client that goes away. It is longer than any fault. */
 const PATIENCE_MS = 60_000;
 const RECKONING_TIMEOUT_MS = 10_000;
 /** A node is taken for dead after five seconds without a question, and who looks does so now and then. */
@@ -29,9 +32,9 @@ interface Element {
 export class WaitingBooks {
   /** Those that may have been pushed. */
   readonly #elements = new Map<string, Element>();
-  /** By key: clients of which nobody knows what they were given, if anything. One that waits is one of them. */
+  /** The number of unanswered clients of each key. */
   readonly #open = new Map<string, number>();
-  /** Clients that went away unanswered. What had been taken for them returns, unless their node dies while it gives that back. */
+  /** Clients that went away unanswered, or got a timeout. What had been taken for them returns, unless their node dies while it gives that back. */
   readonly #left: { readonly key: string; readonly life: FleetLife }[] = [];
   readonly #void = new Set<string>();
   #numbers = 0;
@@ -53,7 +56,8 @@ export class WaitingBooks {
     const forMs = random.nextBetween(WAIT_MS.min, WAIT_MS.max);
     const name = random.nextBelow(2) === 0 ? "blpop" : "brpop";
     const leaves = dice === 4;
-    return (life) => this.#wait(life, name, key, forMs, leaves, leaves ? PATIENCE_MS : timeoutMs);
+    const keys = random.nextBelow(3) === 0 ? [key, ...KEYS.filter((other) => other !== key)] : [key];
+    return (life) => this.#wait(life, name, keys, forMs, leaves, leaves ? PATIENCE_MS : timeoutMs);
   }
 
   /** Reads everything back through `life`; what is wrong, or null. */
@@ -90,15 +94,18 @@ export class WaitingBooks {
   async #wait(
     life: FleetLife,
     name: string,
-    key: string,
+    wanted: readonly string[],
     forMs: number,
     leaves: boolean,
     timeoutMs: number,
   ): Promise<void> {
     const { router } = life.node;
-    const call = { args: [name, key, "0"] };
-    const shard = router.shardOf(key);
-    this.#count(key, 1);
+    const keys = router.allows(SINCE.crossShardExecution) ? wanted : wanted.slice(0, 1);
+    const key = keys[0] as string;
+    const call = { args: [name, ...keys, "0"] };
+    const isOnOneShard = keys.every((each) => router.shardOf(each) === router.shardOf(key));
+    const shard = isOnOneShard ? router.shardOf(key) : ANY_SHARD;
+    for (const each of keys) this.#count(each, 1);
     let hasLeft = false;
     const answer = answered((sink) => {
       const waiting = router.wait(shard, call, leaves ? 0 : forMs, timeoutMs, sink);
@@ -111,14 +118,15 @@ export class WaitingBooks {
       });
     });
     const reply = await answer;
-    if (hasLeft) this.#left.push({ key, life });
-    if (reply === "unknown") return;
-    this.#count(key, -1);
+    for (const each of keys) {
+      if (hasLeft || reply === "unknown") this.#left.push({ key: each, life });
+      this.#count(each, -1);
+    }
     if (!Array.isArray(reply)) return;
-    const [, given] = reply as readonly string[];
+    const [source, given] = reply as readonly string[];
     const element = this.#elements.get(given ?? "");
     if (element === undefined || element.isDelivered)
-      this.#wrong ??= `${given} of ${key} was given to two clients, or never pushed`;
+      this.#wrong ??= `${given} of ${source} was given to two clients, or never pushed`;
     else element.isDelivered = true;
   }
 

@@ -62,6 +62,19 @@ export const COLLECTION_MUTANTS: readonly Mutant[] = Object.freeze([
     caughtBy: ["waiting"],
   },
   {
+    name: "late-pop-across-shards-is-dropped",
+    what: "A pop on several shards is given up at its deadline, so an element that it takes later reaches no client.",
+    edits: [
+      {
+        file: "src/requests/routing/cross-shard/waits.ts",
+        find: "canPutBack: waits.undo !== undefined,",
+        replace: "canPutBack: false,",
+      },
+    ],
+    world: "queues-across-shards",
+    caughtBy: ["waiting"],
+  },
+  {
     name: "group-forgets-one",
     what: "A group forgets that it has read if it was given a single entry: the next consumer gets that, too.",
     edits: [

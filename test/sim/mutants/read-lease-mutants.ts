@@ -162,13 +162,26 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     ...STALE_READ,
   },
   {
+    name: "leased-read-ignores-unapplied-wait",
+    what: "A holder looks for blocked clients only in its applied state, and misses the job that a later push makes one of them move.",
+    edits: [
+      {
+        file: "src/requests/replica/leases/written-keys.ts",
+        find: "keys === null || this.#lastUnknown > applied",
+        replace: "keys === null || applied < 0",
+      },
+    ],
+    world: "leased-queues",
+    caughtBy: ["waiting"],
+  },
+  {
     name: "leased-read-ignores-split",
     what: "A holder treats an unapplied split as an entry that changes no key.",
     edits: [
       {
         file: "src/requests/replica/leases/written-keys.ts",
-        find: "if (KEYLESS_OPS.has(command.type))",
-        replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "split")',
+        find: 'if (changes === "no-key")',
+        replace: 'if (changes === "no-key" || command.type === "split")',
       },
     ],
     ...STALE_READ,
@@ -179,8 +192,8 @@ export const READ_LEASE_MUTANTS: readonly Mutant[] = [
     edits: [
       {
         file: "src/requests/replica/leases/written-keys.ts",
-        find: "if (KEYLESS_OPS.has(command.type))",
-        replace: 'if (KEYLESS_OPS.has(command.type) || command.type === "merge")',
+        find: 'if (changes === "no-key")',
+        replace: 'if (changes === "no-key" || command.type === "merge")',
       },
     ],
     ...STALE_READ,

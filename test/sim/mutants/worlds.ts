@@ -134,6 +134,16 @@ export const WORLDS: Readonly<Record<string, World>> = Object.freeze({
       faults: ["waiting", "streams", "partition", "isolation", "crash", "pause", "heavy-tail"],
     },
   },
+  /** Clients wait for lists on several shards, and their calls time out. */
+  "queues-across-shards": {
+    patience: 2,
+    options: { ...SMALL, nodes: 3, shards: 4, clients: 1, faults: ["waiting", "isolation", "stream-stall"] },
+  },
+  /** Blocked clients move jobs while other nodes read under leases. */
+  "leased-queues": {
+    patience: 2,
+    options: { ...SMALL, nodes: 3, clients: 1, chaosMs: 8_000, faults: ["waiting", "leases"] },
+  },
   /** Programs take from typed lists, and abort or time out, while machines fail. */
   "typed-queues": {
     patience: 2,

@@ -5,7 +5,7 @@
 import { CremaNode } from "crema-node";
 import { CremaClient } from "crema-node/client";
 
-const node = await CremaNode.open({ port: 0 });
+const node = await CremaNode.open({ preset: "cache", port: 0, maxMemoryBytes: 64 * 2 ** 20 });
 const client = await CremaClient.connect({ nodes: [node.clusterAddress] });
 
 await client.put("user:123", "Alice", { ttlMs: 3_600_000 });

@@ -4,8 +4,8 @@
  */
 import { CremaNode } from "crema-node";
 
-// Port 0: any free one, so that this example runs beside whatever else runs here.
-const node = await CremaNode.open({ port: 0 });
+// Port 0: any free one, so that this example runs beside whatever else runs here. The memory limit leaves the rest to the program.
+const node = await CremaNode.open({ preset: "cache", port: 0, maxMemoryBytes: 64 * 2 ** 20 });
 
 // What happens to keys that start with "user:" from now on.
 const watching = new AbortController();

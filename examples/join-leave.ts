@@ -5,7 +5,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { CremaNode } from "crema-node";
 
-const first = await CremaNode.open({ port: 0, gossip: "local", name: "first" });
+const options = { port: 0, gossip: "local", maxMemoryBytes: 64 * 2 ** 20 } as const;
+const first = await CremaNode.open({ ...options, preset: "cache", name: "first" });
 for (let index = 0; index < 50; index++) await first.put(`key:${index}`, String(index));
 console.log("alone:", first.members().length, "member");
 
@@ -16,7 +17,7 @@ first.on("member-joined", () => {
 
 // All the second needs to know is one machine that already runs.
 const seeds = [first.clusterAddress];
-const second = await CremaNode.open({ port: 0, gossip: "local", name: "second", seeds });
+const second = await CremaNode.open({ ...options, name: "second", seeds });
 await second.waitUntilReady(20_000);
 console.log("one cluster:", first.clusterId === second.clusterId, "joins seen:", joins);
 console.log("together:", second.members().filter((member) => member.state === "alive").length, "members");

@@ -4,8 +4,8 @@
 import { CremaNode } from "crema-node";
 
 // The nodes share one thread and are still copying shards during the first writes, which is slow on a busy machine.
-const options = { port: 0, gossip: "local", requestTimeoutMs: 20_000 } as const;
-const founder = await CremaNode.open(options);
+const options = { port: 0, gossip: "local", maxMemoryBytes: 64 * 2 ** 20, requestTimeoutMs: 20_000 } as const;
+const founder = await CremaNode.open({ ...options, preset: "cache" });
 const seeds = [founder.clusterAddress];
 const second = await CremaNode.open({ ...options, seeds });
 const third = await CremaNode.open({ ...options, seeds });

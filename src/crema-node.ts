@@ -52,6 +52,8 @@ export interface OpenHooks {
   readonly signal?: AbortSignal;
   /** Stores the eventual keyspaces whose `storage` is `disk`. Default: `dataDir`, if there is one. */
   readonly eventualStorage?: EventualStorage;
+  /** Whether a preset derives the memory limit from the whole container or machine. Default: the node takes a quarter of that limit. */
+  readonly ownsMachine?: boolean;
 }
 
 /** `leave` of another node by command waits this long. */

@@ -12,6 +12,7 @@ import {
   type ConfigFormat,
   decodeText,
   isJsonObject,
+  ORIGINS_FIELD,
   readFields,
 } from "./config-text.ts";
 import { readTomlFields } from "./config-toml.ts";
@@ -43,6 +44,7 @@ export function readConfigFile(path: string): FlagValues {
     const place = line === null ? path : `${path}: line ${line}`;
     const flag = FILE_FLAGS.find((known) => known === name);
     if (flag !== undefined) return readField(flag, value, format, `${place}: "${name}"`);
+    if (name === ORIGINS_FIELD && format === "json" && typeof value === "object") return {};
     const isSection = typeof value === "object" && value !== null && !Array.isArray(value);
     const advice = isSection ? "; settings belong at the top level" : didYouMean(name, FILE_FLAGS);
     // After a wrong separator, the name includes the value, which may be a secret.

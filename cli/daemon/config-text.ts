@@ -8,6 +8,9 @@ import { onDemand } from "../on-demand.ts";
 export const CONFIG_FORMATS = ["json", "toml", "yaml"] as const;
 export type ConfigFormat = (typeof CONFIG_FORMATS)[number];
 
+/** The field in which `--print-config` names the origins of its values. It is ignored when the file is read. */
+export const ORIGINS_FIELD = "origins";
+
 /** One top-level field of a configuration file. */
 export interface ConfigField {
   readonly name: string;

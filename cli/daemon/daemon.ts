@@ -10,6 +10,7 @@ import { errorFields, exitOnFailures, startFailed } from "./failures.ts";
 import { HeapGrowth } from "./heap-growth.ts";
 import { entryFields, type Logger, openLog } from "./log.ts";
 import { MemoryWatch } from "./memory-watch.ts";
+import { presetOptions } from "./preset-options.ts";
 import { READY_MESSAGE } from "./ready-line.ts";
 import { runReplica } from "./replica-daemon.ts";
 import type { DaemonSettings } from "./settings.ts";
@@ -27,7 +28,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
 
   const growth = new HeapGrowth();
   growth.watch();
-  limitYoungGeneration(settings.node.maxMemoryBytes);
+  limitYoungGeneration(settings.node.maxMemoryBytes ?? presetOptions(settings).maxMemoryBytes);
   const stop = new StopRequest(log);
   stop.watchSignals();
   stop.limitStop(settings.node);
@@ -43,7 +44,7 @@ export async function runDaemon(settings: DaemonSettings): Promise<never> {
   };
   const onLogEntry = (entry: LogEntry): void =>
     log["event" in entry ? eventLevel(entry.event) : entry.level](entryFields(entry), entry.message);
-  const hooks = { onEvent, onLogEntry, onFatal };
+  const hooks = { onEvent, onLogEntry, onFatal, ownsMachine: true };
   const opening =
     replicaOf.length > 0
       ? runReplica({ ...settings.node, replicaOf }, hooks, log, stop.requested)

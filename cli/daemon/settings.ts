@@ -18,7 +18,7 @@ import { readCommandLine } from "./command-line.ts";
 import { readConfigFile } from "./config-file.ts";
 import type { ConfigFormat } from "./config-text.ts";
 import { readEnvironment } from "./environment.ts";
-import type { FlagValues } from "./flags.ts";
+import { environmentName, type FlagName, type FlagValues } from "./flags.ts";
 
 export type LogLevel = NonNullable<FlagValues["log-level"]>;
 export type LogFormat = NonNullable<FlagValues["log-format"]>;
@@ -31,6 +31,8 @@ export interface DaemonSettings {
   /** Stop when the IPC channel to the starting process closes. */
   readonly exitWithParent: boolean;
   readonly warnings: readonly string[];
+  /** For each setting that was given, where: on the command line, in a variable of the environment, or in a file. */
+  readonly origins: ReadonlyMap<string, string>;
   /** Print the settings in this format instead of running a node. */
   readonly printFormat: ConfigFormat | null;
 }
@@ -62,6 +64,11 @@ export function resolveDaemonSettings(sources: SettingSources): DaemonSettings {
       ...environment.warnings,
       ...(isEmpty ? [`the configuration file ${configPath} has no settings`] : []),
     ],
+    origins: new Map([
+      ...Object.keys(file).map((flag) => [flag, `file ${configPath}`] as const),
+      ...Object.keys(environment.values).map((flag) => [flag, environmentName(flag as FlagName)] as const),
+      ...Object.keys(commandLine).map((flag) => [flag, "command line"] as const),
+    ]),
     printFormat: values["print-config"] ?? null,
   };
 }

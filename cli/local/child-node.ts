@@ -32,7 +32,12 @@ export class ChildNode {
   #addresses: ReadyAddresses | null = null;
   #ending: string | null = null;
 
-  constructor(name: string, ports: LocalPorts, seeds: readonly string[]) {
+  constructor(
+    name: string,
+    ports: LocalPorts,
+    seeds: readonly string[],
+    further: Readonly<Record<string, string>>,
+  ) {
     this.name = name;
     const settings = {
       name,
@@ -44,6 +49,7 @@ export class ChildNode {
       "log-format": "json",
       // The first one begins a new cluster, whoever had its port before: there is nobody to listen for.
       ...(seeds.length === 0 ? { bootstrap: "force", shards: "auto" } : {}),
+      ...further,
     };
     const flags = Object.entries(settings).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
     const argv = [

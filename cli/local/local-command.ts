@@ -1,6 +1,7 @@
 /**
  * `crema local`: a whole cluster on this machine, shown while it forms and lives, gone after Ctrl-C.
  */
+import { isPresetName } from "../../src/foundation/config/presets.ts";
 import type { ClusterStatus } from "../../src/index.ts";
 import type { CommandContext, OperatorCommand } from "../operator/command.ts";
 import { isSecondRequest } from "../repeated-signal.ts";
@@ -26,6 +27,11 @@ export const localCommand: OperatorCommand = {
       placeholder: "n",
     },
     {
+      name: "preset",
+      meaning: "cache or store; the nodes share a quarter of the memory",
+      placeholder: "name",
+    },
+    {
       name: "cluster-enabled",
       meaning: "appear as a Redis Cluster: yes, no or auto [default: auto]",
       placeholder: "choice",
@@ -41,10 +47,13 @@ export const localCommand: OperatorCommand = {
     const clusterEnabled = given.flags["cluster-enabled"];
     if (clusterEnabled !== undefined && !["yes", "no", "auto"].includes(clusterEnabled))
       throw new UsageError(`--cluster-enabled: '${clusterEnabled}' is not yes, no or auto`);
+    const { preset } = given.flags;
+    if (preset !== undefined && !isPresetName(preset))
+      throw new UsageError(`--preset: '${preset}' is not cache or store`);
     const cluster = new LocalCluster();
     process.once("exit", () => cluster.kill());
     const stopped = stopOnSignal();
-    const failed = cluster.start(count, clusterEnabled).then(() => new Promise<never>(() => {}));
+    const failed = cluster.start(count, { clusterEnabled, preset }).then(() => new Promise<never>(() => {}));
     const watching = new AbortController();
     try {
       return await Promise.race([stopped, failed, watch(cluster, count, context, watching.signal)]);

@@ -14,7 +14,7 @@ import { writeOutcome } from "./outcome.ts";
 export const configGetCommand: OperatorCommand = {
   name: "config get",
   usage: "[pattern]",
-  meaning: "show parameters, and whether the cluster or the node sets them",
+  meaning: "show parameters, and where each value comes from",
   flags: [JSON_FLAG],
   examples: [],
   async run(given, context) {
@@ -118,7 +118,8 @@ function shown(value: string): string {
   return value === "" ? '""' : value;
 }
 
-function sourceOf({ value, clusterValue }: ConfigValue): string {
-  if (clusterValue === null) return "node";
+function sourceOf({ value, clusterValue, origin }: ConfigValue): string {
+  if (clusterValue === null)
+    return origin?.startsWith("--") === true ? `node; flag ${origin}` : (origin ?? "node");
   return clusterValue === value ? "cluster" : `node; the cluster has ${shown(clusterValue)}`;
 }

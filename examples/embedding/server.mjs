@@ -80,7 +80,11 @@ async function run() {
       port: Number(CLUSTER_PORT),
       // For the dashboard and the `crema` command, such as `crema recover` after two instances have crashed.
       httpPort: Number(ADMIN_PORT),
-      shards: "auto",
+      preset: "cache",
+      // Feature flags have no TTL, so only sessions are evicted.
+      evictionPolicy: "volatile-lfu",
+      // The instances share their machine with each other and with the application.
+      maxMemoryBytes: 256 * 2 ** 20,
       // Longer than an election, so that requests wait through the crash of another instance.
       requestTimeoutMs: 15_000,
     },

@@ -5,11 +5,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
+import { configText } from "../../cli/daemon/config-output.ts";
 import { environmentName, FLAG_NAMES, FLAGS, shownName } from "../../cli/daemon/flags.ts";
 import { helpText } from "../../cli/daemon/help-text.ts";
 import { isLoopback, resolveDaemonSettings } from "../../cli/daemon/settings.ts";
 import { UsageError } from "../../cli/usage-error.ts";
 import { DEFAULT_NODE_OPTIONS } from "../../src/index.ts";
+import { testFolder } from "../integration/durability/backup-process.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "crema-settings-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -248,11 +250,50 @@ describe("crema-node settings", () => {
   });
 });
 
+describe("crema-node --print-config", () => {
+  const print = (format, ...argv) =>
+    configText(
+      resolveDaemonSettings({
+        argv: ["--preset", "cache", "--print-config", format, ...argv],
+        environment: { CREMA_CLUSTER_ENABLED: "yes" },
+        onTerminal: false,
+      }),
+    );
+
+  it("names the origin of each value", () => {
+    const lines = print("toml", "--shards", "4").split("\n");
+    expect(lines).toEqual(
+      expect.arrayContaining([
+        "shards = 4  # command line",
+        'cluster-enabled = "yes"  # CREMA_CLUSTER_ENABLED',
+        'eviction = "lfu"  # preset cache',
+        expect.stringMatching(/^max-memory = "\w+" {2}# preset cache$/),
+        "port = 7946  # default",
+      ]),
+    );
+  });
+
+  it("prints JSON with origins that is still a configuration file", async () => {
+    const path = join(await testFolder(), "printed.json");
+    writeFileSync(path, print("json"));
+    expect(JSON.parse(print("json")).origins).toMatchObject({ shards: "preset cache", port: "default" });
+    const read = resolveDaemonSettings({ argv: ["--config", path], environment: {}, onTerminal: false });
+    expect(read.node).toMatchObject({ preset: "cache", evictionPolicy: "lfu" });
+    expect(read.origins.get("eviction")).toBe(`file ${path}`);
+  });
+});
+
 describe("crema-node --help", () => {
+  it("opens with the flags that most people need", () => {
+    expect(helpText().split("\n").slice(0, 12).join("\n")).toMatch(
+      /--preset.*--seed.*--host.*--secret-file/s,
+    );
+  });
+
   it("explains every flag in lines of at most 110 characters", () => {
     const lines = helpText().split("\n");
     for (const name of FLAG_NAMES) {
-      const line = lines.find((each) => each.startsWith(`  ${shownName(name)} `)) ?? "";
+      const line = lines.findLast((each) => each.startsWith(`  ${shownName(name)} `)) ?? "";
       expect(line, name).toContain(FLAGS[name].meaning);
     }
     for (const line of lines) expect(line.length, line).toBeLessThanOrEqual(110);

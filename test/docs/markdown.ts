@@ -17,8 +17,8 @@ export const DOCUMENTS: readonly string[] = [
 /** Its steps depend on each other, so `tutorial.test.ts` runs them in order on a cluster of their own. */
 export const TUTORIAL = "docs/tutorial.md";
 
-/** The name under which the tutorial has its reader save the `js` block. */
-export const TUTORIAL_PROGRAM = "hello.mjs";
+/** The names under which the tutorial has its reader save the `js` blocks. */
+export const TUTORIAL_PROGRAMS = ["hello.mjs", "member.mjs"];
 
 export interface Snippet {
   /** For people: `docs/reference/http.md:40`. */

@@ -6,7 +6,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { ROOT, readSource } from "../architecture/imports.ts";
-import { inlineCodeIn, relativeLinksIn, snippetsIn, TUTORIAL_PROGRAM } from "./markdown.ts";
+import { inlineCodeIn, relativeLinksIn, snippetsIn, TUTORIAL_PROGRAMS } from "./markdown.ts";
 
 const FOLDERS = [".ci", "cli", "docs", "examples", "packaging", "src", "test", "web"];
 /** Folders that installations and test runs create. */
@@ -14,7 +14,7 @@ const GENERATED = /(^|\/)node_modules$|^test\/ecosystem\/hosts\/builds$/;
 
 /** Names that look like files of the repository, but belong to the reader's project or to the output of a program. */
 const OTHER_FILES: readonly string[] = [
-  TUTORIAL_PROGRAM,
+  ...TUTORIAL_PROGRAMS,
   "cache-handler.mjs",
   "use-cache-handler.mjs",
   "next.config.mjs",

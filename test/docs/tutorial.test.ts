@@ -13,7 +13,7 @@ import { packageProgram } from "../integration/package-program.ts";
 import { RespClient } from "../integration/resp-client.ts";
 import { waitUntil } from "../integration/wait-until.ts";
 import { freePorts } from "../support/free-ports.ts";
-import { snippetsIn, TUTORIAL, TUTORIAL_PROGRAM } from "./markdown.ts";
+import { snippetsIn, TUTORIAL } from "./markdown.ts";
 
 const DEFAULT_PORTS = { CREMA_PORT: 7946, CREMA_RESP_PORT: 6380, CREMA_HTTP_PORT: 7980 };
 const DOCUMENTED_PORTS = Object.values(DEFAULT_PORTS).flatMap((port) => [0, 1, 2, 3].map((n) => port + n));
@@ -41,8 +41,8 @@ it("every step of the tutorial has the result that it describes", async () => {
     if (section.includes("Press Ctrl-C in the first terminal")) await interruptOldest();
     for (const { language, text } of snippetsIn(TUTORIAL, section)) {
       if (language === "js") {
-        expect(section).toContain(`Save this as \`${TUTORIAL_PROGRAM}\``);
-        writeFileSync(join(folder, TUTORIAL_PROGRAM), withFreePorts(text));
+        const [, name] = /Save this as `([\w.]+)`/.exec(section) ?? [];
+        writeFileSync(join(folder, name), withFreePorts(text));
         continue;
       }
       for (const line of text.trim().split("\n")) {

@@ -19,7 +19,7 @@ import { SUBCOMMANDS, splitSubcommand } from "../bench/subcommands.mjs";
 import { targetNames } from "../fuzz/target.ts";
 import { ALL_MUTANTS } from "../sim/mutants/all-mutants.ts";
 import { readCurl } from "./curl.ts";
-import { TUTORIAL_PROGRAM } from "./markdown.ts";
+import { TUTORIAL_PROGRAMS } from "./markdown.ts";
 import { ROUTES } from "./routes.ts";
 import type { ShellCommand } from "./shell.ts";
 
@@ -53,7 +53,7 @@ const PROGRAMS: Readonly<Record<string, Check>> = {
   node: (argv) => {
     const at = argv.findIndex((word) => !word.startsWith("--"));
     const [script = ""] = argv.slice(at);
-    if (at >= 0 && script !== TUTORIAL_PROGRAM)
+    if (at >= 0 && !TUTORIAL_PROGRAMS.includes(script))
       expectThat(
         existsSync(join(ROOT, script.replace(/^dist\/(.*)\.js$/, "$1.ts"))),
         `there is no ${script}`,

@@ -26,7 +26,7 @@ const PROMISED: Readonly<Record<string, readonly string[]>> = {
     "requests of all: 5",
   ],
   "worker-pool": ["served: 400", "rendered: 100", "read by the main thread: <h1>/page/7</h1>"],
-  "three-nodes": ["members: 3", "found: 100", "entries: 100", "shards with a leader: 16"],
+  "three-nodes": ["members: 3", "found: 100", "entries: 100", "shards with a leader: 1"],
   "join-leave": [
     "alone: 1 member",
     "one cluster: true joins seen: 1",

@@ -12,7 +12,7 @@ import { waitUntil } from "./wait-until.ts";
 const CREMA = `${ROOT}lib/crema.js`;
 
 it("crema local shows three nodes find each other, serves, and leaves no process behind", async () => {
-  const local = startLocal("--cluster-enabled", "no");
+  const local = startLocal("--preset", "cache", "--cluster-enabled", "no");
   await waitUntil("the cluster is ready", 40_000, () =>
     local.output().includes("Ctrl-C stops all nodes") ? true : null,
   );
@@ -26,6 +26,7 @@ it("crema local shows three nodes find each other, serves, and leaves no process
   const crema = async (...argv: readonly string[]) =>
     (await promisify(execFile)(process.execPath, [CREMA, ...argv, "--http", http])).stdout;
   expect(await crema("config", "get", "cluster-enabled")).toBe("cluster-enabled  no  cluster\n");
+  expect(await crema("config", "get", "preset")).toBe("preset  cache  cluster\n");
   expect(await crema("set", "user:1", "Alice")).toBe("OK\n");
   expect(await crema("get", "user:1")).toBe("Alice\n");
   expect(await crema("del", "user:1")).toBe("OK\n");

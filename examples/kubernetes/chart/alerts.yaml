@@ -291,6 +291,15 @@ groups:
           summary: "The wall clock of a node differs from those of the other members{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
           description: "Synchronise the clocks of all machines, for example with NTP."
 
+      - alert: CremaStoreInMemory
+        expr: max by (node) (crema_problems{job="crema",kind="store-in-memory"}) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A cluster with the preset store has neither disks nor backups{{ with or $labels.node $labels.instance }}: {{ . }}{{ end }}"
+          description: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to."
+
       - alert: CremaFlagOverridden
         expr: max by (node) (crema_problems{job="crema",kind="flag-overridden"}) > 0
         for: 10m

@@ -52,6 +52,18 @@ const DAY_MS = 24 * HOUR_MS;
 /** In the order of `--help` and the reference. */
 export const NODE_OPTIONS = Object.freeze({
   /**
+   * Defaults for a `cache`, which evicts by `lfu`, or for a `store`, which never evicts. Both choose automatic shards, appear to Redis
+   * clients as one server, and derive each node's memory limit. The founder's preset becomes the cluster's, so nodes that join need none.
+   * @see docs/guides/cluster-settings.md
+   */
+  preset: choice(["none", "cache", "store"], {
+    flag: "preset",
+    group: "cluster",
+    meaning: "a cache evicts, a store never does; joiners inherit it",
+    defaultText: "the cluster's",
+    placeholder: "cache|store",
+  }),
+  /**
    * `host:port` of nodes to join, or providers of such addresses: `file:PATH`, `exec:COMMAND`, `aws:tag=KEY=VALUE`,
    * `k8s:SELECTOR`, `mdns:NAME`. If empty, the node founds a new cluster, unless an existing cluster had a member at this
    * address.
@@ -59,7 +71,7 @@ export const NODE_OPTIONS = Object.freeze({
   seeds: addresses({
     flag: "seed",
     group: "finding",
-    meaning: "node to join, or file:, exec:, aws:, k8s:, mdns:; repeatable. None: found",
+    meaning: "node to join, or file:, exec:, aws:, k8s:, mdns:; repeatable",
   }),
   /**
    * `auto`: found a cluster when the seeds agree; `never`: only join; `force`: found a cluster alone and immediately, even

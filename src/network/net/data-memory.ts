@@ -22,6 +22,13 @@ const MEMORY_SHARE_MIN = 3 / 8;
 /** Real bytes for each accounted one, at most: the store tolerates garbage before it compacts, and Raft logs grow with their shards. */
 const OVERHEAD_FACTOR = 1.4;
 
+/** The manual's rule: the memory that a node needs for each byte of its limit. A node with a disk also holds its recent log when it starts. */
+const LIMIT_FACTORS = Object.freeze({ inMemory: 1.5, withDisk: 2.5 });
+/** The share of a container that is too small for that rule. */
+const LIMIT_SHARE_MIN = 1 / 8;
+/** The share of the derived limit for an embedded node, which leaves most of the memory to its program. */
+const EMBEDDED_SHARE = 1 / 4;
+
 /** What is known of the process, in bytes. */
 export interface MemoryLimits {
   /** Where V8 gives up. */
@@ -33,8 +40,8 @@ export interface MemoryLimits {
 
 /** `allBytes` is for all of the machine's `workers` together. */
 export function boundsOfData(limits: MemoryLimits = limitsOfProcess(), workers = 1): DataBounds {
-  const { heap, container, machine } = limits;
-  const memory = container > 0 ? Math.min(container, machine) : machine;
+  const { heap } = limits;
+  const memory = availableBytes(limits);
   const heapBytes = Math.floor(Math.max(heap * HEAP_SHARE - HEAP_RESERVE_BYTES, heap * HEAP_SHARE_MIN));
   // The heap may grow to its limit, however little of that is data.
   const besideData = (heap - heapBytes + OUTSIDE_RESERVE_BYTES) * workers;
@@ -42,6 +49,25 @@ export function boundsOfData(limits: MemoryLimits = limitsOfProcess(), workers =
     heapBytes,
     allBytes: Math.floor(Math.max((memory - besideData) / OVERHEAD_FACTOR, memory * MEMORY_SHARE_MIN)),
   };
+}
+
+/** How a node uses its container or machine. */
+export interface MemoryUse {
+  readonly workers: number;
+  readonly hasDisk: boolean;
+  readonly isEmbedded: boolean;
+}
+
+/**
+ * Returns the memory limit that a preset gives a node, in bytes: the largest that its container or machine can hold.
+ * @see docs/guides/deploying.md
+ */
+export function derivedMemoryLimit(use: MemoryUse, limits: MemoryLimits = limitsOfProcess()): number {
+  const memory = availableBytes(limits);
+  const factor = use.hasDisk ? LIMIT_FACTORS.withDisk : LIMIT_FACTORS.inMemory;
+  const byRule = Math.max((memory - OUTSIDE_RESERVE_BYTES * use.workers) / factor, memory * LIMIT_SHARE_MIN);
+  const bytes = Math.min(byRule, boundsOfData(limits, use.workers).allBytes);
+  return Math.max(1, mebibytes(use.isEmbedded ? bytes * EMBEDDED_SHARE : bytes)) * MEBIBYTE;
 }
 
 /**
@@ -61,6 +87,10 @@ export function boundsUnlessLimited(
     );
   if (maxMemoryBytes <= bounds.heapBytes) return null;
   return { heapBytes: bounds.heapBytes, allBytes: Number.POSITIVE_INFINITY };
+}
+
+function availableBytes({ container, machine }: MemoryLimits): number {
+  return container > 0 ? Math.min(container, machine) : machine;
 }
 
 function mebibytes(bytes: number): number {

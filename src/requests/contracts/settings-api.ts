@@ -32,6 +32,8 @@ export interface ConfigValue {
   readonly value: string;
   /** The cluster's value, or null if each node uses its own. */
   readonly clusterValue: string | null;
+  /** Present if the value comes from a flag of the responding node, such as `--eviction lru`, or from a preset, as in `preset cache`. */
+  readonly origin?: string;
   /** Present if the responding node was started with a flag that is not in force, such as `--eviction none`. */
   readonly overriddenFlag?: string;
 }

@@ -1,5 +1,9 @@
-/** Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. */
+/**
+ * Applies the cluster's configuration values to this node, and validates new ones. The parameters are those of `CONFIG SET`. A value of
+ * the cluster overrides a flag of the node, a flag overrides the preset, and the preset overrides the default.
+ */
 
+import { PRESET, type Preset, presetIn } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import {
   parseScriptSteps,
@@ -8,11 +12,13 @@ import {
 } from "../../fleet/cluster/settings/script-steps.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { SCRIPT_STEPS_MAX } from "../../foundation/base/limits.ts";
+import { isPresetName, type PresetName } from "../../foundation/config/presets.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { currentName } from "../../servers/redis/encoding-settings.ts";
 import type { ServerSettings } from "../../servers/redis/server-settings.ts";
 import { type GivenFlag, markOverrides, overrideTexts } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
+import { type NodePreset, presetValues } from "./node-preset.ts";
 
 /** Exists only in the cluster. `yes` makes `ACL SETUSER`, `ACL DELUSER` and `CONFIG SET` change the cluster. */
 export const SHARED_COMMANDS = "cluster-wide-commands";
@@ -45,6 +51,14 @@ const CLUSTER_PARAMETERS = new Map<string, ClusterParameter>([
   [SHARED_COMMANDS, SWITCH],
   [READ_LEASES, SWITCH],
   [
+    PRESET,
+    {
+      defaultValue: "none",
+      parse: (text) => (isPresetName(text) ? text : null),
+      expected: "'cache' or 'store'",
+    },
+  ],
+  [
     SCRIPT_STEPS,
     {
       defaultValue: String(SCRIPT_STEPS_MAX),
@@ -58,14 +72,25 @@ export class ClusterConfig {
   readonly #settings: ServerSettings;
   readonly #log: NodeLog;
   #values: ReadonlyMap<string, string> = new Map();
-  /** The node's own value of each parameter that the cluster has overridden. */
+  readonly #nodePreset: NodePreset;
+  /** The preset in force: the cluster's, or else the node's own. */
+  #preset: Preset | null = null;
+  /** The values that were last applied: those of the cluster, over those of the preset. */
+  #applied: ReadonlyMap<string, string> = new Map();
+  /** The node's own value of each parameter that the cluster or a preset has overridden. */
   readonly #own = new Map<string, string>();
   /** The values of {@link ALWAYS_SHARED} at the start. A transaction changes these on its node before the cluster has them. */
   readonly #initial: ReadonlyMap<string, string | undefined>;
   readonly #flags: ReadonlyMap<string, GivenFlag>;
   #loggedOverrides: readonly string[] = [];
 
-  constructor(settings: ServerSettings, log: NodeLog, flags: ReadonlyMap<string, GivenFlag> = new Map()) {
+  constructor(
+    settings: ServerSettings,
+    log: NodeLog,
+    flags: ReadonlyMap<string, GivenFlag> = new Map(),
+    preset: NodePreset = { own: null, memoryBytes: 0 },
+  ) {
+    this.#nodePreset = preset;
     this.#flags = flags;
     this.#initial = new Map([...ALWAYS_SHARED.keys()].map((name) => [name, settings.get(name)]));
     // The delay lets all parameters of one change take effect first.
@@ -78,17 +103,35 @@ export class ClusterConfig {
     return this.#values.get(SHARED_COMMANDS) === "yes";
   }
 
+  /** The name of the preset in force. */
+  get preset(): PresetName | null {
+    return this.#preset?.name ?? null;
+  }
+
   list(): readonly ConfigValue[] {
     const currentValue = (name: string): string =>
       this.#settings.get(name) ??
-      this.#values.get(name) ??
+      this.#applied.get(name) ??
       this.#flags.get(name)?.value ??
       CLUSTER_PARAMETERS.get(name)?.defaultValue ??
       "";
     const values = [...this.#settings.changeableNames, ...CLUSTER_PARAMETERS.keys()]
       .sort()
-      .map((name) => ({ name, value: currentValue(name), clusterValue: this.#values.get(name) ?? null }));
+      .map((name): ConfigValue => {
+        const value = currentValue(name);
+        const clusterValue = this.#values.get(name) ?? null;
+        const origin = clusterValue === null ? this.#originOf(name, value) : undefined;
+        return { name, value, clusterValue, ...(origin === undefined ? {} : { origin }) };
+      });
     return markOverrides(values, this.#flags);
+  }
+
+  /** Names the flag or preset that a value comes from. Returns undefined for a default, and for a value of `CONFIG SET`. */
+  #originOf(name: string, value: string): string | undefined {
+    const flag = this.#flags.get(name);
+    if (flag !== undefined) return flag.value === value ? flag.text : undefined;
+    if (this.#preset === null || this.#applied.get(name) !== value) return undefined;
+    return `preset ${this.#preset.name}${this.#preset.changes.has(name) ? ", as its founder changed it" : ""}`;
   }
 
   /** One sentence for each flag of this node that is not in force. */
@@ -103,9 +146,18 @@ export class ClusterConfig {
   }
 
   /** Applies what has changed. A value that was set on this node alone therefore lasts until the cluster changes that parameter. */
-  apply(values: ReadonlyMap<string, string>): void {
-    const before = this.#values;
-    this.#values = values;
+  apply(ofCluster: ReadonlyMap<string, string>): void {
+    const before = this.#applied;
+    const clusterPreset = presetIn(ofCluster);
+    this.#preset = clusterPreset ?? this.#nodePreset.own;
+    this.#values = clusterPreset === null ? ofCluster : new Map([...ofCluster, [PRESET, clusterPreset.name]]);
+    const ofPreset = this.#preset === null ? [] : presetValues(this.#preset, this.#nodePreset.memoryBytes);
+    // A flag is applied again, because a node without a limit has not put its eviction policy in force.
+    const values = new Map([
+      ...[...ofPreset].map(([name, value]) => [name, this.#flags.get(name)?.value ?? value] as const),
+      ...this.#values,
+    ]);
+    this.#applied = values;
     for (const name of new Set([...before.keys(), ...values.keys()])) {
       if (CLUSTER_PARAMETERS.has(name) || before.get(name) === values.get(name)) continue;
       const own = this.#initial.get(name) ?? this.#own.get(name) ?? this.#settings.get(name) ?? "";
@@ -115,7 +167,7 @@ export class ClusterConfig {
       if (refusal !== null)
         this.#log("warn", `cluster setting ${name} does not apply on this node: ${refusal}`);
     }
-    if (before.get(READ_LEASES) !== values.get(READ_LEASES)) this.#logOverrides();
+    if ([READ_LEASES, PRESET].some((name) => before.get(name) !== values.get(name))) this.#logOverrides();
   }
 
   /** The name and value as they are stored. Throws `RangeError`. */

@@ -10,6 +10,8 @@ import { hashPassword } from "../../execution/access/passwords.ts";
 import { needsUtf8Rules } from "../../execution/access/stored-rules.ts";
 import { DEFAULT_USER } from "../../execution/access/user.ts";
 import type { Users } from "../../execution/access/users.ts";
+import { findMember } from "../../fleet/cluster/cluster-map.ts";
+import { PRESET, presetText } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { awaitsRestoredSettings, RESTORING } from "../../fleet/cluster/settings/restore-state.ts";
 import { SCRIPT_STEPS } from "../../fleet/cluster/settings/script-steps.ts";
@@ -21,6 +23,7 @@ import {
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { ClusterId, NodeId } from "../../foundation/base/ids.ts";
+import { sleep } from "../../foundation/ports/clock.ts";
 import {
   BY_PROGRAM,
   type ClusterUser,
@@ -37,6 +40,7 @@ import type { RestoredSettings, SettingsRestoreOptions } from "../../streams/bac
 import { ALWAYS_SHARED, ClusterConfig } from "./cluster-config.ts";
 import type { GivenFlag } from "./flag-overrides.ts";
 import type { NodeLog } from "./node-log.ts";
+import type { NodePreset } from "./node-preset.ts";
 import type { OrderLog } from "./order-log.ts";
 
 /** The parameters that have an effect without a Redis port. */
@@ -57,10 +61,13 @@ const PARAMETER_VERSIONS: ReadonlyMap<string, number> = new Map([
   [SCRIPT_STEPS, SINCE.largerScripts],
   [READ_LEASES, SINCE.readLeases],
   ["cluster-enabled", SINCE.clusterEnabled],
+  [PRESET, SINCE.presets],
 ]);
 
 /** Joining usually takes milliseconds. A node that finds no cluster must still answer its operator. */
 const HOLD_MS = 2_000;
+/** The delay before a founder tries again to store its preset. */
+const PRESET_RETRY_MS = 500;
 
 export interface ClusterSettingsDeps {
   readonly current: () => ClusterNode;
@@ -69,6 +76,8 @@ export interface ClusterSettingsDeps {
   readonly slowLog: SettingOwners["slowLog"];
   /** By parameter, the flags that the node was started with. Default: none. */
   readonly flags?: ReadonlyMap<string, GivenFlag>;
+  /** Default: no preset of its own, and no memory limit by the cluster's. */
+  readonly preset?: NodePreset;
   readonly orders: OrderLog;
   readonly log: NodeLog;
 }
@@ -76,6 +85,10 @@ export interface ClusterSettingsDeps {
 export class ClusterSettings implements SettingsApi {
   /** Resolves when the node has the cluster's settings, or has waited {@link HOLD_MS} for a cluster or its backup. */
   readonly known: Promise<void>;
+  /** Resolves when a founder's present attempt to store its preset in the cluster has ended. */
+  presetStored: Promise<void> = Promise.resolve();
+  /** The cluster in which this process has stored its preset, or found one. */
+  #presetClusterId: ClusterId | null = null;
   #becomeKnown = (): void => {};
   readonly #deps: ClusterSettingsDeps;
   #config: ClusterConfig;
@@ -100,6 +113,7 @@ export class ClusterSettings implements SettingsApi {
       new ServerSettings({ durable: false }, DEFAULT_RESP_LIMITS.clientsMax, undefined, owners),
       log,
       flags,
+      deps.preset,
     );
   }
 
@@ -108,11 +122,15 @@ export class ClusterSettings implements SettingsApi {
     this.#users = users;
     this.#hasRedisServer = redisSettings !== null;
     if (redisSettings !== null)
-      this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags);
+      this.#config = new ClusterConfig(redisSettings, this.#deps.log, this.#deps.flags, this.#deps.preset);
   }
 
-  /** Call when the node starts. Returns a function that ends the wait for {@link known}, for a node that closes. */
-  limitWait(): () => void {
+  /**
+   * Call when the node starts. Applies the node's own preset, and returns a function that ends the wait for {@link known}, for a node
+   * that closes.
+   */
+  start(): () => void {
+    this.#config.apply((this.#applied ?? NO_SHARED_SETTINGS).config);
     const timer = this.#deps.current().clock.setTimer(HOLD_MS, this.#becomeKnown);
     return () => {
       timer.cancel();
@@ -131,6 +149,7 @@ export class ClusterSettings implements SettingsApi {
     this.#applied = shared;
     this.#becomeKnown();
     this.#config.apply(shared.config);
+    this.#storePreset();
     if (this.#users === null || (before !== null && sameEntries(before.user, shared.user))) return;
     const users = this.#users;
     const isOwn = shared.user.get(DEFAULT_USER) === this.#proposedDefault;
@@ -153,12 +172,53 @@ export class ClusterSettings implements SettingsApi {
     );
   }
 
-  /** For the comparison between members. */
+  /**
+   * Makes a founder's preset the cluster's, unless the cluster or its backup has one. A node that has only joined never does so, because
+   * its flag must not turn the data of a running cluster into a cache.
+   */
+  #storePreset(): void {
+    const { control, nodeId, options, clock, lifecycle } = this.#deps.current();
+    const { map } = control;
+    const own = this.#deps.preset?.own ?? null;
+    if (own === null || map === null || map.clusterId === this.#presetClusterId) return;
+    if (findMember(map, nodeId)?.joinedAtVersion !== 1 || map.clusterVersion < SINCE.presets) return;
+    this.#presetClusterId = map.clusterId;
+    if (map.shared?.config.has(PRESET) === true) return;
+    const change: SettingChange = { kind: "config", name: PRESET, value: presetText(own) };
+    const store = async (): Promise<void> => {
+      // The node is still handling the map, and may not have started its system group.
+      await sleep(clock, 0);
+      try {
+        await control.settings.change(
+          ({ config }) => (config.has(PRESET) ? [] : [change]),
+          options.requestTimeoutMs,
+        );
+      } catch (error) {
+        if (lifecycle.isClosed) return;
+        this.#deps.log("info", `the preset is not yet stored in the cluster, retrying: ${String(error)}`);
+        clock.setTimer(PRESET_RETRY_MS, () => {
+          if (!lifecycle.isClosed) this.presetStored = store();
+        });
+      }
+    };
+    this.presetStored = store();
+  }
+
+  /** Describes the risk if this node holds data of a `store` only in memory, and writes no backups. */
+  get storeRisk(): string | null {
+    const { dataDir, backupTo, weight } = this.#deps.current().options;
+    return this.#config.preset === "store" && weight > 0 && dataDir === null && !backupTo
+      ? "the preset is store, but without --data-dir or --backup-to the data exists only in memory"
+      : null;
+  }
+
+  /** For the comparison between members. A memory limit that a preset has derived is meant to differ. */
   own(): OwnSettings {
     const users = this.#users;
     return {
       values: this.config()
         .filter(({ name }) => this.#hasRedisServer || NODE_PARAMETERS.includes(name))
+        .filter(({ name, origin }) => name !== "maxmemory" || origin?.startsWith(PRESET) !== true)
         .map(({ name, value }) => [name, value]),
       localUsers:
         users?.local

@@ -3,6 +3,7 @@
  * outlasts restarts and arrives with a restored backup, so the operator who wrote the flag may not know of it.
  */
 
+import { PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
@@ -33,6 +34,7 @@ export function givenFlags(given: Partial<Omit<NodeOptions, "seeds">>): Readonly
     if (value != null)
       flags.set(parameter, { text: `--${NODE_OPTIONS[option].flag} ${value}`, value: convert(value) });
   };
+  if (given.preset !== "none") add(PRESET, "preset");
   add("maxmemory", "maxMemoryBytes");
   add("max-entries", "maxEntries");
   add("maxmemory-policy", "evictionPolicy", (policy) => POLICY_NAMES[policy]);
@@ -74,7 +76,8 @@ export function overrideTexts(
 }
 
 function riskOf(name: string, own: string, value: string): string {
-  if (own === POLICY_NAMES.none) return ", so keys are evicted at the limit";
+  if (own === POLICY_NAMES.none || (name === PRESET && value === "cache"))
+    return ", so keys are evicted at the limit";
   const isRaised = isLimit(name) && own !== "0" && (value === "0" || Number(value) > Number(own));
   return isRaised ? ", which raises the limit, so the machine may run out of memory" : "";
 }

@@ -36,6 +36,7 @@ import { Lock } from "../../library/api/locks/lock.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import { meteredKeyspaces } from "../../library/eventual-api/metered-keyspaces.ts";
 import type { ServiceRegistry } from "../../library/services/service-registry.ts";
+import { derivedMemoryLimit } from "../../network/net/data-memory.ts";
 import { refuseLoopbackHost } from "../../network/net/loopback-host.ts";
 import { CALL_OPTIONS, readOptions } from "../../requests/contracts/call-options.ts";
 import type { SkipOrder, SkipPlan } from "../../requests/contracts/quarantine.ts";
@@ -55,6 +56,7 @@ import { backupApi, openFeed } from "./backup-api.ts";
 import { ClusterSettings } from "./cluster-settings.ts";
 import { EventHistory } from "./event-history.ts";
 import { givenFlags } from "./flag-overrides.ts";
+import { givenPreset } from "./node-preset.ts";
 import { openClusterNode } from "./open-cluster-node.ts";
 import { ORDERS, OrderLog } from "./order-log.ts";
 import { NodeRuntimeConfig } from "./runtime-config.ts";
@@ -71,6 +73,8 @@ const OPEN_WARNING_REPEAT_MS = 30_000;
 const EXPORT_LOCK_MS = 5_000;
 
 export interface RunningNodeHooks extends WorldHooks {
+  /** @see OpenHooks.ownsMachine */
+  readonly ownsMachine?: boolean;
   /** Gives up waiting for a cluster. */
   readonly signal?: AbortSignal;
   /** Called when the node has its servers, and has not looked for a cluster yet. */
@@ -101,7 +105,13 @@ export class RunningNode {
   #history: EventHistory;
 
   /** `resources` close in the reverse order: Redis connections before the instance, the HTTP server after it. */
-  private constructor(world: World, first: ClusterNode, resources: CloseStack, given: GivenNodeOptions) {
+  private constructor(
+    world: World,
+    first: ClusterNode,
+    resources: CloseStack,
+    given: GivenNodeOptions,
+    ownsMachine: boolean,
+  ) {
     const lifecycle = new Lifecycle(resources);
     const servers = resources.add(new Servers());
     // The supervisor calls these only when an instance ends, and the first one has not started yet.
@@ -152,7 +162,12 @@ export class RunningNode {
     this.#messages = new CurrentPubSub(first.messages);
     this.#keyspaceEvents = new KeyspaceEvents(world.listeners, this.#changes, SHARD_COMMANDS);
     this.#keyspaceEvents.flags = keyspaceFlags(first.options.keyspaceEvents) ?? "";
-    this.#tuning = new NodeRuntimeConfig(first);
+    const memoryBytes = derivedMemoryLimit({
+      workers: world.worker?.count ?? 1,
+      hasDisk: world.directory !== null,
+      isEmbedded: !ownsMachine,
+    });
+    this.#tuning = new NodeRuntimeConfig(first, memoryBytes);
     this.#history = new EventHistory(first);
     world.events.add((event) => this.#history.record(event));
     this.settings = new ClusterSettings({
@@ -161,6 +176,7 @@ export class RunningNode {
       keyspaceEvents: this.#keyspaceEvents,
       slowLog: world.meter.slowLog,
       flags: givenFlags(given),
+      preset: { own: givenPreset(given), memoryBytes },
       orders: this.#orders,
       log: world.log,
     });
@@ -180,15 +196,17 @@ export class RunningNode {
         await openClusterNode(world, options, promotion),
         resources,
         given,
+        hooks.ownsMachine ?? hooks.worker !== undefined,
       );
       onFailure.add(running.#lifecycle);
       running.#listen(running.node);
       if (promotion === undefined) await running.#openServers();
       hooks.onCreated?.(running);
       running.#lifecycle.enter("joining");
-      resources.defer(running.settings.limitWait());
+      resources.defer(running.settings.start());
       running.node.start();
       await running.#membership(hooks);
+      await running.settings.presetStored;
       if (promotion === undefined) return running;
       await promotion.commit(running.node);
       await running.#openServers();
@@ -328,6 +346,7 @@ export class RunningNode {
       findings: () => [
         ...findings("workers-missing", this.#world.worker?.machineState.problems ?? []),
         ...findings("flag-overridden", this.settings.overrides()),
+        ...findings("store-in-memory", [this.settings.storeRisk]),
       ],
       clientsRefused: () => this.servers.clientsRefused,
     };

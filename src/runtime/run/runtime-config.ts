@@ -9,10 +9,13 @@ type Limits = Pick<RuntimeConfig, "maxMemoryBytes" | "maxEntries" | "evictionPol
 export class NodeRuntimeConfig implements RuntimeConfig {
   #node: ClusterNode;
   #limits: Limits;
+  readonly #derivedBytes: number | null;
   #isChanged = false;
   limitKnown: Promise<void> = Promise.resolve();
 
-  constructor(node: ClusterNode) {
+  /** `derivedBytes` is the memory limit that a preset gives the node. */
+  constructor(node: ClusterNode, derivedBytes: number | null = null) {
+    this.#derivedBytes = derivedBytes;
     this.#node = node;
     const { isLimited, policy } = node.capacity.limits;
     // Who gave no limit has not asked for eviction, and does not by giving one later.
@@ -60,6 +63,7 @@ export class NodeRuntimeConfig implements RuntimeConfig {
   #change(changed: Partial<Limits>): void {
     this.#isChanged = true;
     this.#limits = { ...this.#limits, ...changed };
-    this.limitKnown = this.#node.capacity.changeLimits(this.#limits);
+    const isDerived = this.#limits.maxMemoryBytes === this.#derivedBytes;
+    this.limitKnown = this.#node.capacity.changeLimits(this.#limits, isDerived);
   }
 }

@@ -262,6 +262,13 @@ const DEFINITIONS = {
     meaning: "The wall clock of a node differs from those of the other members",
     remedy: "Synchronise the clocks of all machines, for example with NTP.",
   },
+  "store-in-memory": {
+    severity: "warning",
+    alert: "CremaStoreInMemory",
+    alertAfter: "10m",
+    meaning: "A cluster with the preset store has neither disks nor backups",
+    remedy: "Give the nodes a --data-dir, or the cluster automatic backups with --backup-to.",
+  },
   "flag-overridden": {
     severity: "warning",
     isNote: true,

@@ -58,7 +58,8 @@ export function listProblems(facts: ProblemFacts): ListedProblems {
   const { survey, backup, exports, discarded, pause, capacity } = facts;
   const omitted = [...new Set([...survey.health.values()].flatMap((report) => report.omitted))].sort();
   const reported = [
-    ...memberFindings(facts),
+    // The backups of any member protect the data of all.
+    ...memberFindings(facts).filter(({ kind }) => kind !== "store-in-memory" || backup === null),
     ...(backup?.problem == null ? [] : [problem("backup-failing", backup.problem)]),
     ...exports.map((text) => problem("export-stalled", text)),
     ...memberObstacles(facts),

@@ -3,6 +3,7 @@
  * depends only on the shard's log.
  */
 import type { ClusterMap } from "../cluster-map.ts";
+import { presetIn } from "./preset.ts";
 import { NO_SHARED_SETTINGS } from "./shared-settings.ts";
 
 /** The name of the setting. Its value is `yes` or `no`. */
@@ -10,8 +11,10 @@ export const READ_LEASES = "read-leases";
 
 /** Whether leases are on for a node whose own option is `option`. */
 export function readLeasesOf(map: ClusterMap | null, option: boolean): boolean {
-  const value = map?.shared?.config.get(READ_LEASES);
-  return value === undefined ? option : value === "yes";
+  const config = map?.shared?.config;
+  const value = config?.get(READ_LEASES);
+  if (value !== undefined) return value === "yes";
+  return option || presetIn(config)?.changes.get(READ_LEASES) === "yes";
 }
 
 /** Tells a client that leases are on. Its copy of the map has no other configuration value. */

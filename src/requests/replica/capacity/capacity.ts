@@ -196,11 +196,14 @@ export class Capacity {
 
   /**
    * Keeps another limit, or by another policy, from now on. Keys whose use was not noted so far count as unused. Settles when the leaders of its
-   * shards know whether they may let them grow, or do not answer.
+   * shards know whether they may let them grow, or do not answer. `isDerived` says that the memory limit was derived from the memory of the
+   * process. A cache runs at such a limit, so the nearby bound of the process must not refuse its writes.
    */
   async changeLimits(
     changed: Pick<NodeOptions, "maxMemoryBytes" | "maxEntries" | "evictionPolicy">,
+    isDerived = false,
   ): Promise<void> {
+    this.#memory.isHeapOnly = isDerived && changed.evictionPolicy !== "none";
     this.#options = { ...this.#node.options, ...changed };
     this.#limits = new CapacityLimits(this.#options, false, this.#share);
     this.meter.usesMax = this.#limits.usesMax;

@@ -24,6 +24,8 @@ export class MemoryHeadroom {
   #bounds: DataBounds;
   readonly #held: HeldBytes;
   readonly #beside: HeldBytes;
+  #share = 1;
+  #isHeapOnly = false;
 
   /** `bounds`: null when the process may be filled until it ends. `held`: by the shards; `beside`: by all others. */
   constructor(bounds: DataBounds | null, held: HeldBytes, beside: HeldBytes = NOTHING) {
@@ -35,7 +37,15 @@ export class MemoryHeadroom {
 
   /** The workers of a machine share its memory, but each has a heap of its own. */
   limitTo(share: number): void {
-    this.#bounds = { heapBytes: this.#whole.heapBytes, allBytes: this.#whole.allBytes * share };
+    this.#share = share;
+    const allBytes = this.#isHeapOnly ? Number.POSITIVE_INFINITY : this.#whole.allBytes * share;
+    this.#bounds = { heapBytes: this.#whole.heapBytes, allBytes };
+  }
+
+  /** Whether only the heap is bounded, because eviction keeps all data within the memory of the process. */
+  set isHeapOnly(isHeapOnly: boolean) {
+    this.#isHeapOnly = isHeapOnly;
+    this.limitTo(this.#share);
   }
 
   get isBounded(): boolean {

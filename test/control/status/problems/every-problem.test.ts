@@ -132,6 +132,7 @@ const PROVOCATIONS: Record<Exclude<ProblemKind, "replica-behind">, (world: World
     const wallMs = clock.wallMs.bind(clock);
     clock.wallMs = () => wallMs() + 120_000;
   },
+  "store-in-memory": reportedByProcess("store-in-memory"),
   "flag-overridden": reportedByProcess("flag-overridden"),
   "cannot-lose-machine": ({ fleet, machines }) => fleet.result(fleet.leave(machines[1].life)),
   "cannot-lose-zone": ({ fleet, machines }) => fleet.add(1, machines, { zone: "second" }),

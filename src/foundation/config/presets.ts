@@ -1,0 +1,19 @@
+/**
+ * The presets of `--preset`. A preset replaces defaults, so every option and every cluster setting overrides it. It also gives each
+ * node a memory limit, which depends on the machine and is therefore not listed here.
+ * @see docs/guides/cluster-settings.md
+ */
+
+/** The options that each preset chooses. */
+export const PRESETS = Object.freeze({
+  cache: { shards: "auto", clusterEnabled: "no", evictionPolicy: "lfu" },
+  store: { shards: "auto", clusterEnabled: "no", evictionPolicy: "none" },
+} as const);
+
+/** The name of a preset. */
+export type PresetName = keyof typeof PRESETS;
+
+/** Whether `name` is a preset of this release. */
+export function isPresetName(name: unknown): name is PresetName {
+  return typeof name === "string" && Object.hasOwn(PRESETS, name);
+}

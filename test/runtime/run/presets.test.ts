@@ -1,0 +1,138 @@
+/** Presets on real nodes in this process: what reaches a node that joins, and what overrides it. */
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { CremaNode } from "../../../src/index.ts";
+import { derivedMemoryLimit } from "../../../src/network/net/data-memory.ts";
+import { testFolder } from "../../integration/durability/backup-process.ts";
+import { RespClient } from "../../integration/resp-client.ts";
+import { waitUntil } from "../../integration/wait-until.ts";
+import { freePorts } from "../../support/free-ports.ts";
+
+const MIB = 1024 * 1024;
+
+async function open(options = {}, hooks = {}) {
+  const node = await CremaNode.open({ port: 0, respPort: 0, ...options }, hooks);
+  onTestFinished(() => node.terminate());
+  await node.waitUntilReady();
+  return node;
+}
+
+const joinTo = (seed, options = {}, hooks = {}) => open({ seeds: [seed.clusterAddress], ...options }, hooks);
+
+async function parameters(node) {
+  const values = await node.config.list();
+  return Object.fromEntries(
+    values.map(({ name, value, origin, clusterValue }) => [
+      name,
+      `${value} (${origin ?? (clusterValue === null ? "default" : "cluster")})`,
+    ]),
+  );
+}
+
+async function problems(node, kind) {
+  return (await node.status()).problemList.filter((each) => each.kind === kind);
+}
+
+describe("a preset", () => {
+  it("reaches a node that has only a seed, with the founder's changes, also after the founder has left", async () => {
+    const founder = await open({ preset: "cache", readLeases: true, maxMemoryBytes: 64 * MIB });
+    const second = await joinTo(founder);
+    await waitUntil("the shards are automatic", 10_000, async () =>
+      expect((await second.reshardStatus()).autoShards).toBe(true),
+    );
+    await founder.leave();
+    const third = await joinTo(second, {}, { ownsMachine: true });
+    const limit = (isEmbedded) => derivedMemoryLimit({ workers: 1, hasDisk: false, isEmbedded });
+    expect(await parameters(third)).toMatchObject({
+      preset: "cache (cluster)",
+      maxmemory: `${limit(false)} (preset cache)`,
+      "maxmemory-policy": "allkeys-lfu (preset cache)",
+      "cluster-enabled": "no (preset cache)",
+      "read-leases": "yes (preset cache, as its founder changed it)",
+    });
+    expect((await parameters(second)).maxmemory).toBe(`${limit(true)} (preset cache)`);
+    const client = await RespClient.open(third.respAddress.port);
+    onTestFinished(() => client.close());
+    expect(await client.send("CLUSTER", "SLOTS")).toMatchObject({
+      message: expect.stringContaining("disabled"),
+    });
+    const status = await third.status();
+    expect(status.shardCount).toBe(1);
+    expect(status.differences).toBeUndefined();
+  });
+
+  it("yields to a flag, which yields to a cluster setting", async () => {
+    const founder = await open({ preset: "cache", shards: 2 });
+    const other = await joinTo(founder, { evictionPolicy: "lru" });
+    expect((await founder.status()).shardCount).toBe(2);
+    expect((await parameters(other))["maxmemory-policy"]).toBe("allkeys-lru (--eviction lru)");
+    await founder.config.set({ "maxmemory-policy": "noeviction" });
+    expect((await parameters(other))["maxmemory-policy"]).toBe("noeviction (cluster)");
+    await founder.config.set({ "maxmemory-policy": null });
+    expect((await parameters(founder))["maxmemory-policy"]).toBe("allkeys-lfu (preset cache)");
+    expect((await parameters(other))["maxmemory-policy"]).toBe("allkeys-lru (--eviction lru)");
+    await founder.config.set({ preset: null });
+    expect(await parameters(other)).toMatchObject({ maxmemory: "0 (default)", preset: "none (default)" });
+    await expect(founder.config.set({ preset: "fast" })).rejects.toThrow("'cache' or 'store'");
+  });
+
+  it("of the cluster keeps a store from evicting through a node that names another one", async () => {
+    const founder = await open({ preset: "store", maxEntries: 20 });
+    const other = await joinTo(founder, { preset: "cache", maxEntries: 20 });
+    const stored = [];
+    for (let at = 0; at < 40; at++)
+      await other.put(`key:${at}`, "x").then(
+        () => stored.push(`key:${at}`),
+        (error) => expect(error.code).toBe("CREMA_CAPACITY"),
+      );
+    expect(stored.length).toBeLessThan(40);
+    for (const key of stored) expect(await other.consistentGet(key)).toBe("x");
+    expect(await problems(founder, "flag-overridden")).toMatchObject([
+      {
+        text: expect.stringContaining("--preset cache is not in force: the cluster setting preset is store"),
+      },
+    ]);
+    expect(await problems(founder, "store-in-memory")).toMatchObject([
+      { failsCheck: true, nodes: expect.arrayContaining([founder.nodeId, other.nodeId]) },
+    ]);
+  });
+
+  it("of a node that joins does not become the cluster's", async () => {
+    const founder = await open({ shards: 1 });
+    const other = await joinTo(founder, { preset: "cache" });
+    expect((await parameters(other)).preset).toBe("cache (--preset cache)");
+    expect((await parameters(founder)).preset).toBe("none (default)");
+  });
+
+  it("survives a restart from disk, and a restore by a founder with another preset", async () => {
+    const folder = await testFolder();
+    const [port] = await freePorts(1);
+    const options = { port, dataDir: join(folder, "data"), backupTo: await testFolder() };
+    await (await open({ ...options, preset: "store", bootstrap: "force" })).stop();
+    const restarted = await open(options);
+    expect((await parameters(restarted))["maxmemory-policy"]).toBe("noeviction (preset store)");
+    await joinTo(restarted).then(async (inMemory) => {
+      expect(await problems(restarted, "store-in-memory")).toEqual([]);
+      await inMemory.leave();
+    });
+    await restarted.put("key", "value");
+    await restarted.stop();
+    const restored = await open({ preset: "cache", restoreFrom: options.backupTo });
+    expect(await restored.consistentGet("key")).toBe("value");
+    expect((await parameters(restored)).preset).toBe("store (cluster)");
+  });
+});
+
+describe("the derived memory limit", () => {
+  const use = { workers: 1, hasDisk: false, isEmbedded: false };
+  it.each([
+    ["follows the manual's rule", use, 896, 256],
+    ["leaves room for the log of a disk", { ...use, hasDisk: true }, 1_152, 256],
+    ["leaves room for each worker", { ...use, workers: 2 }, 1_408, 256],
+    ["is a quarter for an embedded node", { ...use, isEmbedded: true }, 896, 64],
+    ["is an eighth of a container that is too small for the rule", use, 512, 64],
+  ])("%s", (_, use, containerMib, limitMib) => {
+    const limits = { heap: 512 * MIB, container: containerMib * MIB, machine: 16_384 * MIB };
+    expect(derivedMemoryLimit(use, limits)).toBe(limitMib * MIB);
+  });
+});

@@ -103,6 +103,11 @@ export class ClusterConfig {
     return this.#values.get(SHARED_COMMANDS) === "yes";
   }
 
+  /** Whether Redis clients are told that there is no cluster. */
+  get hidesCluster(): boolean {
+    return this.#settings.clusterEnabled === "no";
+  }
+
   /** The name of the preset in force. */
   get preset(): PresetName | null {
     return this.#preset?.name ?? null;

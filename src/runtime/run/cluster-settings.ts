@@ -53,7 +53,7 @@ const NODE_PARAMETERS: readonly string[] = [
   "slowlog-max-len",
 ];
 
-/** These depend on the size of a machine, so a Sentinel port does not make them the cluster's. */
+/** These depend on the size of a machine, so they stay a node's own although Redis clients see one server. */
 const MACHINE_LIMITS: readonly string[] = ["max-entries", "maxclients", "maxmemory"];
 
 /** The cluster version from which all members obey a parameter. */
@@ -236,7 +236,8 @@ export class ClusterSettings implements SettingsApi {
     const since = ALWAYS_SHARED.get(name);
     // A node without a cluster must refuse the change, because it could not keep its promise after joining.
     if (since !== undefined) return control.map === null || version.allows(since);
-    const isOneServer = options.sentinelPort !== null && version.allows(SINCE.sharedSettings);
+    const looksLikeOne = options.sentinelPort !== null || this.#config.hidesCluster;
+    const isOneServer = looksLikeOne && version.allows(SINCE.sharedSettings);
     return this.sharesCommands || (isOneServer && !MACHINE_LIMITS.includes(name));
   }
 

@@ -61,6 +61,17 @@ describe("a preset", () => {
     expect(status.differences).toBeUndefined();
   });
 
+  it("makes CONFIG SET hold on all nodes, because Redis clients see one server", async () => {
+    const founder = await open({ preset: "cache" });
+    const other = await joinTo(founder);
+    const client = await RespClient.open(other.respAddress.port);
+    onTestFinished(() => client.close());
+    await client.send("CONFIG", "SET", "notify-keyspace-events", "Ex", "maxclients", "77");
+    const values = await parameters(founder);
+    expect(values["notify-keyspace-events"]).toBe("xE (cluster)");
+    expect(values.maxclients).not.toMatch(/^77 /);
+  });
+
   it("yields to a flag, which yields to a cluster setting", async () => {
     const founder = await open({ preset: "cache", shards: 2 });
     const other = await joinTo(founder, { evictionPolicy: "lru" });

@@ -121,7 +121,7 @@ export const MODULES: Readonly<Record<string, Module>> = Object.freeze({
   http: system(
     `redis admin eventual-api/keyspace-api.ts eventual-api/keyspaces.ts backup/format/backup-codec.ts
      backup/format/backup-libraries.ts backup/format/backup-reader.ts backup/restore/restore-writer.ts changes/change-feed.ts
-     changes/stream/read-rights.ts traffic contracts net/accepting.ts scripts/script-commands.ts commands access shard-codec
+     changes/stream/read-rights.ts traffic contracts net/accepting.ts net/system-clock.ts scripts/script-commands.ts commands access shard-codec
      shard/log-op.ts shard/query.ts shard/reply.ts shard/shard-api.ts store/collections/paged-string.ts store/value-table.ts
      scheduler sharding encoding base`,
     "node:* prom-client",

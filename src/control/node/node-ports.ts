@@ -20,6 +20,7 @@ import type { Clock } from "../../foundation/ports/clock.ts";
 import type { DataBounds, Machine, Whereabouts } from "../../foundation/ports/machine.ts";
 import type { NoteFile } from "../../foundation/ports/note-file.ts";
 import type { WorkerPlace } from "../../foundation/ports/worker.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import type { KeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { Replica } from "../../keyspaces/eventual/replica.ts";
@@ -93,6 +94,8 @@ export interface NodePorts {
   readonly services?: ServiceRegistry;
   /** Counts the requests of the process, through all instances of its node. Default: one that logs nothing. */
   readonly meter?: RequestMeter;
+  /** The budget of the process for requests and replies in transit, which its servers share. Default: one for this instance. */
+  readonly transit?: TransitBudget;
   /** Times read leases. Its monotonic time must never jump ahead, not even to make up for a suspend. Default: `clock`. */
   readonly leaseClock?: Pick<Clock, "nowMs" | "wallMs">;
   /** Hears from inside what decides safety. Default: nobody. */

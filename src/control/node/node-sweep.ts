@@ -2,6 +2,7 @@ import type { Responsiveness } from "../../fleet/cluster/responsiveness/responsi
 import { NamesakeWatch } from "../../fleet/member/namesakes.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
 import type { Background } from "../../foundation/scheduler/background.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import { isLiving } from "../../network/swim/member.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
@@ -55,6 +56,7 @@ export interface SweepingNode extends ServingMember {
   readonly oldClients: { look(): void };
   readonly orphanWatch: { poll(): void };
   readonly hooks: Pick<NodeHooks, "onGiveUp">;
+  readonly transit: TransitBudget;
 }
 
 export class NodeSweep {
@@ -116,8 +118,7 @@ export class NodeSweep {
     this.#expiry.look();
     capacity.sweep();
     this.#left.look();
-    for (const { machine } of this.#node.groups.groups())
-      if (machine instanceof ShardMachine) machine.cache.pinned.sweep();
+    this.#sweepPins();
     this.#waits.look();
     this.#node.messages.logged?.sweep();
     this.#locks.look();
@@ -137,5 +138,13 @@ export class NodeSweep {
     this.#node.orphanWatch.poll();
     const successor = otherClusters.sweep();
     if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
+  }
+
+  /** Overwritten strings that are kept for their readers count as replies in transit. */
+  #sweepPins(): void {
+    let freeBytes: number | undefined;
+    for (const { machine } of this.#node.groups.groups())
+      if (machine instanceof ShardMachine && machine.cache.pinned.size > 0)
+        freeBytes = machine.cache.pinned.sweep(freeBytes ?? this.#node.transit.freeReplyBytes);
   }
 }

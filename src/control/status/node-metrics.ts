@@ -4,6 +4,7 @@ import { holdersIn } from "../../fleet/cluster/holders.ts";
 import { machineCount } from "../../fleet/cluster/machine-members.ts";
 import type { Responsiveness } from "../../fleet/cluster/responsiveness/responsiveness.ts";
 import { isMerge } from "../../fleet/cluster/split-commands.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import type { Eventual } from "../../keyspaces/eventual/eventual.ts";
 import type { Bulk } from "../../network/transport/bulk.ts";
@@ -40,6 +41,7 @@ export interface MeteredNode extends ReadinessView {
   readonly messages: PubSub;
   readonly eventual: Eventual;
   readonly capacity: Capacity;
+  readonly transit: TransitBudget;
   readonly bulk: Bulk;
   readonly transfers: SnapshotTransfer;
   readonly backups: Backups;
@@ -114,6 +116,8 @@ function counters(node: MeteredNode): Record<string, number> {
     long_turns_total: node.turns.count,
     ...prefixed("changes_", node.changeServer.counters),
     ...node.capacity.counters(),
+    transit_waits_total: node.transit.counters.waits,
+    transit_disconnects_total: node.transit.counters.disconnects,
     ...node.eventual.counters(),
     ...prefixed("link_", { ...links.counters }),
     ...prefixed("store_", node.storeCounters()),
@@ -168,6 +172,7 @@ function gauges(node: MeteredNode): Record<string, number> {
     cache_heap_bytes: heapBytes,
     cache_off_heap_bytes: offHeapBytes,
     capacity_used_ratio: node.capacity.usedShare,
+    transit_bytes: node.transit.usedBytes,
     answers_waiting: node.forwarding.answersWaiting,
     requests_outstanding: node.router.outstanding,
     rebalance_paused: node.control.map?.settings.rebalancePaused === true ? 1 : 0,

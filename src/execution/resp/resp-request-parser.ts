@@ -48,8 +48,13 @@ const SKIPPED_ARGUMENTS_MAX = 2 ** 31 - 1;
 export interface LargeRequestHandler {
   /** Takes the place of `onRequest` for a request with arguments of more than 16 MiB. */
   onLong(args: string[], long: LongArguments): void;
-  /** A request has exceeded a limit. It was read to its end and dropped. */
-  onSkipped(reason: string): void;
+  /**
+   * Returns the error for a request that is not to be read, or null. It is called at the length header of each argument, if that argument
+   * has `argumentBytes` and brings the request to `requestBytes`.
+   */
+  refusalOf?(argumentBytes: number, requestBytes: number): string | null;
+  /** A request has exceeded a limit. It was read to its end and dropped. `error` begins with its code. */
+  onSkipped(error: string): void;
 }
 
 /** `declined`: the request is wanted as strings. `deferred`: it is offered again by the next `push`, and nothing behind it is parsed until then. */
@@ -132,6 +137,11 @@ export class RespRequestParser {
     return this.#isDeferred ? (this.#carry as Buffer).length : 0;
   }
 
+  /** The announced bytes of the request that has begun. A request that is being dropped has none. */
+  get announcedBytes(): number {
+    return this.#argsLeft > 0 && this.#skipReason === null ? this.#requestBytes : 0;
+  }
+
   /** Whether the request that has begun lacks more than `count` arguments, or one of more than `bytes`. */
   expectsMoreThan(count: number, bytes: number): boolean {
     return this.#argsLeft > count || this.#bulkBytes > bytes;
@@ -164,7 +174,7 @@ export class RespRequestParser {
       return this.#fail("invalid multibulk length");
     if (count > 0) {
       if (count <= argumentsMax) this.#args = listFor(count);
-      else this.#skip(`a request of ${count} arguments`, argumentsMax);
+      else this.#skip(tooLarge(`a request of ${count} arguments`, argumentsMax));
       this.#longBytes = 0;
       this.#argsRead = 0;
       this.#argsLeft = count;
@@ -187,11 +197,12 @@ export class RespRequestParser {
     this.#requestBytes += bytes;
     if (isLong) this.#longBytes += bytes;
     const bytesMax = requestBytesMax + Math.min(this.#longBytes, bulkBytesMax);
-    if (bytes > bulkBytesMax) this.#skip(`a value of ${bytes} bytes`, bulkBytesMax);
+    if (bytes > bulkBytesMax) this.#skip(tooLarge(`a value of ${bytes} bytes`, bulkBytesMax));
     else if (this.#requestBytes > bytesMax) {
       if (this.#large === null) return this.#fail("too big request");
-      this.#skip(`a request of ${this.#requestBytes} bytes or more`, bytesMax);
-    } else if (isLong && this.#skipReason === null)
+      this.#skip(tooLarge(`a request of ${this.#requestBytes} bytes or more`, bytesMax));
+    } else this.#skip(this.#large?.refusalOf?.(bytes, this.#requestBytes) ?? null);
+    if (isLong && this.#skipReason === null)
       this.#long = (this.#long ?? new Map()).set(this.#argsRead, new PagedString());
     this.#bulkBytes = bytes;
     return end + 2;
@@ -225,8 +236,10 @@ export class RespRequestParser {
     return this.#argument(paged === undefined ? "" : standInFor(paged), at + 2);
   }
 
-  #skip(what: string, limit: number): void {
-    this.#skipReason ??= `${what} is too large: at most ${limit} are allowed`;
+  /** Drops the rest of this request, if there is an `error`. */
+  #skip(error: string | null): void {
+    if (error === null) return;
+    this.#skipReason ??= error;
     this.#args = [];
     this.#long = null;
   }
@@ -308,6 +321,11 @@ export class RespRequestParser {
     this.#long = null;
     return FAILED;
   }
+}
+
+/** Returns the error for `what`, which exceeds `limit`. */
+export function tooLarge(what: string, limit: number): string {
+  return `ERR ${what} is too large: at most ${limit} are allowed`;
 }
 
 /** The integer in `input` from `from` to `to`, parsed as strictly as in Redis; NaN if it is none. */

@@ -67,11 +67,11 @@ export class RespWriter {
     if (this.#text.length > PIECE_BYTES_MAX) this.#seal();
   }
 
-  /** The pieces share the pages of `value`, so its bytes are copied only as the socket takes them. */
+  /** The piece shares the pages of `value`, so its bytes are copied only as the socket takes them. */
   longBulk(value: PagedString): void {
     this.#text += `$${value.length}\r\n`;
     this.#seal();
-    for (const piece of value.split(PIECE_BYTES_MAX)) this.#pieces.push(piece);
+    this.#pieces.push(value.copy());
     this.#piecesBytes += value.length;
     this.#text = "\r\n";
   }

@@ -151,6 +151,11 @@ export class TcpConnection implements Connection {
     return isCopied || this.#socket.writableLength === 0;
   }
 
+  setReading(isReading: boolean): void {
+    if (isReading) this.#socket.resume();
+    else this.#socket.pause();
+  }
+
   end(): void {
     if (this.#dialTimer !== null) this.#socket.destroy();
     else this.#socket.end();

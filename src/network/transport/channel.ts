@@ -2,10 +2,12 @@
  * A handshaken connection: frames between two nodes that know each other. Pings, pongs and the goodbye are dealt with
  * here; every other frame goes to the owner.
  */
+
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { ByteReader } from "../../foundation/encoding/byte-reader.ts";
 import type { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { FRAME_GOODBYE, FRAME_PING, FRAME_PONG } from "./format/frame-types.ts";
 import type { Identity, Purpose } from "./format/handshake-codec.ts";
 import type { FrameManner, FrameStream } from "./frame-stream.ts";
@@ -83,6 +85,16 @@ export class Channel {
   /** What is written now has to wait, unless it goes ahead. */
   get isHeldUp(): boolean {
     return this.#frames.isHeldUp;
+  }
+
+  /** @see FrameStream.limitBy */
+  limitBy(transit: TransitBudget, onTooSlow: () => void): void {
+    this.#frames.limitBy(transit, onTooSlow);
+  }
+
+  /** @see FrameStream.admits */
+  admits(bytes: number): boolean {
+    return this.#frames.admits(bytes);
   }
 
   /** A pen for a frame's body; null when the frame cannot be sent. @see FrameStream.beginFrame */

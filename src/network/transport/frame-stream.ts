@@ -2,12 +2,14 @@
  * Frames over one connection, handshaken or not: cutting what comes in, gathering what goes out into one write per
  * turn, and the bound on what may wait. What the frames mean is not known here.
  */
+
 import { assert } from "../../foundation/base/assert.ts";
 import type { ClusterVersion } from "../../foundation/base/cluster-version.ts";
 import { FRAME_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { ByteWriter } from "../../foundation/encoding/byte-writer.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
 import type { Clock, Timer } from "../../foundation/ports/clock.ts";
+import type { TransitBudget, TransitClaim } from "../../foundation/scheduler/transit-budget.ts";
 import type { FlushQueue } from "./flush-queue.ts";
 import { beginFrame, endFrame, FrameReader } from "./format/frame.ts";
 import {
@@ -77,6 +79,9 @@ export class FrameStream {
   #state: "open" | "ending" | "closed" = "open";
   #closeReported = false;
   #linger: Timer | null = null;
+  /** The claims for the frame that is arriving and for the frames that wait to leave. Only connections of clients have them. */
+  #claims: { readonly incoming: TransitClaim; readonly outgoing: TransitClaim } | null = null;
+  #isPaused = false;
   #lastHeardMs: number;
   #lastSentMs: number;
   /** `body` is a view that is valid during the call only. A `WireError` thrown from here closes the connection. */
@@ -98,7 +103,7 @@ export class FrameStream {
     connection.onData = (bytes) => this.#receive(bytes);
     connection.onDrain = () => {
       if (this.#isBehind) this.flush();
-      else this.onDrain();
+      else this.#drained();
     };
     connection.onClose = (error) => this.#closed(error);
   }
@@ -131,7 +136,8 @@ export class FrameStream {
 
   /** When bytes last came, in monotonic milliseconds. */
   get lastHeardMs(): number {
-    return this.#lastHeardMs;
+    // The other end is not silent while this one does not read.
+    return this.#isPaused ? this.nowMs : this.#lastHeardMs;
   }
 
   /** When a frame last left. */
@@ -142,6 +148,43 @@ export class FrameStream {
   /** Forgives silence up to now: it was ours, not the peer's. */
   forgiveSilence(): void {
     this.#lastHeardMs = this.#context.clock.nowMs();
+  }
+
+  /** Makes large frames in both directions wait for their turn in `transit`. `onTooSlow` must close the connection. */
+  limitBy(transit: TransitBudget, onTooSlow: () => void): void {
+    this.#claims = {
+      incoming: transit.claim({ onGranted: () => this.#claimIncoming(false), onTooSlow }),
+      outgoing: transit.claim({ onGranted: () => this.#offerOutgoing(), onTooSlow }),
+    };
+  }
+
+  /** Returns whether a frame of `bytes` may be written now. If not, {@link onDrain} is called when it may. */
+  admits(bytes: number): boolean {
+    return this.#state !== "open" || (this.#claims?.outgoing.set(this.bufferedBytes + bytes, true) ?? true);
+  }
+
+  /** Lets the owner write what has waited, and then gives up the part of the claim that it has not used. */
+  #offerOutgoing(): void {
+    this.onDrain();
+    const claim = this.#claims?.outgoing;
+    if (claim !== undefined && claim.wantedBytes === claim.grantedBytes)
+      claim.set(Math.min(claim.grantedBytes, this.bufferedBytes), true);
+  }
+
+  #drained(): void {
+    const claim = this.#claims?.outgoing;
+    if (claim !== undefined && claim.grantedBytes > 0 && this.bufferedBytes === 0) claim.release();
+    this.onDrain();
+  }
+
+  #claimIncoming(isNewFrame: boolean): void {
+    if (this.#claims === null || this.#state !== "open") return;
+    const bytes = this.#reader.announcedBytes;
+    const isPaused = !this.#claims.incoming.set(bytes, true, isNewFrame ? bytes : 0);
+    if (isPaused === this.#isPaused) return;
+    this.#isPaused = isPaused;
+    this.forgiveSilence();
+    this.#connection.setReading?.(!isPaused);
   }
 
   /** From now on frames may have their full size. */
@@ -289,7 +332,11 @@ export class FrameStream {
     this.#lastHeardMs = this.#context.clock.nowMs();
     this.#context.counters.bytesReceived += bytes.length;
     try {
+      if (this.#claims !== null) this.#claims.incoming.transferredBytes += bytes.length;
+      const { counters } = this.#context;
+      const framesBefore = counters.framesReceived;
       this.#reader.push(bytes);
+      this.#claimIncoming(counters.framesReceived !== framesBefore);
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       this.#context.counters.malformed++;
@@ -307,6 +354,8 @@ export class FrameStream {
     if (this.#closeReported) return;
     this.#closeReported = true;
     this.#linger?.cancel();
+    this.#claims?.incoming.release();
+    this.#claims?.outgoing.release();
     this.onClose(error);
   }
 }

@@ -39,6 +39,8 @@ export interface Connection {
   onDrain: () => void;
   /** Called exactly once, whoever closed; `error` tells why when it was not in order. */
   onClose: (error: Error | null) => void;
+  /** Stops or resumes reading. Left out: the connection always reads. */
+  setReading?(isReading: boolean): void;
   /** Sends what is buffered, then closes. Idempotent. */
   end(): void;
   /** Closes at once, dropping what is buffered. Idempotent. */

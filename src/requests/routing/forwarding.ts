@@ -273,6 +273,7 @@ export class Forwarding {
           return channel.bufferedBytes;
         },
         write: (next) => this.#write(channel, next),
+        admits: (bytes) => channel.admits(bytes),
       });
       this.#lines.set(channel, line);
     }

@@ -44,6 +44,8 @@ export interface Answer {
 export interface ResponseLink {
   /** Bytes that wait to be sent. */
   readonly bufferedBytes: number;
+  /** Whether the process has memory for a frame of `bytes`. If not, the queue is drained when it has. Left out: it always has. */
+  admits?(bytes: number): boolean;
   /** False when the link takes nothing now. */
   write(answer: Answer): boolean;
 }
@@ -64,7 +66,8 @@ export class ResponseQueue {
 
   /** Writes `answer` now, if nothing is before it, or later; or tells that there is too much of them. */
   add(answer: Answer, nowMs: number): void {
-    if (this.size === 0 && this.#link.bufferedBytes < LINK_BYTES_MAX && this.#link.write(answer)) return;
+    const isNext = this.size === 0 && this.#link.bufferedBytes < LINK_BYTES_MAX;
+    if (isNext && this.#link.admits?.(answer.bytes) !== false && this.#link.write(answer)) return;
     let waits = answer;
     if (answer.isRead && this.#bytes + answer.bytes > WAITING_BYTES_MAX) {
       waits = refusalOf(answer);
@@ -76,11 +79,13 @@ export class ResponseQueue {
   /** The link has sent what it had. */
   drained(nowMs: number): void {
     while (this.#link.bufferedBytes < LINK_BYTES_MAX) {
-      const next = this.#waiting.shift();
+      const next = this.#waiting.at(0);
       if (next === undefined) return;
       const { answer, sinceMs } = next;
-      this.#bytes -= answer.bytes;
       const isLate = answer.isRead && nowMs - sinceMs > WAIT_MS_MAX;
+      if (!isLate && this.#link.admits?.(answer.bytes) === false) return;
+      this.#waiting.shift();
+      this.#bytes -= answer.bytes;
       // A link that takes nothing though nothing waits is closed, and its end answers them all.
       this.#link.write(isLate ? refusalOf(answer) : answer);
     }

@@ -96,6 +96,7 @@ async function open(
       clock,
       turns: turns.watch,
       meter: world.meter,
+      transit: world.transit,
       random,
       streams: route?.streams(streams) ?? streams,
       datagrams: route?.datagrams(datagrams) ?? datagrams,

@@ -126,6 +126,7 @@ export class Servers {
       turns: turns.watch,
       requests,
       meter,
+      transit: world.transit,
       usersKnown: settings.known,
       ...(world.worker === undefined ? {} : { workers: world.worker, listen: world.worker.listen }),
     };

@@ -28,6 +28,7 @@ import { LongTurnLog } from "../../foundation/logging/long-turn-log.ts";
 import { RequestLog } from "../../foundation/logging/request-log.ts";
 import type { DataBounds } from "../../foundation/ports/machine.ts";
 import { type NoteFile, VolatileNoteFile } from "../../foundation/ports/note-file.ts";
+import { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import { type KeyHash, loadKeyHash } from "../../foundation/sharding/key-hash.ts";
 import type { Replica } from "../../keyspaces/eventual/replica.ts";
@@ -75,6 +76,7 @@ export interface World {
   readonly clock: SystemClock;
   readonly turns: WatchedTurns;
   readonly meter: RequestMeter;
+  readonly transit: TransitBudget;
   readonly resolver: DnsResolver;
   readonly seedProviders: readonly SeedProvider[];
   /** The configured cluster port. The options of a later instance name the bound port instead, even if the system chose it. */
@@ -188,6 +190,7 @@ export async function openWorld(
     serverCertificate,
     turns,
     meter: new RequestMeter(clock, options, requestLog),
+    transit: new TransitBudget(clock),
   };
   world.events.add((event) => recent.event(event));
   const { onLogEntry } = hooks;

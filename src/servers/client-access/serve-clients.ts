@@ -4,6 +4,7 @@ import { METHOD_FETCH } from "../../fleet/cluster/map-spread.ts";
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { WireError } from "../../foundation/encoding/wire-error.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnWatch } from "../../foundation/scheduler/turn-watch.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH } from "../../library/eventual-api/keyspace-calls.ts";
 import type { Channel } from "../../network/transport/channel.ts";
@@ -35,6 +36,8 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
 export interface ServingNode extends OldClientDeps, UserServingNode {
   readonly links: PeerLinks;
   readonly turns: TurnWatch;
+  readonly transit: TransitBudget;
+  log(level: "warn", message: string): void;
   readonly messages: PubSub;
   readonly connectedClients: ConnectedClients;
   readonly olderClients: OlderClients;
@@ -57,6 +60,11 @@ export function serveClients(node: ServingNode): void {
       login === undefined ? trustedFrames(node, channel, metered) : userFrames(node, channel, login, metered);
     let messages: ClientMessages | undefined;
     node.olderClients.opened(channel);
+    channel.limitBy(node.transit, () => {
+      const reason = "the memory for requests and replies in transit is used up";
+      node.log("warn", `closed a slow client at ${channel.remoteHost}, because ${reason}`);
+      channel.destroy(new CremaError("CREMA_BUSY", reason, { retryable: true }));
+    });
     channel.onFrame = (type, body) => {
       turns.begins("frame", "of a client");
       // The cluster is stopping. The client repeats the request elsewhere when this node has closed.

@@ -16,14 +16,17 @@ import type { Duplex } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { keyOf } from "../../foundation/base/databases.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
+import { type TransitBudget, UNCLAIMED_BYTES_MAX } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import { isFailure, type RequestMeter } from "../../requests/traffic/request-meter.ts";
-import { PagedString } from "../../storage/store/collections/paged-string.ts";
+import type { StringValue } from "../../storage/store/value-table.ts";
 import type { Logger } from "../redis/logger.ts";
+import { holdValue } from "../redis/unsent-output.ts";
 import type { HttpAccess } from "./http-access.ts";
 import { failureAnswer, HttpFailure, INTERNAL_FAILURE, type SentFailure } from "./http-failure.ts";
-import { clientOf, decoded, HttpRequest, readBody } from "./http-request.ts";
+import { clientOf, decoded, HttpRequest } from "./http-request.ts";
 import type { FoundPath, HttpAnswer, Route, RouteTable } from "./http-route.ts";
+import { RequestBody } from "./request-body.ts";
 import { REQUEST_ID_HEADER, type RequestIds } from "./request-ids.ts";
 import { ResponseSink } from "./response-sink.ts";
 
@@ -42,8 +45,6 @@ const CHALLENGE = 'Basic realm="crema", charset="UTF-8"';
 const HANDSHAKE_MS = 10_000;
 
 /** A certificate in PEM that is renewed while the server runs. */
-const PIECE_BYTES = 1024 * 1024;
-
 export interface RenewedCertificate {
   readonly current: { readonly cert: Buffer; readonly key: Buffer };
   /** Calls `listener` after each renewal, until the returned function is called. */
@@ -57,6 +58,7 @@ export interface ListenerDeps {
   readonly logger: Logger;
   readonly turns: TurnNotes;
   readonly meter: RequestMeter;
+  readonly transit: TransitBudget;
   readonly ids: RequestIds;
   readonly access: HttpAccess;
   readonly usersKnown: Promise<void>;
@@ -108,6 +110,14 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     const seconds = (performance.now() - begunMs) / 1_000;
     parts.onAnswered(route?.path ?? "unknown", method, response.statusCode, seconds);
   });
+  const onTooSlow = (): void => {
+    parts.logger.warn(
+      { address: clientOf(message.socket), requestId: id },
+      "closed a slow client, because the memory for requests and replies in transit is used up",
+    );
+    response.destroy();
+  };
+  const incoming = new RequestBody(message, parts.transit, onTooSlow);
   try {
     if (route !== undefined && route.right !== "nothing") await parts.usersKnown;
     let caller = await parts.access.callerOf(message, route?.isForOtherPages);
@@ -120,11 +130,7 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     const parameter = decoded(found.parameter);
     caller.check(route.right, parameter);
     checkType(route, message);
-    const body = await readBody(
-      message,
-      route.bodyBytesMax ?? Number.POSITIVE_INFINITY,
-      route.takesLongValue,
-    );
+    const body = await incoming.read(route.bodyBytesMax ?? Number.POSITIVE_INFINITY, route.takesLongValue);
     // Users may have changed while the body arrived.
     if (!caller.isCurrent()) caller = await parts.access.callerOf(message, route.isForOtherPages);
     caller.check(route.right, parameter);
@@ -132,10 +138,25 @@ async function serve(parts: ListenerDeps, message: IncomingMessage, response: Se
     const request = new HttpRequest({ id, message, response, parameter, query, body, caller });
     const answer = await run(parts, route, request);
     parts.turns.begins(method, route.path);
-    if (answer?.body instanceof PagedString) await sendInPieces(response, answer, answer.body);
-    else if (answer !== null) send(response, answer);
+    if (answer === null) return;
+    const { value } = answer;
+    if (value === undefined) send(response, answer);
+    else if (value.length <= UNCLAIMED_BYTES_MAX)
+      send(response, { ...answer, body: Buffer.from(value.slice(0, value.length), "latin1") });
+    else {
+      const held = holdValue(parts.transit, value, () => {
+        onTooSlow();
+        held.release();
+      });
+      // The promise is not awaited here, so that only the shared copy of the value stays in memory.
+      sendInPieces(response, answer.status, answer.headers, held.value)
+        .catch((error: unknown) => fail(parts, route, id, response, error))
+        .finally(held.release);
+    }
   } catch (error) {
     fail(parts, route, id, response, error);
+  } finally {
+    incoming.release();
   }
 }
 
@@ -207,21 +228,22 @@ function send(response: ServerResponse, { status, headers = {}, body }: HttpAnsw
   response.end(bytes ?? undefined);
 }
 
-/** Copies a long string only as fast as the client reads it. */
+/** Copies a large value only as fast as the client reads it. */
 async function sendInPieces(
   response: ServerResponse,
-  { status = 200, headers }: HttpAnswer,
-  value: PagedString,
+  status: number | undefined,
+  headers: HttpAnswer["headers"],
+  value: StringValue,
 ): Promise<void> {
   const sink = new ResponseSink(response, () => {});
-  response.writeHead(status, {
+  response.writeHead(status ?? 200, {
     ...headers,
     "content-type": "application/octet-stream",
     "content-length": value.length,
   });
-  for (const piece of value.split(PIECE_BYTES)) {
+  for (let start = 0; start < value.length; start += UNCLAIMED_BYTES_MAX) {
     if (response.destroyed) return;
-    await sink.write(piece.toBytes());
+    await sink.write(Buffer.from(value.slice(start, start + UNCLAIMED_BYTES_MAX), "latin1"));
     // A socket that takes a piece at once reports its drain within the same turn.
     await nextTurn();
   }

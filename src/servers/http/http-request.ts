@@ -4,10 +4,9 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { formatAddress } from "../../foundation/base/address.ts";
-import { VALUE_BYTES_MAX } from "../../foundation/base/limits.ts";
 import { PagedString } from "../../storage/store/collections/paged-string.ts";
 import type { Caller } from "./caller.ts";
-import { badRequest, HttpFailure } from "./http-failure.ts";
+import { badRequest } from "./http-failure.ts";
 
 export interface HttpRequestDeps {
   readonly id: string;
@@ -67,35 +66,6 @@ export class HttpRequest {
 export function clientOf({ remoteAddress, remotePort = 0 }: Socket): string {
   if (remoteAddress === undefined) return "a disconnected client";
   return formatAddress({ host: remoteAddress, port: remotePort });
-}
-
-/** Reads the whole body. Rejects with 413 once it has more than `bytesMax`; what still comes is then read and thrown away. */
-export async function readBody(
-  message: IncomingMessage,
-  bytesMax: number,
-  takesLongValue = false,
-): Promise<Buffer | PagedString> {
-  const announced = Number(message.headers["content-length"] ?? 0);
-  if (announced > bytesMax) throw tooLarge(bytesMax, `${announced}`);
-  const paged = new PagedString();
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  await new Promise<void>((resolve, reject) => {
-    message.on("data", (chunk: Buffer) => {
-      bytes += chunk.length;
-      if (bytes <= bytesMax) chunks.push(chunk);
-      else reject(tooLarge(bytesMax, `at least ${bytes}`));
-      if (takesLongValue && bytes > VALUE_BYTES_MAX)
-        for (const each of chunks.splice(0)) paged.setBytes(paged.length, each);
-    });
-    message.on("end", resolve);
-    message.on("error", reject);
-  });
-  return paged.length > 0 ? paged : Buffer.concat(chunks, bytes);
-}
-
-function tooLarge(bytesMax: number, size: string): HttpFailure {
-  return new HttpFailure(413, "TOO_LARGE", `the request body exceeds ${bytesMax} bytes: it has ${size}`);
 }
 
 /** The parameter of a path. */

@@ -1,7 +1,9 @@
 /**
  * Routes as data, and finding the one that a request is for.
  */
+
 import type { ShardId } from "../../foundation/base/ids.ts";
+import type { StringValue } from "../../storage/store/value-table.ts";
 import type { HttpRequest } from "./http-request.ts";
 import type { RouteRight } from "./route-right.ts";
 
@@ -17,8 +19,10 @@ type HttpMethod =
 export interface HttpAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Bytes, text and paged strings are sent as they are, anything else as JSON. */
+  /** Bytes and text are sent as they are, anything else as JSON. */
   readonly body?: unknown;
+  /** A stored value, which is sent instead of `body`. */
+  readonly value?: StringValue;
 }
 
 export type Route = HttpMethod & RouteDeps;

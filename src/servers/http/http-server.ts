@@ -7,9 +7,11 @@ import type { Server } from "node:http";
 import { Users } from "../../execution/access/users.ts";
 import type { Address } from "../../foundation/base/address.ts";
 import { KEY_BYTES_MAX } from "../../foundation/base/limits.ts";
+import { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import type { KeyspaceApi } from "../../library/eventual-api/keyspace-api.ts";
 import { Accepting } from "../../network/net/accepting.ts";
+import { SystemClock } from "../../network/net/system-clock.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
 import { RequestMeter } from "../../requests/traffic/request-meter.ts";
 import type { AdminApi } from "../admin/admin-api.ts";
@@ -84,6 +86,8 @@ export interface HttpServerOptions {
   readonly turns?: TurnNotes;
   /** Counts requests, and logs slow and failed ones. Default: one that logs nothing. */
   readonly meter?: RequestMeter;
+  /** The budget for large requests and replies, which all servers of a process share. Default: one for this server. */
+  readonly transit?: TransitBudget;
 }
 
 export interface HttpServer {
@@ -128,6 +132,7 @@ export async function openHttpServer(options: HttpServerOptions): Promise<HttpSe
     logger: options.logger,
     turns: options.turns ?? NO_TURN_NOTES,
     meter,
+    transit: options.transit ?? new TransitBudget(new SystemClock()),
     ids: new RequestIds(() => options.admin.nodeId),
     access: new HttpAccess(
       options.users ?? new Users([]),

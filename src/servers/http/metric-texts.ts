@@ -125,6 +125,9 @@ export const METRIC_GROUPS: Readonly<Record<string, Readonly<Record<string, stri
       "Bytes that count towards --max-memory: keys, values and overhead of local replicas.",
     capacity_used_ratio:
       "Used share, from 0 to 1, of the nearest limit: --max-memory, --max-entries or the process limit. Near 1, keys are evicted or writes are refused.",
+    transit_bytes: "Bytes of large requests and replies in transit.",
+    transit_waits_total: "Times that a connection waited for memory for a large request or reply.",
+    transit_disconnects_total: "Slow clients that were disconnected because they held that memory.",
     capacity_writes_refused_total:
       "Writes refused by local leaders because a replica's node is full. Any growth means that clients get errors.",
     capacity_removals_proposed_total: "Batches of evicted or idle keys whose removal local leaders proposed.",

@@ -5,15 +5,23 @@
  * No input makes this code throw. A protocol error is answered and counted, and closes the connection.
  */
 
+import { SHORT_OF_MEMORY } from "../../execution/commands/replies/error-text.ts";
 import { shardOfCall } from "../../execution/commands/shared/scatter-gather.ts";
 import { fullName } from "../../execution/commands/subcommands.ts";
 import type { LongArguments } from "../../execution/resp/long-arguments.ts";
-import { RespRequestParser } from "../../execution/resp/resp-request-parser.ts";
+import { RespRequestParser, tooLarge } from "../../execution/resp/resp-request-parser.ts";
 import { type RespVersion, RespWriter } from "../../execution/resp/resp-writer.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import type { Timer } from "../../foundation/ports/clock.ts";
+import {
+  type Claimant,
+  type HeldReply,
+  type TransitClaim,
+  UNCLAIMED_BYTES_MAX,
+} from "../../foundation/scheduler/transit-budget.ts";
 import { arityAllows } from "../../storage/shard/execution/command-metadata.ts";
-import type { StringValue } from "../../storage/store/value-table.ts";
+import type { Reply } from "../../storage/shard/reply.ts";
+import { isString } from "../../storage/store/value-table.ts";
 import { admit } from "./admission.ts";
 import { BytePath, type BytePathOwner } from "./byte-path/byte-path.ts";
 import { Client, type ClientConnection, type ClientRequest, type ClientServices } from "./client.ts";
@@ -27,11 +35,10 @@ import type { RespLimits } from "./resp-options.ts";
 import { PROTOCOL_ERROR, UNKNOWN_COMMAND } from "./stand-in-commands.ts";
 import { queuedForm } from "./transactions/transaction.ts";
 import type { TurnAllowance } from "./turn-allowance.ts";
+import { holdValue, UnsentOutput } from "./unsent-output.ts";
 
 /** How long a client may keep its side open after this one has closed. */
 const LINGER_MS = 1_000;
-/** Bytes that one connection gives to its socket in one turn of the event loop, and one piece more. */
-const SENT_PER_TURN_MAX = 4 * 1024 * 1024;
 
 /** Reading stops while this many bytes wait behind a deferred request. */
 const DEFERRED_BYTES_MAX = 64 * 1024;
@@ -57,7 +64,7 @@ export interface ConnectionOwner {
 }
 
 /** A connection of the RESP door. Lives until its socket closes. */
-export class RespConnection implements RequestHandler, ClientConnection, BytePathOwner {
+export class RespConnection implements RequestHandler, ClientConnection, BytePathOwner, Claimant {
   readonly client: Client;
   readonly remoteAddress: string;
   readonly localAddress: string;
@@ -69,9 +76,13 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   readonly #queue: RequestQueue;
   readonly #bytePath: BytePath;
   readonly #writer = new RespWriter();
-  /** Written, and not given to the socket, which copies what it gets. */
-  #unsent: StringValue[] = [];
-  #unsentBytes = 0;
+  readonly #unsent: UnsentOutput;
+  /** The claim for the requests that are being read, wait for their replies, or are queued in a transaction. */
+  readonly #claim: TransitClaim;
+  /** Whether the claim has covered the request that is being read. */
+  #isRequestGranted = false;
+  /** The large replies that have arrived and wait behind earlier ones. */
+  readonly #heldReplies = new Map<Request, HeldReply<Reply>>();
   /** What is written in part; nothing may be written behind it. */
   #longAnswer: LongAnswer | null = null;
   /** Who has more to write once the client has read. */
@@ -96,8 +107,14 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       (args) => this.#take(args),
       owner.limits,
       (args) => (this.#finishing ? "declined" : this.#bytePath.take(args)),
-      { onLong: (args, long) => this.#take(args, long), onSkipped: (reason) => this.#refuseSkipped(reason) },
+      {
+        onLong: (args, long) => this.#take(args, long),
+        refusalOf: (argumentBytes, requestBytes) => this.#refusalOf(argumentBytes, requestBytes),
+        onSkipped: (error) => this.#refuseSkipped(error),
+      },
     );
+    this.#unsent = new UnsentOutput(socket, owner.services.transit, () => this.onTooSlow());
+    this.#claim = owner.services.transit.claim(this);
     this.#queue = new RequestQueue(this, owner.limits, owner.allowance);
     this.client = new Client(id, owner.services, this);
     this.#bytePath = new BytePath(this.client, this.#queue, this.#writer, this);
@@ -112,7 +129,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   }
 
   get outputBytes(): number {
-    return this.#writer.length + this.#unsentBytes + this.#socket.writableLength;
+    return this.#writer.length + this.#unsent.bytes + this.#socket.writableLength;
   }
 
   get outputFull(): boolean {
@@ -121,7 +138,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   get writerBytesMax(): number {
     if (this.#longAnswer !== null) return -1;
-    return this.#owner.limits.outputHighWaterBytes - this.#unsentBytes - this.#socket.writableLength;
+    return this.#owner.limits.outputHighWaterBytes - this.#unsent.bytes - this.#socket.writableLength;
   }
 
   get writesInPart(): boolean {
@@ -241,6 +258,10 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   deliver(request: Request): void {
     this.#write(request);
+    if (this.#heldReplies.size > 0) {
+      this.#heldReplies.get(request)?.release();
+      this.#heldReplies.delete(request);
+    }
     if (request.holdsPushes) this.client.subscriber?.line.answerWritten();
     this.client.tracking?.answered(request);
   }
@@ -317,6 +338,41 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#owner.flushSoon(this);
   }
 
+  holdReply(request: Request): void {
+    const { value, answerBytes } = request;
+    if (answerBytes <= UNCLAIMED_BYTES_MAX || this.#dead) return;
+    const { transit } = this.#owner.services;
+    const onTooSlow = (): void => this.onTooSlow();
+    const held = isString(value)
+      ? holdValue(transit, value, onTooSlow)
+      : transit.holdReply(value, request, answerBytes, onTooSlow);
+    this.#heldReplies.get(request)?.release();
+    this.#heldReplies.set(request, held);
+    request.value = held.value;
+  }
+
+  onGranted(): void {
+    this.#isRequestGranted = true;
+    this.#applyBackpressure();
+  }
+
+  onTooSlow(): void {
+    if (this.#dead) return;
+    this.#owner.logger.warn(
+      { client: this.client.id, address: this.remoteAddress },
+      "closed a slow client, because the memory for requests and replies in transit is used up",
+    );
+    this.destroy();
+    this.#releaseTransit();
+  }
+
+  #releaseTransit(): void {
+    this.#claim.release();
+    this.#unsent.clear();
+    for (const held of this.#heldReplies.values()) held.release();
+    this.#heldReplies.clear();
+  }
+
   overflow(): void {
     if (this.#dead) return;
     this.#owner.services.stats.slowReaders++;
@@ -336,10 +392,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     if (this.#dead) return;
     this.#owner.services.turns.begins("reply to", this.client.lastCommand);
     this.#bytePath.deliver();
-    if (!this.#answersSoon) {
-      const written = this.#writer.take();
-      this.#send(this.#unsentBytes === 0 ? written : [...this.#unsent, ...written]);
-    }
+    if (!this.#answersSoon) this.#send();
     if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
     if (this.#hasDeferred) this.#parse(NO_BYTES);
@@ -356,33 +409,17 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
 
   /** Some of what is answered is not given to the socket yet. */
   get #hasMore(): boolean {
-    return this.#longAnswer !== null || this.#unsentBytes > 0;
+    return this.#longAnswer !== null || this.#unsent.bytes > 0;
   }
 
-  #send(pieces: readonly StringValue[]): void {
-    this.#unsent = [];
-    this.#unsentBytes = 0;
-    if (pieces.length === 0) return;
+  #send(): void {
+    const sentBytes = this.#unsent.send(this.#writer.take());
+    if (sentBytes === 0) return;
     const { stats } = this.#owner.services;
     stats.socketWrites++;
-    if (pieces.length > 1) this.#socket.cork();
-    let sent = 0;
-    // The pieces of a long string take no memory of their own until the socket has them, so they wait for its `drain`.
-    const isBackedUp = this.#socket.writableLength >= SENT_PER_TURN_MAX;
-    let awaitsDrain = false;
-    for (const piece of pieces) {
-      awaitsDrain ||= isBackedUp && typeof piece !== "string";
-      if (awaitsDrain || sent >= SENT_PER_TURN_MAX) {
-        this.#unsent.push(piece);
-        this.#unsentBytes += piece.length;
-        continue;
-      }
-      sent += piece.length;
-      stats.bytesWritten += piece.length;
-      this.#socket.write(typeof piece === "string" ? piece : piece.slice(0, piece.length), "latin1");
-    }
-    if (pieces.length > 1) this.#socket.uncork();
-    if (this.#unsentBytes > 0 && !awaitsDrain) this.#owner.flushSoon(this);
+    stats.bytesWritten += sentBytes;
+    this.#claim.transferredBytes += sentBytes;
+    if (this.#unsent.bytes > 0 && this.#unsent.hasRoom) this.#owner.flushSoon(this);
   }
 
   /** Says goodbye. What the client still sends is read and dropped for a while, so that it gets to read its answers. */
@@ -395,6 +432,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #onData(chunk: Buffer): void {
     const { services } = this.#owner;
     services.stats.bytesRead += chunk.length;
+    this.#claim.transferredBytes += chunk.length;
     if (this.#finishing) return;
     this.#arrivedMs = services.clock.nowMs();
     this.client.lastRequestAtMs = services.shardApi.wallMs();
@@ -442,6 +480,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#linger?.cancel();
     this.#bytePath.handOver();
     this.#queue.dropWaiting();
+    this.#releaseTransit();
     this.#owner.closed(this);
   }
 
@@ -464,12 +503,25 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#push(new Request(this.client, entry ?? UNKNOWN_COMMAND, args, this.#arrivedMs, this.#queue, long));
   }
 
-  #refuseSkipped(reason: string): void {
+  /** @see LargeRequestHandler.refusalOf */
+  #refusalOf(argumentBytes: number, requestBytes: number): string | null {
+    const bytes = requestBytes + (this.client.transaction?.bytes ?? 0);
+    if (bytes <= UNCLAIMED_BYTES_MAX) return null;
+    const { settings, transit } = this.#owner.services;
+    if (argumentBytes > settings.argumentBytesMax)
+      return tooLarge(`a value of ${argumentBytes} bytes`, settings.argumentBytesMax);
+    if (bytes > settings.queryBytesMax)
+      return tooLarge(`a request of ${bytes} bytes or more`, settings.queryBytesMax);
+    return bytes > transit.requestBytesMax ? SHORT_OF_MEMORY : null;
+  }
+
+  #refuseSkipped(error: string): void {
     if (!this.#finishing)
-      this.#push(new Request(this.client, PROTOCOL_ERROR, [reason], this.#arrivedMs, this.#queue));
+      this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
   }
 
   #push(request: Request): void {
+    this.#isRequestGranted = false;
     this.#bytePath.handOver();
     this.#pendingBytes += request.argumentBytes;
     this.#queue.push(request);
@@ -482,20 +534,38 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
       { client: this.client.id, address: this.remoteAddress, error },
       "protocol error",
     );
-    this.#push(new Request(this.client, PROTOCOL_ERROR, [error], this.#arrivedMs, this.#queue));
+    this.#push(new Request(this.client, PROTOCOL_ERROR, [`ERR ${error}`], this.#arrivedMs, this.#queue));
     this.finish();
   }
 
+  /** Claims memory for the requests that this connection has or is reading. Returns whether it may read on. */
+  #claimTransit(): boolean {
+    const queuedBytes = this.client.transaction?.bytes ?? 0;
+    const incompleteBytes = this.#finishing ? 0 : this.#parser.announcedBytes + queuedBytes;
+    const isNew = !this.#isRequestGranted && queuedBytes === 0;
+    const awaitsClient = incompleteBytes > 0 || this.#socketFull || this.client.waiting !== null;
+    const isGranted = this.#claim.set(
+      this.#pendingBytes + incompleteBytes,
+      awaitsClient,
+      isNew ? incompleteBytes : 0,
+    );
+    this.#isRequestGranted ||= isGranted && incompleteBytes > 0;
+    // A connection that is closing drops what it reads.
+    return isGranted || this.#finishing;
+  }
+
   #applyBackpressure(): void {
+    if (this.#dead) return;
     const { limits } = this.#owner;
     const wanted =
+      this.#claimTransit() &&
       this.#queue.size < limits.pendingRequestsMax &&
       this.#pendingBytes < limits.pendingBytesMax &&
       this.#parser.deferredBytes < DEFERRED_BYTES_MAX &&
       !this.outputFull &&
       // A stranger has every answer before more is read.
       (this.#queue.size === 0 || !this.#isUnauthenticated);
-    if (wanted === this.#reading || this.#dead) return;
+    if (wanted === this.#reading) return;
     this.#reading = wanted;
     if (wanted) this.#socket.resume();
     else this.#socket.pause();

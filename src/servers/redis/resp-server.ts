@@ -13,6 +13,7 @@ import type { Address } from "../../foundation/base/address.ts";
 import { assert } from "../../foundation/base/assert.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import { NO_TURN_NOTES, type TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import { Accepting } from "../../network/net/accepting.ts";
 import { SharedInput } from "../../network/net/shared-input.ts";
@@ -140,6 +141,8 @@ export interface RespServerOptions {
   readonly turns?: TurnNotes;
   /** Counts requests, and logs slow and failed ones. Default: one that logs nothing. */
   readonly meter?: RequestMeter;
+  /** The budget for large requests and replies, which all servers of a process share. Default: one for this server. */
+  readonly transit?: TransitBudget;
   /** Makes it a Sentinel port, which has only `commands` and notes failed logins in the Redis port's `accessLog`. */
   readonly sentinel?: { readonly commands: readonly ServerCommand[]; readonly accessLog: AccessLog };
 }
@@ -278,6 +281,7 @@ class RedisServer implements RespServer, ConnectionOwner, TlsHandler {
       scripts: new KnownScripts(),
       turns,
       meter,
+      transit: options.transit ?? new TransitBudget(clock),
       requests,
       slowLog,
       latency,

@@ -9,6 +9,7 @@ import { FORMER_REDIS_VERSION, REDIS_VERSION } from "../../execution/commands/se
 import { SINCE, type VersionGate } from "../../foundation/base/cluster-version.ts";
 import type { RequestNotes } from "../../foundation/logging/request-log.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
+import type { TransitBudget } from "../../foundation/scheduler/transit-budget.ts";
 import type { TurnNotes } from "../../foundation/scheduler/turn-watch.ts";
 import type { RequestApi } from "../../requests/contracts/request-api.ts";
 import type { PubSubApi } from "../../requests/pubsub/pubsub-api.ts";
@@ -72,6 +73,7 @@ export interface RespServices {
   readonly scripts: KnownScripts;
   readonly turns: TurnNotes;
   readonly meter: RequestMeter;
+  readonly transit: TransitBudget;
   readonly requests: RequestNotes;
   readonly slowLog: SlowLog;
   readonly latency: LatencyEvents;

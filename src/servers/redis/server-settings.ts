@@ -72,6 +72,29 @@ interface ChangeableText {
   readonly refusal: string;
 }
 
+/** Redis allows no lower limit on the size of requests. */
+const REQUEST_LIMIT_BYTES_MIN = 1_024 ** 2;
+
+/** A limit on the size of requests, which may be given with a unit. */
+function sizeProperty<Key extends string>(
+  owner: Record<NoInfer<Key>, number>,
+  key: Key,
+  most: number,
+): ChangeableText {
+  const least = REQUEST_LIMIT_BYTES_MIN;
+  return {
+    get: () => String(owner[key]),
+    read(text) {
+      const bytes = Number(memoryBytes(text));
+      return bytes >= least && bytes <= most ? String(bytes) : null;
+    },
+    set(bytes) {
+      owner[key] = Number(bytes);
+    },
+    refusal: `argument must be between ${least} and ${most} inclusive`,
+  };
+}
+
 /** Who obeys settings that may change. */
 export interface SettingOwners {
   readonly defaultUser: { readonly isOpen: boolean };
@@ -101,6 +124,10 @@ export class ServerSettings {
   scanScope: (typeof SCAN_SCOPES)[number] = "auto";
   /** Whether the port presents itself as a node of a Redis Cluster. With `auto` it calls itself standalone, but answers CLUSTER. */
   clusterEnabled: ClusterEnabled;
+  /** The longest argument that a client may send. */
+  argumentBytesMax = STRING_BYTES_MAX;
+  /** The most bytes that a client may send in one request, or queue in one transaction. */
+  queryBytesMax = 1_024 ** 3;
   /** Called after {@link apply} has changed settings. */
   onChange = (): void => {};
   readonly encodings = new EncodingSettings();
@@ -196,6 +223,8 @@ export class ServerSettings {
           refusal: "argument must be a memory value",
         },
       ],
+      ["proto-max-bulk-len", sizeProperty(this, "argumentBytesMax", STRING_BYTES_MAX)],
+      ["client-query-buffer-limit", sizeProperty(this, "queryBytesMax", Number.MAX_SAFE_INTEGER)],
       [
         "requirepass",
         {
@@ -225,7 +254,6 @@ export class ServerSettings {
       ["daemonize", "no"],
       ["databases", String(DATABASES)],
       ["masterauth", ""],
-      ["proto-max-bulk-len", String(STRING_BYTES_MAX)],
       ["save", ""],
       ["timeout", "0"],
     ]);

@@ -29,10 +29,10 @@ export const UNKNOWN_COMMAND: CommandEntry = Object.freeze(
   ),
 );
 
-/** Stands in for input that is not understood, or was skipped for its size; its only argument is why. Not counted as a command. */
+/** Stands in for input that is not understood, or was skipped for its size; its only argument is the error. Not counted as a command. */
 export const PROTOCOL_ERROR: CommandEntry = Object.freeze({
   ...UNKNOWN_COMMAND,
-  spec: { ...UNKNOWN_COMMAND.spec, run: (request: Request) => request.refuse(`ERR ${request.arg(0)}`) },
+  spec: { ...UNKNOWN_COMMAND.spec, run: (request: Request) => request.refuse(request.arg(0)) },
 });
 
 /** In Redis' words. */

@@ -13,6 +13,7 @@ import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { generationOf } from "../../../foundation/base/generations.ts";
 import type { NodeId } from "../../../foundation/base/ids.ts";
 import { groupOfShard, SHARDS_MAX, term } from "../../../foundation/base/ids.ts";
+import { TransitBudget } from "../../../foundation/scheduler/transit-budget.ts";
 import { Eventual } from "../../../keyspaces/eventual/eventual.ts";
 import type { EventualMember } from "../../../keyspaces/eventual/owners.ts";
 import { Replica } from "../../../keyspaces/eventual/replica.ts";
@@ -33,6 +34,7 @@ export interface DataLayer {
   readonly shardClocks: ShardClocks;
   readonly eventual: Eventual;
   readonly capacity: Capacity;
+  readonly transit: TransitBudget;
   readonly transfers: SnapshotTransfer;
   readonly quarantines: Quarantines;
   /** Whether the node has a part of the eventual keyspaces. */
@@ -43,7 +45,7 @@ export interface DataLayerDeps {
   readonly node: Member &
     Pick<BaseLayer, "version" | "calls" | "bulk" | "background" | "turns"> &
     Pick<ConsensusLayer, "shards">;
-  readonly ports: Pick<NodePorts, "keyHash" | "replica" | "memory" | "processMemory" | "store">;
+  readonly ports: Pick<NodePorts, "keyHash" | "replica" | "memory" | "processMemory" | "store" | "transit">;
   readonly resources: CloseStack;
 }
 
@@ -68,6 +70,8 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     leaderOf: (shard) => node.leaderOf(groupOfShard(shard)),
     emit: (event) => node.events.emit(event),
   });
+  const transit = ports.transit ?? new TransitBudget(clock);
+  transit.dataBytesMax = () => capacity.ofMachine.limit.bytes;
   const usage = new OwnUsage(groups, capacity, ports.keyHash.modulo);
   node.control.usage.serve(() => usage.report(node.control.map, clock.nowMs()));
   shards.gate = capacity.gate;
@@ -97,6 +101,7 @@ export function createDataLayer({ node, ports, resources }: DataLayerDeps): Data
     shardClocks: new ShardClocks(node, calls),
     eventual,
     capacity,
+    transit,
     transfers,
     holdsKeyspaces: () =>
       options.weight > 0 || holdersIn(node.control.map).some(({ nodeId }) => nodeId === node.nodeId),

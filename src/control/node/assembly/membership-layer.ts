@@ -98,7 +98,7 @@ export interface MembershipLayerDeps {
     ConsensusLayer &
     Pick<
       DataLayer,
-      "holdsKeyspaces" | "eventual" | "capacity" | "shardClocks" | "quarantines" | "transfers"
+      "holdsKeyspaces" | "transit" | "eventual" | "capacity" | "shardClocks" | "quarantines" | "transfers"
     > &
     Pick<
       RequestLayer,

@@ -83,6 +83,11 @@ export class FrameReader {
     this.#frameBytesMax = frameBytesMax;
   }
 
+  /** The length of the frame that has begun and is not complete; 0 if there is none. */
+  get announcedBytes(): number {
+    return this.#headerBytes === LENGTH_BYTES ? this.#assemblyLength : 0;
+  }
+
   /** Stops delivering frames, also those in the current chunk. */
   stop(): void {
     this.#stopped = true;

@@ -133,6 +133,8 @@ export class Capacity {
     this.#memory = new MemoryHeadroom(node.memory, this.held, node.beside);
     this.#processMemory = new MemoryHeadroom(node.memory ?? node.processMemory, this.held, node.beside);
     this.gate = new GrowthGate(this.limits, this.held, this.#memory, nowMs, this.#processMemory);
+    this.gate.replicas = () =>
+      [...node.groups()].flatMap(({ machine }) => (machine instanceof ShardMachine ? machine.cache : []));
     // A write may be too large for a node that is not full.
     this.gate.onFull = () => this.#tellCrossing(this.usedShare >= LEFT_SHARE);
     this.#evictions = new ShardEvictions(shards, clock);

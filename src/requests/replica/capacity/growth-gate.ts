@@ -33,6 +33,9 @@ const TRIAL_BYTES_MIN = 32 * 1024 * 1024;
 /** A short key is accounted with several times the bytes that it has in the log. */
 const ACCOUNTED_PER_PENDING_BYTE = 4;
 
+/** All pieces of a long string but its last are larger than this. */
+const PIECE_BYTES_MIN = 512 * 1024;
+
 export type ShardSize = Pick<CacheMachine, "accountedBytes" | "entryCount">;
 
 export class GrowthGate {
@@ -57,6 +60,8 @@ export class GrowthGate {
   readonly counters = { refusals: 0, delays: 0 };
   /** Writes wait while all replicas here together hold more. Unlike a pace, it covers the children of a split at once. */
   allowed: Holding | null = null;
+  /** Returns the replicas on this node. */
+  replicas: () => Iterable<CacheMachine> = () => [];
   /** This node itself has no room for a write. */
   onFull: () => void = () => {};
 
@@ -148,6 +153,10 @@ export class GrowthGate {
 
   /** The sink to propose `command` with, or null when it is refused. */
   admit(shard: ShardId, machine: ShardMachine, command: Uint8Array, sink: AttemptSink): AttemptSink | null {
+    if (command.length >= PIECE_BYTES_MIN && !this.#hasRoomForPiece(command)) {
+      this.counters.refusals++;
+      return null;
+    }
     if (this.admitsAll(shard)) return sink;
     const onHold = this.#isOnHold(shard);
     const op = decodeSessionOp(new ByteReader(command)).command;
@@ -244,6 +253,21 @@ export class GrowthGate {
       cache.accountedBytes + this.#pendingBytes + growth.bytes <= bytesMax &&
       cache.entryCount + this.#pendingEntries + growth.entries <= keysMax
     );
+  }
+
+  /**
+   * Whether the long string of which `command` may be a piece fits beside those that are being staged on all replicas here. An upload that
+   * has begun competes only with the bytes that have arrived, so of two that began together the one that is ahead can finish.
+   */
+  #hasRoomForPiece(command: Uint8Array): boolean {
+    const op = decodeSessionOp(ByteReader.checking(command)).command;
+    if (op.type !== "stage" || op.target === undefined) return true;
+    let bytes = op.growth.bytes;
+    for (const { transactions } of this.replicas()) {
+      const { arrived, announced } = transactions.stagedBeside(op.id);
+      bytes += op.piece === 0 ? announced : arrived;
+    }
+    return !this.limits.isBeyondCeiling(this.#held, { bytes, entries: 0 }) && this.#memory.takes(bytes);
   }
 
   #hasRoom(growth: Growth): boolean {

@@ -2,7 +2,6 @@
  * Values by HTTP: raw bytes under `/kv/<key>`. The key is percent-encoded UTF-8 and may contain slashes.
  */
 
-import { Buffer } from "node:buffer";
 import { replyArray } from "../../../execution/commands/replies/reply-forms.ts";
 import { knownShard } from "../../../execution/commands/shared/scatter-gather.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
@@ -103,8 +102,7 @@ class Values {
         status: 200,
         headers: { ...headers, "content-type": "application/octet-stream", "content-length": String(length) },
       };
-    const body = typeof value === "string" ? Buffer.from(value, "latin1") : value;
-    if (range === null) return { headers, body };
+    if (range === null) return { headers, value };
     // The client's other parts are of another version, so it needs the whole value.
     const tag = entityTag(Number(version));
     if ((request.headers["if-range"] ?? tag) !== tag) return this.get(request, null);
@@ -113,7 +111,7 @@ class Values {
       return {
         status: 206,
         headers: { ...headers, "content-range": `bytes ${part.first}-${part.last}/${length}` },
-        body,
+        value,
       };
     request.response.setHeader("content-range", `bytes */${length}`);
     throw new HttpFailure(

@@ -62,6 +62,8 @@ export interface RequestHandler {
   start(request: Request): void;
   /** Whether CLIENT PAUSE keeps `request` from starting. If so, the handler advances the queue when the pause has ended. */
   holdsBack?(request: Request): boolean;
+  /** Counts the reply of `request`, which has to wait, against the memory for replies in transit until it is delivered. */
+  holdReply?(request: Request): void;
   /** Writes the answer of `request`. */
   deliver(request: Request): void;
   /** Whether answers must wait: for the socket to drain, or for the rest of a long one. */
@@ -200,6 +202,7 @@ export class RequestQueue implements RequestOwner {
         request.hasReadLate ||= wasOvertaken(request, this.#started(request.next));
     }
     if (!request.writes) this.#settledReads++;
+    if (request !== this.#head || this.#handler.outputFull) this.#handler.holdReply?.(request);
     if (request === this.#head) this.advance();
     else request.answeredMs = this.turnTimeMs();
   }

@@ -47,9 +47,9 @@ export class Transaction {
     return this.#commands;
   }
 
-  /** Of all arguments. */
+  /** The size of the arguments that are kept. */
   get bytes(): number {
-    return this.#bytes;
+    return this.#isSpoilt ? 0 : this.#bytes;
   }
 
   /** Something was refused: EXEC must carry out nothing. */

@@ -12,7 +12,7 @@ const IDLE_SWEEPS_MAX = 100;
 /** Beyond this number, the least recently used pin is dropped. */
 const PINS_MAX = 256;
 
-interface Pin {
+interface Pin extends Pick<StringRange, "key" | "version"> {
   readonly value: PagedString;
   /** The number of readers that have received a reference and have not finished reading it from this replica. */
   readers: number;
@@ -64,10 +64,21 @@ export class PinnedStrings {
     });
   }
 
-  /** Drops the pins whose readers have gone, or have read from another replica. Runs ten times a second. */
-  sweep(): void {
-    if (this.#pins.size === 0) return;
-    for (const [name, pin] of this.#pins) if (++pin.idleSweeps > IDLE_SWEEPS_MAX) this.#pins.delete(name);
+  /**
+   * Drops the pins whose readers have gone, or have read from another replica. Runs ten times a second.
+   *
+   * The pins of strings that have been overwritten take memory. The most recently used of them stay until they exceed `freeBytes`, and
+   * the others are dropped, so that their readers begin again. Returns what is left of `freeBytes`.
+   */
+  sweep(freeBytes = Number.POSITIVE_INFINITY): number {
+    if (this.#pins.size === 0) return freeBytes;
+    let leftBytes = freeBytes;
+    for (const [name, pin] of [...this.#pins].reverse()) {
+      const isOutdated = this.#shard.keyspace.get(pin.key)?.version !== pin.version;
+      if (++pin.idleSweeps > IDLE_SWEEPS_MAX || (isOutdated && leftBytes < 0)) this.#pins.delete(name);
+      else if (isOutdated) leftBytes -= pin.value.length;
+    }
+    return leftBytes;
   }
 
   #use(range: StringRange): Pin | undefined {
@@ -85,7 +96,9 @@ export class PinnedStrings {
   #freeze({ key, version }: StringRange): Pin | undefined {
     const entry = this.#shard.keyspace.get(key);
     const value = entry?.version === version && entry.isString ? entry.value : null;
-    return value instanceof PagedString ? { value: value.copy(), readers: 0, idleSweeps: 0 } : undefined;
+    return value instanceof PagedString
+      ? { key, version, value: value.copy(), readers: 0, idleSweeps: 0 }
+      : undefined;
   }
 }
 

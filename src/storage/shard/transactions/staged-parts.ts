@@ -17,8 +17,11 @@ import type { Step } from "./step.ts";
 import type { StagedRecord } from "./transaction-records.ts";
 
 interface StagedPart {
-  /** Kept for snapshots, because a collection cannot be split before it is complete. */
-  readonly pieces: StageOp[];
+  /**
+   * The pieces are kept for snapshots, because a collection cannot be split before it is complete. A piece of a long string is kept without
+   * its bytes, which lie in `values` from `start` to `end`.
+   */
+  readonly pieces: (StageOp & { readonly start?: number; readonly end?: number })[];
   readonly steps: Step[];
   /** Long strings by slot, and their total length. */
   readonly values: Map<number, DetachedValue>;
@@ -32,6 +35,17 @@ export class StagedParts {
 
   get size(): number {
     return this.#parts.size;
+  }
+
+  /** Returns the bytes of long strings that have arrived for all parts but `id`, and those that their first pieces have announced. */
+  valueBytesBeside(id: number): { readonly arrived: number; readonly announced: number } {
+    let [arrived, announced] = [0, 0];
+    for (const [other, { pieces, values, valueBytes }] of this.#parts) {
+      if (other === id || values.size === 0) continue;
+      arrived += valueBytes;
+      announced += pieces[0]?.growth.bytes ?? 0;
+    }
+    return { arrived, announced };
   }
 
   apply(shard: ShardState, op: StageOp): Reply {
@@ -62,7 +76,8 @@ export class StagedParts {
     };
     if (op.piece !== part.pieces.length || !addContent(part, op)) return false;
     for (const step of op.steps) part.steps.push(step);
-    part.pieces.push(op);
+    const end = op.target === undefined ? undefined : part.values.get(op.target.slot)?.value.length;
+    part.pieces.push(end === undefined ? op : { ...op, members: "", start: end - op.members.length, end });
     part.untilMs = untilMs;
     this.#parts.set(op.id, part);
     return true;
@@ -94,9 +109,21 @@ export class StagedParts {
   }
 
   records(): StagedRecord[] {
-    return [...this.#parts.values()].flatMap(({ pieces, untilMs }) =>
-      pieces.map((command): StagedRecord => ({ type: "staged", command, untilMs })),
-    );
+    return [...this.#parts.values()].flatMap(({ pieces, values, untilMs }) => {
+      const copies = new Map([...values].map(([slot, { value }]) => [slot, value.copy()]));
+      return pieces.map(({ start = 0, end = 0, ...op }): StagedRecord => {
+        const value = op.target && copies.get(op.target.slot);
+        if (value === undefined) return { type: "staged", command: op, untilMs };
+        // The bytes are copied only when the snapshot reaches this record.
+        const command = {
+          ...op,
+          get members() {
+            return value.slice(start, end);
+          },
+        };
+        return { type: "staged", command, untilMs };
+      });
+    });
   }
 }
 

@@ -36,7 +36,13 @@ import { type PrepareOp, VOTE } from "./two-phase-ops.ts";
 /** A read-only view of the unfinished transactions of a shard. */
 export type PendingTransactions = Pick<
   TwoPhaseParticipant,
-  "waitingCommands" | "heldSince" | "queuedWith" | "leftBehind" | "decidedSince" | "abandonedPieces"
+  | "waitingCommands"
+  | "heldSince"
+  | "queuedWith"
+  | "leftBehind"
+  | "decidedSince"
+  | "abandonedPieces"
+  | "stagedBeside"
 >;
 
 export class TwoPhaseParticipant implements WaitingCalls {
@@ -167,6 +173,11 @@ export class TwoPhaseParticipant implements WaitingCalls {
   /** Transactions that were committed here at `machineMs` or before, and that somebody has not done yet. */
   decidedSince(machineMs: number): DecisionRecord[] {
     return [...this.#decisions.values()].filter(({ sinceMs }) => sinceMs <= machineMs);
+  }
+
+  /** @see StagedParts.valueBytesBeside */
+  stagedBeside(id: number): ReturnType<StagedParts["valueBytesBeside"]> {
+    return this.#staged.valueBytesBeside(id);
   }
 
   /** Staged parts that are overdue at `machineMs`, and with which no transaction is prepared. Any `stage` operation drops them. */

@@ -47,6 +47,11 @@ export class PagedString {
     return this.#length;
   }
 
+  /** An object that all copies of this string have in common, and that a string with other pages lacks. */
+  get identity(): object {
+    return this.#pages.items.findLast((page) => page !== ZERO_PAGE) ?? this;
+  }
+
   /** Returns the byte at position `at`, which must be below the length. */
   charCodeAt(at: number): number {
     return (this.#pages.items[at >>> PAGE_SHIFT] as Page).bytes[at & OFFSET_MASK] ?? 0;

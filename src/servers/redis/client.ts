@@ -52,6 +52,11 @@ export interface ClientConnection extends PausedConnection, PushedConnection, Re
   setVersion(version: 2 | 3): void;
   /** Calls `step`, which is some more of `request`, in the next turn of the event loop. */
   later(request: ClientRequest, step: () => void): void;
+  /**
+   * Keeps back the replies from now on, until all members know of the subscriptions of this turn. Only commands that subscribe or
+   * unsubscribe start meanwhile, so a pipeline of them shares one round trip to the other members.
+   */
+  awaitSubscriptions(): void;
   /** Logs what `request` has thrown, and answers what the client is told of it. */
   brokenBy(request: ClientRequest, error: unknown): CremaError;
   /** Stops reading; closes once everything up to the present request is answered. */

@@ -90,6 +90,9 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
   #pendingBytes = 0;
   #arrivedMs = 0;
   #reading = true;
+  /** @see ClientConnection.awaitSubscriptions */
+  #subscriptions: "known" | "new" | "announced" = "known";
+  #announcements = 0;
   /** No more requests are taken; the socket ends once everything taken is answered. */
   #finishing = false;
   /** The blocked command that {@link release} has interrupted. */
@@ -106,7 +109,7 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#parser = new RespRequestParser(
       (args) => this.#take(args),
       owner.limits,
-      (args) => (this.#finishing ? "declined" : this.#bytePath.take(args)),
+      (args) => (this.#finishing || this.#subscriptions !== "known" ? "declined" : this.#bytePath.take(args)),
       {
         onLong: (args, long) => this.#take(args, long),
         refusalOf: (argumentBytes, requestBytes) => this.#refusalOf(argumentBytes, requestBytes),
@@ -187,7 +190,25 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     this.#socket.destroy();
   }
 
+  awaitSubscriptions(): void {
+    if (this.#subscriptions === "known" && !this.#dead) this.#send();
+    this.#subscriptions = "new";
+  }
+
+  #announceSubscriptions(): void {
+    this.#subscriptions = "announced";
+    const announcement = ++this.#announcements;
+    this.#owner.services.messages.whenKnown(() => {
+      // A subscription of many channels, which takes several turns, may have ended meanwhile.
+      if (this.#subscriptions === "announced" && announcement === this.#announcements)
+        this.#subscriptions = "known";
+      this.#owner.flushSoon(this);
+    });
+  }
+
   holdsBack(request: Request): boolean {
+    if (this.#subscriptions === "announced") return true;
+    if (this.#subscriptions === "new" && !request.entry.spec.name.endsWith("subscribe")) return true;
     const { pause } = this.#owner.services;
     if (!pause.isActive || !isHeldByPause(request)) return false;
     // A connection that is closing does not wait for the end of a pause. Its remaining requests have no effect.
@@ -392,7 +413,8 @@ export class RespConnection implements RequestHandler, ClientConnection, BytePat
     if (this.#dead) return;
     this.#owner.services.turns.begins("reply to", this.client.lastCommand);
     this.#bytePath.deliver();
-    if (!this.#answersSoon) this.#send();
+    if (this.#subscriptions === "new") this.#announceSubscriptions();
+    if (this.#subscriptions === "known" && !this.#answersSoon) this.#send();
     if (this.#longAnswer !== null && !this.#socketFull) this.#goOn();
     if (!this.outputFull) this.#queue.beginTurn();
     if (this.#hasDeferred) this.#parse(NO_BYTES);

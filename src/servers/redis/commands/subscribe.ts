@@ -107,11 +107,11 @@ function come(request: Request, kind: TopicKind): void {
     request,
     args.slice(1),
     (name) => subscriber.come({ kind, name }),
-    (told) =>
-      client.services.messages.whenKnown(() => {
-        subscriber.line.release(told);
-        answered(request);
-      }),
+    (told) => {
+      client.connection.awaitSubscriptions();
+      subscriber.line.release(told);
+      answered(request);
+    },
   );
 }
 

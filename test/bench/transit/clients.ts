@@ -1,0 +1,124 @@
+/** One thread of `bench transit`: the quick or the slow clients of one interface. It reports how often each outcome occurred. */
+import { once } from "node:events";
+import { request } from "node:http";
+import { createConnection } from "node:net";
+import { resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import { parentPort, workerData } from "node:worker_threads";
+import { Random } from "../../../src/foundation/base/random.ts";
+
+const MIB = 2 ** 20;
+const SIZES_MIB = [1, 1, 2, 4, 8, 15, 16, 17, 40, 100, 200, 512];
+const KEYS = 12;
+/** A slow client pauses this long for each 64 KiB, which makes about 2 MB a second. */
+const SLOW_PAUSE_MS = 30;
+const PIECE = Buffer.alloc(64 * 1024, "x");
+const OPTIONS = { timeoutMs: 30_000 };
+let longPuts = 0;
+
+const { name, isSlow, ready, number, clients, seconds } = workerData;
+const endpoint = (address: string) => ({ host: "127.0.0.1", port: Number(address.split(":").at(-1)) });
+const pace = () => (isSlow ? sleep(SLOW_PAUSE_MS) : null);
+
+/** Writes a value of `bytes`, with a number at its start that makes it unique. */
+async function upload(stream, bytes: number): Promise<void> {
+  for (let sent = 0; sent < bytes && !stream.destroyed; sent += PIECE.length, await pace()) {
+    const piece = sent > 0 ? PIECE : Buffer.from(`${performance.now()}`.padEnd(PIECE.length, "x"));
+    if (!stream.write(piece)) await new Promise((done) => stream.write("", done));
+  }
+}
+
+/** Each returns a function that writes `bytes` to `key`, or reads it if `bytes` is 0, and resolves with the outcome. */
+const OPENERS = {
+  async redis() {
+    const socket = createConnection(endpoint(ready.resp)).on("error", () => {});
+    const chunks = socket[Symbol.asyncIterator]();
+    const reply = async (): Promise<string> => {
+      const { value: first } = await chunks.next();
+      const [line] = first.toString("latin1", 0, 200).split("\r\n");
+      if (!/^\$\d/.test(line)) return line.slice(0, 12);
+      for (let left = line.length + Number(line.slice(1)) + 4 - first.length; left > 0; await pace())
+        left -= (await chunks.next()).value.length;
+      return "read";
+    };
+    socket.write("AUTH app transit\r\n");
+    await reply();
+    return async (key: string, bytes: number) => {
+      if (bytes === 0) socket.write(`GET ${key}\r\n`);
+      else {
+        socket.write(`*3\r\n$3\r\nSET\r\n$${key.length}\r\n${key}\r\n$${bytes}\r\n`);
+        await upload(socket, bytes);
+        socket.write("\r\n");
+      }
+      return reply();
+    };
+  },
+  async http() {
+    return async (key: string, bytes: number) => {
+      const method = bytes === 0 ? "GET" : "PUT";
+      const headers = { "content-length": bytes };
+      const sent = request({
+        ...endpoint(ready.http),
+        method,
+        path: `/kv/${key}`,
+        headers,
+        auth: "app:transit",
+        agent: false,
+      });
+      const [[response]] = await Promise.all([
+        once(sent, "response"),
+        upload(
+          sent.on("error", () => {}),
+          bytes,
+        ).then(() => sent.end()),
+      ]);
+      for await (const _ of response) await pace();
+      return `${method} ${response.statusCode}`;
+    };
+  },
+  async client() {
+    const { CremaClient } = await import(pathToFileURL(resolve("lib/client.js")).href);
+    const client = await CremaClient.connect({ nodes: [ready.cluster], requestTimeoutMs: 30_000 });
+    return async (key: string, bytes: number) => {
+      try {
+        if (bytes === 0) return (await client.getBytes(key, OPTIONS)) === null ? "absent" : "read";
+        // `put` copies its value at once. These clients share a thread, so only one at a time writes a long value.
+        const isLong = bytes > 16 * MIB && longPuts === 0;
+        longPuts += Number(isLong);
+        const value = Buffer.alloc(isLong ? bytes : Math.min(bytes, 16 * MIB), `${performance.now()}`);
+        await client.put(key, value, OPTIONS).finally(() => {
+          longPuts -= Number(isLong);
+        });
+        return "written";
+      } catch (error) {
+        return error.code;
+      }
+    };
+  },
+};
+
+const outcomes: Record<string, number> = {};
+const endMs = performance.now() + 1_000 * seconds;
+
+async function work(random: Random): Promise<void> {
+  for (let ask = null; performance.now() < endMs; await sleep(100)) {
+    const bytes = random.nextBelow(2) === 0 ? 0 : SIZES_MIB[random.nextBelow(SIZES_MIB.length)] * MIB;
+    let outcome = "disconnected";
+    try {
+      ask ??= await OPENERS[name]();
+      outcome = await ask(`large:${random.nextBelow(KEYS)}`, bytes);
+    } catch {
+      // The node has closed the connection, and the client opens another.
+      ask = null;
+    }
+    outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
+  }
+}
+
+for (let at = 0; at < clients; at++) void work(new Random(number, at));
+// A program with a `CremaClient` is slow by blocking its event loop.
+if (name === "client" && isSlow)
+  setInterval(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500), 2_000);
+await sleep(1_000 * seconds);
+parentPort.postMessage(outcomes);

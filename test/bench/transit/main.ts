@@ -1,0 +1,94 @@
+/**
+ * `npm run bench -- transit`: many clients write and read values of 1 to 512 MiB, quickly and slowly, by Redis, HTTP and `CremaClient`,
+ * while small requests go on. It fails if a node outgrows the container that the manual asks for, or if a small request fails. Linux only.
+ */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parseArgs } from "node:util";
+import { Worker } from "node:worker_threads";
+import { RespClient } from "../../integration/resp-client.ts";
+import { startCrema } from "../clusters/crema.ts";
+import { exitInOrder, expectBuilt, secondsOf, understood, wholeNumber } from "../command-line.ts";
+
+const USAGE = `npm run bench -- transit [options]
+  --nodes N      default 1
+  --shards N     a number, or auto; default 16
+  --clients N    default 200
+  --seconds S    default 40
+  --only LIST    of redis, http and client; default all`;
+const MAX_MEMORY_MIB = 256;
+const CONTAINER_MIB = 1.5 * MAX_MEMORY_MIB + 512;
+
+expectBuilt();
+exitInOrder();
+const given = understood(() => {
+  const text = (standard: string) => ({ type: "string", default: standard }) as const;
+  const { values } = parseArgs({
+    options: {
+      nodes: text("1"),
+      shards: text("16"),
+      clients: text("200"),
+      seconds: text("40"),
+      only: text("redis,http,client"),
+    },
+  });
+  return {
+    nodes: wholeNumber("--nodes", values.nodes),
+    shards: values.shards === "auto" ? ("auto" as const) : wholeNumber("--shards", values.shards),
+    clients: wholeNumber("--clients", values.clients),
+    seconds: secondsOf("--seconds", values.seconds),
+    interfaces: values.only.split(","),
+  };
+}, USAGE);
+
+const flags = { "max-memory": `${MAX_MEMORY_MIB}mb` };
+const cluster = await startCrema({ ...given, flags, dataDirectory: null, profileDirectory: null });
+const small = await RespClient.open(cluster.ports[0]);
+try {
+  await small.ask("ACL", "SETUSER", "app", "on", ">transit", "~*", "+@all");
+  const { ready } = cluster.nodes[0];
+  const groups = given.interfaces.flatMap((name) => [false, true].map((isSlow) => ({ name, isSlow })));
+  const workers = groups.map((group, number) => {
+    const workerData = {
+      ...group,
+      ready,
+      number,
+      clients: Math.ceil(given.clients / groups.length),
+      seconds: given.seconds,
+    };
+    return new Worker(new URL("./clients.js", import.meta.url), { workerData });
+  });
+  const reports = Promise.all(workers.map((worker) => once(worker, "message")));
+  const latencies: number[] = [];
+  const failures: string[] = [];
+  for (const endMs = performance.now() + 1_000 * given.seconds; performance.now() < endMs; await sleep(20)) {
+    const beganMs = performance.now();
+    const key = `small:${latencies.length % 100}`;
+    for (const command of [
+      ["SET", key, "value"],
+      ["GET", key],
+    ])
+      await small.ask(...command).catch((error) => failures.push(String(error)));
+    latencies.push(performance.now() - beganMs);
+    cluster.expectRunning();
+  }
+  for (const [at, [outcomes]] of (await reports).entries())
+    console.log(`${groups[at].name}, ${groups[at].isSlow ? "slow" : "quick"}: ${JSON.stringify(outcomes)}`);
+  await Promise.all(workers.map((worker) => worker.terminate()));
+  latencies.sort((left, right) => left - right);
+  const [median, longest] = [latencies[latencies.length >> 1], latencies.at(-1)].map(Math.round);
+  console.log(
+    `small requests: ${latencies.length} pairs, median ${median} ms, longest ${longest} ms, ${failures.length} failed ${failures[0] ?? ""}`,
+  );
+  const peaks = cluster.pids.map(peakMib);
+  console.log(`peak memory: ${peaks.join(", ")} MiB of ${CONTAINER_MIB}`);
+  if (failures.length > 0 || Math.max(...peaks) > CONTAINER_MIB) process.exitCode = 1;
+} finally {
+  small.close();
+  await cluster.close();
+}
+
+function peakMib(pid: number): number {
+  return Math.round(Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))[1]) / 1_024);
+}

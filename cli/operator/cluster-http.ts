@@ -174,6 +174,18 @@ export class ClusterHttp {
     return isMissingKey(answer) ? null : accepted(answer);
   }
 
+  /** The first `count` bytes of a string, or more from a node of an older release. null if the node returns none, for whatever reason. */
+  async firstBytes(key: string, count: number): Promise<Uint8Array | null> {
+    const range = `bytes=0-${count - 1}`;
+    const { status, body } = await this.#exchange({
+      method: "GET",
+      path: keyPath(key),
+      range,
+      timeoutMs: KEY_TIMEOUT_MS,
+    });
+    return status === 200 || status === 206 ? body : null;
+  }
+
   async set(key: string, value: Uint8Array | string, ttlMs: number | null): Promise<void> {
     const path = keyPath(key, ttlMs === null ? "" : `?ttlMs=${ttlMs}`);
     const contentType = "application/octet-stream";

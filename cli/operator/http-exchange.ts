@@ -20,6 +20,8 @@ export interface HttpRequest {
   readonly path: string;
   readonly body?: Uint8Array | string;
   readonly contentType?: string;
+  /** The value of a `Range` header. */
+  readonly range?: string;
   /** Who asks. It goes to `address` and nowhere else: an answer that names another place is not followed. */
   readonly authorization?: string | null;
   /** For the whole exchange when it is read in one piece, for its first line when it is streamed. */
@@ -116,6 +118,7 @@ function openExchange(
       signal,
       agent: false,
       headers: {
+        ...(given.range === undefined ? {} : { range: given.range }),
         "content-length": Buffer.byteLength(body),
         ...(given.contentType === undefined ? {} : { "content-type": given.contentType }),
         ...(given.authorization == null ? {} : { authorization: given.authorization }),

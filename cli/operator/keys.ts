@@ -3,11 +3,15 @@
  */
 import { isUtf8 } from "node:buffer";
 import { buffer } from "node:stream/consumers";
+import { isPacked, packValue } from "../../src/foundation/encoding/packed-values.ts";
+import { packedText } from "../../src/servers/http/packed-text.ts";
 import { parseDurationMs } from "../duration.ts";
 import { escapeControls } from "../terminal/escaping.ts";
 import { UsageError } from "../usage-error.ts";
 import { JSON_FLAG, type OperatorCommand } from "./command.ts";
 import { writeOutcome } from "./outcome.ts";
+
+const WHOLE_VALUE = Object.freeze({ depth: null, maxArrayLength: null, maxStringLength: null });
 
 export const getCommand: OperatorCommand = {
   name: "get",
@@ -34,7 +38,10 @@ export const getCommand: OperatorCommand = {
       return 1;
     }
     // Strings are escaped on their way out; a pipe and --raw get the bytes.
-    stdout.write(stdout.isTTY && given.flags.raw === undefined ? Buffer.from(value).toString() : value);
+    const isForPerson = stdout.isTTY && given.flags.raw === undefined;
+    const packed = isForPerson ? packedText(value, WHOLE_VALUE) : null;
+    if (packed !== null) stdout.write(`${packed} ${context.colours.dim("(packed)")}`);
+    else stdout.write(isForPerson ? Buffer.from(value).toString() : value);
     if (given.flags.raw === undefined) stdout.write("\n");
     return 0;
   },
@@ -46,11 +53,17 @@ export const setCommand: OperatorCommand = {
   meaning: "store a value from an argument or standard input",
   flags: [
     { name: "ttl", meaning: "expire the key after this time, such as 30s or 1h", placeholder: "duration" },
+    {
+      name: "packed",
+      meaning: "read the value as JSON, and store it as a namespace does by default",
+      placeholder: null,
+    },
     JSON_FLAG,
   ],
   examples: [
     ["$0 set user:1 Alice --ttl 1h", "store a value for an hour"],
     ["$0 set photo:1 < alice.jpg", "store a file"],
+    ["$0 set flags:beta false --packed", "store a boolean for the typed API"],
   ],
   async run(given, context) {
     const { cluster, stdin } = context;
@@ -63,7 +76,15 @@ export const setCommand: OperatorCommand = {
     if (value === undefined && stdin.isTTY)
       throw new UsageError("set needs a value, as an argument or on standard input");
     const key = given.positional.key ?? "";
-    await cluster.set(key, value ?? (await buffer(stdin)), ttlMs);
+    const input = value ?? (await buffer(stdin));
+    const keepsType = given.flags.packed !== undefined || (typeof input !== "string" && isPacked(input));
+    const before = keepsType ? null : await cluster.firstBytes(key, 1);
+    await cluster.set(key, given.flags.packed === undefined ? input : packedJson(input.toString()), ttlMs);
+    if (before !== null && isPacked(before))
+      process.stderr.write(
+        `crema: warning: ${escapeControls(key)} held a packed value and now holds text, which programs read as a string; ` +
+          "to store a boolean, number or object, repeat the command with --packed\n",
+      );
     writeOutcome(given, context, { key, stored: true });
     return 0;
   },
@@ -86,6 +107,15 @@ export const delCommand: OperatorCommand = {
     return 1;
   },
 };
+
+function packedJson(text: string): string | Uint8Array {
+  try {
+    return packValue(JSON.parse(text));
+  } catch (error) {
+    if (!(error instanceof SyntaxError || error instanceof TypeError)) throw error;
+    throw new UsageError(`--packed needs a JSON value, such as false, 42 or '{"a":1}': ${error.message}`);
+  }
+}
 
 /** JSON has no bytes: what is no text is in base64. */
 function valueDocument(value: Uint8Array | null): object {

@@ -8,11 +8,10 @@ import {
   problemsOf,
   sentences,
   troubledMembers,
-  troublesIn,
 } from "../../src/control/status/health/status-problems.ts";
 import { type MachineStatus, machinesIn } from "../../src/control/status/machine-status.ts";
 import { labelsOf, type NodeLabels } from "../../src/control/status/node-labels.ts";
-import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus } from "../../src/index.ts";
+import type { ClusterStatus, GroupStatus, LossOutcome, MemberStatus, Problem } from "../../src/index.ts";
 import { bytesText } from "../backup/transfer-view.ts";
 import type { Colours } from "../terminal/colours.ts";
 import { type Cell, textTable } from "../terminal/text-table.ts";
@@ -34,18 +33,25 @@ const OUTCOMES: Readonly<Record<LossOutcome, string>> = {
   "no-majority": "no, some shards or the system group would have no majority",
 };
 
-/** Headline, what is wrong, members, shards and memory. */
+/** The verdict, what is wrong, members, shards and memory. */
 export function statusLines(status: ClusterStatus, colours: Colours): readonly string[] {
   if (status.replica !== undefined)
-    return [...replicaLines(status.replica), ...problemLines(status, colours)];
+    return [
+      verdictLine(status, colours),
+      ...problemLines(status, colours),
+      "",
+      ...replicaLines(status.replica),
+    ];
   return [
-    ...headlines(status, colours),
+    verdictLine(status, colours),
     ...problemLines(status, colours),
     ...backupLines(status),
     ...splitLines(status),
     ...mergeLines(status),
     ...differenceLines(status),
     ...suggestionLines(status),
+    "",
+    ...summaryLines(status, colours),
     "",
     ...memberTable(status, colours),
     // Who belongs to no cluster knows of no shards.
@@ -55,7 +61,7 @@ export function statusLines(status: ClusterStatus, colours: Colours): readonly s
 }
 
 export function memberLines(status: ClusterStatus, colours: Colours): readonly string[] {
-  const troubles = warnings(sentences(status, troubledMembers(status)), colours);
+  const troubles = troubleLines(status, troubledMembers(status), colours);
   return [...memberTable(status, colours), ...(troubles.length === 0 ? [] : ["", ...troubles])];
 }
 
@@ -178,17 +184,52 @@ function backupLines({ backup }: ClusterStatus): readonly string[] {
   ];
 }
 
-/** The list of problems. A `warning` fails `--check`, and a `note` does not. */
+/** Sums up the problems that fail `--check` in one line. */
+function verdictLine(status: ClusterStatus, colours: Colours): string {
+  const failing = problemsOf(status).filter(({ failsCheck }) => failsCheck);
+  const critical = failing.filter(isCritical).length;
+  const counts = [counted(critical, "critical problem"), counted(failing.length - critical, "warning")]
+    .flat()
+    .join(", ");
+  if (critical > 0) return colours.bold(colours.red(`CRITICAL: ${counts}`));
+  if (status.replica === undefined && status.shardCount === 0)
+    return colours.bold(colours.yellow("WAITING: this node has not joined a cluster yet"));
+  if (failing.length > 0) return colours.bold(colours.yellow(`DEGRADED: ${counts}`));
+  return colours.bold(colours.green("HEALTHY"));
+}
+
+function counted(count: number, noun: string): readonly string[] {
+  return count === 0 ? [] : [`${count} ${noun}${count === 1 ? "" : "s"}`];
+}
+
+function isCritical({ severity }: Problem): boolean {
+  return severity === "critical";
+}
+
+/** The list of problems. A `critical` one or a `warning` fails `--check`, and a `note` does not. */
 function problemLines(status: ClusterStatus, colours: Colours): readonly string[] {
   const notes = problemsOf(status).filter(({ failsCheck }) => !failsCheck);
   return [
-    ...warnings(troublesIn(status), colours),
+    ...troubleLines(
+      status,
+      problemsOf(status).filter(({ failsCheck }) => failsCheck),
+      colours,
+    ),
     ...sentences(status, notes).map((note) => `note: ${note}`),
   ];
 }
 
-function warnings(troubles: readonly string[], colours: Colours): readonly string[] {
-  return troubles.map((trouble) => colours.yellow(`warning: ${trouble}`));
+/** One line for each problem, the critical ones first. */
+function troubleLines(
+  status: ClusterStatus,
+  problems: readonly Problem[],
+  colours: Colours,
+): readonly string[] {
+  const others = problems.filter((problem) => !isCritical(problem));
+  return [
+    ...sentences(status, problems.filter(isCritical)).map((text) => colours.red(`critical: ${text}`)),
+    ...sentences(status, others).map((text) => colours.yellow(`warning: ${text}`)),
+  ];
 }
 
 export function shardLines(status: ClusterStatus, colours: Colours): readonly string[] {
@@ -222,7 +263,7 @@ export function shardLines(status: ClusterStatus, colours: Colours): readonly st
   return textTable(columns, rows, colours.dim);
 }
 
-function headlines(status: ClusterStatus, colours: Colours): readonly string[] {
+function summaryLines(status: ClusterStatus, colours: Colours): readonly string[] {
   const led = status.shards.filter((shard) => shard.leader !== null).length;
   const machines = machinesIn(status.members);
   const alive = machines.filter(({ first }) => first.state === "alive").length;
@@ -230,8 +271,10 @@ function headlines(status: ClusterStatus, colours: Colours): readonly string[] {
   // A node that speaks only cluster version 1 reports neither the version nor the releases of the members.
   const cluster = `cluster ${status.clusterId ?? "none yet"} at version ${status.clusterVersion ?? 1}`;
   return [
-    `${cluster}   map version ${status.mapVersion}   as seen by ${labelsOf(status).of(status.nodeId)}`,
     `${alive} of ${machines.length} members alive   ${paint(`${led} of ${status.shardCount} shards led`)}`,
+    colours.dim(
+      `${cluster}   map version ${status.mapVersion}   as seen by ${labelsOf(status).of(status.nodeId)}`,
+    ),
   ];
 }
 

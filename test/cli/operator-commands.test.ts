@@ -12,6 +12,7 @@ import { readCommandLine } from "../../cli/operator/command-line.ts";
 import { PLAIN } from "../../cli/terminal/colours.ts";
 import { UsageError } from "../../cli/usage-error.ts";
 import { groupId } from "../../src/foundation/base/ids.ts";
+import { packValue } from "../../src/foundation/encoding/packed-values.ts";
 import type { OldMember, RecoveryPlan, UpgradePlan } from "../../src/index.ts";
 import { freePorts } from "../support/free-ports.ts";
 import { exampleRebalance, exampleStatus, NODE_A, NODE_B } from "./example-status.ts";
@@ -52,6 +53,7 @@ afterEach(async () => {
 async function run(
   argv: readonly string[],
   input = "",
+  isTTY = false,
 ): Promise<{ code: number; output: string; errors: string }> {
   const { command, given } = await readCommandLine(argv);
   let output = "";
@@ -69,7 +71,11 @@ async function run(
   const stdin = new PassThrough();
   stdin.end(input);
   try {
-    const context = { ...contextOf(server), stdout: stdout as never, stdin: stdin as never };
+    const context = {
+      ...contextOf(server),
+      stdout: Object.assign(stdout, { isTTY }) as never,
+      stdin: stdin as never,
+    };
     const code = await command.run(given, context);
     return { code, output, errors };
   } finally {
@@ -163,11 +169,39 @@ describe("crema", () => {
     expect(seen).toEqual([
       { line: "GET /kv/user%2F1%20%C3%BC", body: "" },
       { line: "GET /kv/k?consistency=local", body: "" },
+      { line: "GET /kv/k", body: "" },
       { line: "PUT /kv/k?ttlMs=90000", body: "Bob" },
+      { line: "GET /kv/7", body: "" },
       { line: "PUT /kv/7", body: "007" },
+      { line: "GET /kv/k", body: "" },
       { line: "PUT /kv/k", body: "from a pipe" },
       { line: "DELETE /kv/k", body: "" },
     ]);
+  });
+
+  it("shows a packed value on a terminal, writes one, and warns when text replaces one", async () => {
+    const packed = Buffer.from(packValue({ on: true }));
+    answer = (request, response) => void response.end(request.method === "GET" ? packed : "");
+    expect((await run(["get", "k"], "", true)).output).toBe("{ on: true } (packed)\n");
+    expect((await run(["get", "k"])).output).toBe(`${packed}\n`);
+    expect(await run(["set", "k", "false"])).toMatchObject({
+      code: 0,
+      output: "OK\n",
+      errors: expect.stringContaining("--packed"),
+    });
+    expect(await run(["set", "k", '{"on":true}', "--packed"])).toEqual({
+      code: 0,
+      output: "OK\n",
+      errors: "",
+    });
+    expect(seen.at(-1)).toEqual({ line: "PUT /kv/k", body: String(packed) });
+    await expect(run(["set", "k", "off", "--packed"])).rejects.toThrow("--packed needs a JSON value");
+    answer = (request, response) => void response.writeHead(request.method === "GET" ? 403 : 204).end();
+    expect(await run(["set", "k", "without the right to read"])).toEqual({
+      code: 0,
+      output: "OK\n",
+      errors: "",
+    });
   });
 
   it("pauses, resumes and shows the rebalancing", async () => {

@@ -64,21 +64,23 @@ describe("crema status", () => {
         { shard: shardId(3), ...exampleGroup({ joint: true }) },
       ],
     });
-    const [, , problem] = statusLines({ ...status, problems: ["open UDP port 7946"] }, PLAIN);
+    const [, , , problem] = statusLines({ ...status, problems: ["open UDP port 7946"] }, PLAIN);
     expect(problem).toBe("warning: open UDP port 7946");
     const lines = statusLines(status, PLAIN);
     expect(lines.join("\n")).toBe(
       [
-        "cluster 5f0c000000000000 at version 2   map version 9   as seen by node-1",
-        "1 of 3 members alive   3 of 4 shards led",
-        "warning: node-1 at 127.0.0.1:7946: 2 MiB are left",
+        "CRITICAL: 2 critical problems, 6 warnings",
+        "critical: node-1 at 127.0.0.1:7946: 2 MiB are left",
+        "critical: 1 of 4 shards: no quorum",
         "warning: node-2 at 127.0.0.1:7947 is not responding",
         "warning: cccc at 127.0.0.1:7948 is dead",
         "warning: system group: two copies",
         "warning: 1 of 4 shards: two copies",
-        "warning: 1 of 4 shards: no quorum",
         "warning: 1 of 4 shards: one copy, until new replicas have caught up",
         "warning: 1 of 4 shards: two copies, until new replicas have caught up",
+        "",
+        "1 of 3 members alive   3 of 4 shards led",
+        "cluster 5f0c000000000000 at version 2   map version 9   as seen by node-1",
         "",
         "NODE  NAME    STATE      RELEASE  CLUSTER         REDIS  HTTP  LEADS  HOLDS",
         "aaaa  node-1  disk full  0.2.0    127.0.0.1:7946   6380  7980      2      4",
@@ -94,7 +96,8 @@ describe("crema status", () => {
       ].join("\n"),
     );
     for (const line of lines) expect(line.length).toBeLessThanOrEqual(80);
-    expect(statusLines(exampleStatus(), PLAIN)[3]).toMatch(/^NODE +NAME +STATE +RELEASE +ZONE +CLUSTER/);
+    expect(statusLines(exampleStatus(), PLAIN)[0]).toBe("HEALTHY");
+    expect(statusLines(exampleStatus(), PLAIN)[5]).toMatch(/^NODE +NAME +STATE +RELEASE +ZONE +CLUSTER/);
   });
 
   it("tells a shard that waits for an election from one that nobody can lead", () => {

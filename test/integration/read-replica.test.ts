@@ -63,7 +63,7 @@ it("shows whole transfers through failover and restarts, and becomes a cluster w
   await transferAndRead(20);
   expect(await replica.httpText("/metrics")).toContain("crema_read_replica_snapshots_total 0");
   expect(await crema(replica, "status", "--check")).toMatch(
-    /^Read replica of cluster \w+: following\n {2}lag +at most \d+ ms/,
+    /^HEALTHY\n\nRead replica of cluster \w+: following\n {2}lag +at most \d+ ms/,
   );
 
   await Promise.all(others.map((node) => node.kill()));

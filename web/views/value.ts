@@ -42,7 +42,7 @@ export function shownValue(value: KeyValue, edit: Edit | null): Content {
     html(
       "p",
       { class: "quiet" },
-      `${type}, ${amountOf(value)}, ${ttlMs === null ? "no expiry" : `expires in ${duration(ttlMs)}`}`,
+      `${value.isPacked === true ? "packed value" : type}, ${amountOf(value)}, ${ttlMs === null ? "no expiry" : `expires in ${duration(ttlMs)}`}`,
     ),
     text !== null && edit === null && html("pre", { tabindex: 0 }, inLines(text)),
     kind !== undefined &&

@@ -80,7 +80,7 @@ export const NODE_OPTIONS = Object.freeze({
   bootstrap: choice(["auto", "never", "force"], {
     flag: "bootstrap",
     group: "finding",
-    meaning: "auto: found if seeds agree; never: only join; force: found now",
+    meaning: "when to create a cluster: once seeds agree, never, or at once",
   }),
   /**
    * Number of seeds that must respond before a cluster is founded; 0 = a majority of the seed list, or with a seed

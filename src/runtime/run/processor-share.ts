@@ -1,4 +1,5 @@
 /** Measures how much of a processor this process gets while it has work. A quota or a crowded machine makes that less than a whole one. */
+import { performance } from "node:perf_hooks";
 import { cpuQuota, readIfPresent } from "../../network/net/control-groups.ts";
 
 /** The measurement covers this many of the latest calls. */

@@ -29,6 +29,8 @@ export interface KeyValue {
   readonly size: number;
   /** The beginning of a string. */
   readonly text: string | null;
+  /** Present if the string is a value that the typed API has packed. `text` then shows it as a program would write it. */
+  readonly isPacked?: true;
   /** The first members of a collection: fields and values, members and scores, ids and fields of entries. */
   readonly members: readonly (readonly string[])[];
   /** Whether there is more than is shown. */

@@ -2,13 +2,10 @@
  * Looks through the keys of the cluster, for people: some at a time, and of each value only the beginning.
  */
 
-import { inspect } from "node:util";
 import { replyArray, replyNumber } from "../../../execution/commands/replies/reply-forms.ts";
 import { SINCE } from "../../../foundation/base/cluster-version.ts";
 import { nameIn } from "../../../foundation/base/databases.ts";
 import { type ShardId, shardId } from "../../../foundation/base/ids.ts";
-import { isPacked, unpackValue } from "../../../foundation/encoding/packed-values.ts";
-import { WireError } from "../../../foundation/encoding/wire-error.ts";
 import { askEveryShard } from "../../../requests/contracts/every-shard.ts";
 import type { Query } from "../../../storage/shard/query.ts";
 import type { Reply } from "../../../storage/shard/reply.ts";
@@ -20,6 +17,7 @@ import type { HttpServices } from "../http-services.ts";
 import type { DatabaseList, KeyList, KeyValue, ListedKey } from "../key-answers.ts";
 import { databaseIn, storedName } from "../key-location.ts";
 import { KeyRequests } from "../key-requests.ts";
+import { packedText } from "../packed-text.ts";
 import { EDITED_BY } from "./key-editor.ts";
 
 /** Keys after which an answer is long enough. */
@@ -152,7 +150,9 @@ class KeyBrowser {
       const isShortened = size > TEXT_BYTES_MAX;
       const editRefusal =
         facts.editRefusal ?? (isShortened ? TOO_LARGE : isPlainText(value) ? null : NOT_TEXT);
-      return { ...facts, size, text: shown(value), isShortened, editRefusal };
+      const packed = shownPacked(value);
+      if (packed === null) return { ...facts, size, text: shown(value), isShortened, editRefusal };
+      return { ...facts, size, text: packed, isPacked: true, isShortened, editRefusal };
     }
     if (!isCollection(type)) return { ...facts, size: 0, isShortened: true };
     const kind = COLLECTIONS[type];
@@ -219,17 +219,14 @@ function isPlainText(binary: string): boolean {
   return binaryFromText(text) === binary && !/[^\P{Cc}\n\t]/u.test(text);
 }
 
+function shownPacked(binary: string): string | null {
+  return packedText(Buffer.from(binary, "latin1"), { depth: 8, maxArrayLength: MEMBERS_SHOWN_MAX });
+}
+
 /** UTF-8 as text, what programs have packed as they would write it, and anything else with its bytes as `\xff`. */
 function shown(binary: string): string {
-  const bytes = Buffer.from(binary, "latin1");
-  if (isPacked(bytes)) {
-    try {
-      return inspect(unpackValue(bytes), { depth: 8, breakLength: 72, maxArrayLength: MEMBERS_SHOWN_MAX });
-    } catch (error) {
-      // Other programs begin with that byte, too; and of a long value only the beginning is here.
-      if (!(error instanceof WireError)) throw error;
-    }
-  }
+  const packed = shownPacked(binary);
+  if (packed !== null) return packed;
   const text = textFromBinary(binary);
   if (binaryFromText(text) === binary) return text;
   return binary.replace(/[^ -~]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16).padStart(2, "0")}`);

@@ -171,7 +171,11 @@ async function expectEverywhere(kind: ProblemKind, status: ClusterStatus, metric
   const words = listed.text.split(/[0-9a-f]{16}(?: at [\d.:]+\d)?/).at(-1);
 
   const { code, output } = await check({ ...status, problemList: [listed] });
-  const line = output.split("\n").find((each) => each.startsWith(isNote ? "note: " : "warning: "));
+  const line = output
+    .split("\n")
+    .find((each) =>
+      each.startsWith(isNote ? "note: " : severity === "critical" ? "critical: " : "warning: "),
+    );
   expect([code, line]).toEqual([isNote ? 0 : 1, expect.stringContaining(words)]);
 
   const page = JSON.stringify(troubles({ status, view: "cluster" }));

@@ -74,6 +74,7 @@ export type { Election, ElectionEvents, ElectionOptions, Leadership } from "./li
 export type { Lock, LockOptions, TryLockOptions } from "./library/api/locks/lock.ts";
 export type {
   Namespace,
+  NamespaceKey,
   NamespaceOperations,
   NamespaceOptions,
   TypedValue,
@@ -81,8 +82,15 @@ export type {
 export type { NearOptions, NearStats } from "./library/api/near/near-cache.ts";
 export type { RateLimit, RateLimitOptions, RateLimitResult } from "./library/api/rate-limit.ts";
 export type { ReceivedMessage, SubscribeOptions, Subscription } from "./library/api/subscription.ts";
-export type { Operation, ResultOf, ResultsOf, TypedRead } from "./library/api/transaction-operations.ts";
+export type {
+  Operation,
+  ResultOf,
+  ResultsOf,
+  TypedRead,
+  VersionGuard,
+} from "./library/api/transaction-operations.ts";
 export type { TypedChange } from "./library/api/typed-watch.ts";
+export type { SchemaIssue, SchemaResult, StandardSchema } from "./library/api/value-schema.ts";
 export type { EventualCounter } from "./library/eventual-api/eventual-counter.ts";
 export type {
   EventualChange,

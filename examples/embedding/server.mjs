@@ -21,7 +21,8 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => stopping.ab
 const stopRequested = once(stopping.signal, "abort");
 
 async function createApp(node) {
-  const storedFlags = node.namespace("flags");
+  // As JSON, so that an operator can switch a flag off with `crema set flags:<name> false`.
+  const storedFlags = node.namespace("flags", { codec: "json" });
   // Each instance reads the flags from its own copy, which follows the changes of all instances. It closes with the node.
   const flags = await storedFlags.liveMap();
   flags.on("error", (error) => console.error(`feature flags: ${error.message}`));

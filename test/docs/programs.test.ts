@@ -42,6 +42,20 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
+/** What the guides promise about types. It is only compiled. */
+const TYPES = `
+import { CremaClient } from "crema-node/client";
+const crema = await CremaClient.connect({ nodes: ["x"], password: process.env.PASSWORD, requestTimeoutMs: undefined });
+await crema.namespace<boolean>("flags", { ttlMs: undefined }).put(17, true, { ttlMs: undefined, signal: undefined });
+await crema.getOrSet<number>("key", ({ stale }) => (stale ?? 0) + 1, { tags: undefined });
+const inferred: boolean = await crema.getOrSet("key", ({ signal }) => signal.aborted);
+declare const schema: import("crema-node/client").StandardSchema<Date, string>;
+const dates = crema.namespace("dates", { schema });
+const date: Date = await dates.getOrSet(1, ({ stale }) => stale?.toISOString() ?? "2000-01-01");
+// @ts-expect-error A namespace stores the input of its schema.
+await dates.put(1, date);
+`;
+
 it("the TypeScript of the documents compiles against the types of the package", async () => {
   const url = `redis://127.0.0.1:${server.respPort}`;
   for (const { name, text } of programs)
@@ -49,6 +63,7 @@ it("the TypeScript of the documents compiles against the types of the package", 
       join(folder, `${name}.ts`),
       text.replaceAll(DOCUMENTED_URL, url).replaceAll(DOCUMENTED_NODE, server.ready.cluster),
     );
+  writeFileSync(join(folder, "types.ts"), TYPES);
   const compilerOptions = {
     strict: true,
     noUncheckedIndexedAccess: true,

@@ -218,6 +218,26 @@ test("a client reports its last requests when it closes", async () => {
   expect(totals().writes).toBe(writes + 1);
 });
 
+test("a named client appears with its locks and failures, and its loads leave no bookkeeping among the hot keys", async () => {
+  const options = { nodes: [nodes[0].clusterAddress], name: "billing é", requestTimeoutMs: "20000" };
+  await expect(CremaClient.connect({ ...options, name: "a\nb" })).rejects.toThrow("option name");
+  const named = await CremaClient.connect(options);
+  onTestFinished(() => named.close());
+  const report = async (path) => (await http(path)).json();
+  await using _lock = await named.lock("invoice");
+  const [{ holders }] = (await report("/locks?prefix=invoice")).locks;
+  expect(holders).toMatchObject([{ owner: { kind: "client", name: "billing é" } }]);
+  await expect(named.put("large", TOO_LARGE)).rejects.toThrow();
+  for (let at = 0; at < 100; at++) await named.getOrSet(`loaded:${at}`, () => at);
+  const prefixes = async () => (await report("/hotkeys?limit=1000")).prefixes.map(({ name }) => name);
+  await expect.poll(prefixes, { timeout: 10_000 }).toContain("loaded:");
+  expect((await prefixes()).filter((name) => /^(crema:|lease:loaded)/.test(name))).toEqual([]);
+  await expect
+    .poll(() => report("/clients"))
+    .toMatchObject({ clients: expect.arrayContaining([expect.objectContaining({ name: "billing é" })]) });
+  await expect.poll(() => log.join("\n"), { timeout: 15_000 }).toContain("from client billing é (");
+});
+
 test("the dashboard shows all of these requests", async () => {
   const history = async () => JSON.parse(await httpText("/history?of=all"));
   const shown = async () => {

@@ -14,11 +14,12 @@ export function newClient(
   machine: number,
   nodes: readonly Address[],
   zone?: string,
+  name?: string,
 ): ClusterClient {
   const streams = cluster.network.streams(cluster.address(machine));
   return new ClusterClient(
     { clock: cluster.clock.process(), random: cluster.random.fork(), streams, keyHash },
-    { nodes, requestTimeoutMs: 10_000, defaultTtlMs: 0, zone },
+    { nodes, requestTimeoutMs: 10_000, defaultTtlMs: 0, zone, name },
   );
 }
 

@@ -60,7 +60,8 @@ export function isBytes(value: unknown): value is Uint8Array {
   );
 }
 
-function describe(value: unknown): string {
+/** Describes a refused value for an error message. A string is named as one, because "5000" would look like a number. */
+export function describe(value: unknown): string {
   if (typeof value === "string") return `the string ${JSON.stringify(value.slice(0, 40))}`;
   if (typeof value === "function") return "a function";
   return typeof value === "object" && value !== null ? "an object" : String(value);

@@ -3,6 +3,7 @@
  * gave. How people write a value (units, lists) is the command line's affair, which reads the same description.
  */
 import { parseAddress } from "../../foundation/base/address.ts";
+import { describe } from "../../foundation/base/arguments.ts";
 import { parseFsync } from "../../foundation/base/fsync-policy.ts";
 import { keyspaceFlags } from "./keyspace-flags.ts";
 import { CUSTOM_PREFIX, isProviderSeed, parseSeedSource } from "./seed-source.ts";
@@ -207,7 +208,7 @@ export function number<const Flag extends string | null>(
   const check = (name: string, value: number): void => {
     if (!(value >= least && value <= most) && !(zeroIsNone && value === 0))
       throw new RangeError(
-        `option ${name} must be ${zeroIsNone ? "0 or " : ""}${least} .. ${most}, got ${value}`,
+        `option ${name} must be ${zeroIsNone ? "0 or " : ""}${least} .. ${most}, got ${describe(value)}`,
       );
   };
   return { ...words, type: { kind: "number", least, most, zeroIsNone }, default: byDefault, check };
@@ -305,7 +306,8 @@ export function toggle<const Flag extends string | null>(
   words: OptionWords<Flag>,
 ): OptionSpec<boolean, Flag> {
   const check = (name: string, value: boolean): void => {
-    if (typeof value !== "boolean") throw new TypeError(`option ${name} must be true or false, got ${value}`);
+    if (typeof value !== "boolean")
+      throw new TypeError(`option ${name} must be true or false, got ${describe(value)}`);
   };
   return { ...words, type: { kind: "switch" }, default: false, check };
 }
@@ -339,7 +341,7 @@ function amount<const Flag extends string | null>(
 
 function checkInteger(name: string, value: number, least: number, most: number): void {
   if (!Number.isInteger(value) || value < least || value > most) {
-    throw new RangeError(`option ${name} must be an integer ${least} .. ${most}, got ${value}`);
+    throw new RangeError(`option ${name} must be an integer ${least} .. ${most}, got ${describe(value)}`);
   }
 }
 

@@ -34,12 +34,15 @@ type OptionName = keyof OptionTable;
 /** The options of a node. @see docs/reference/options.md */
 export type NodeOptions = { readonly [Name in keyof OptionTable]: OptionValue<OptionTable[Name]> };
 
+/** Makes each of `Options` optional. An option that is undefined counts as omitted. */
+export type Optional<Options> = { readonly [Name in keyof Options]?: Options[Name] | undefined };
+
 /**
  * The options of {@link CremaNode.open}. All are optional, and a seed can also be an address, such as another node's
  * `clusterAddress`, or a {@link SeedProvider}.
  */
-export type GivenNodeOptions = Partial<Omit<NodeOptions, "seeds" | keyof typeof REPLICA_OPTIONS>> & {
-  readonly seeds?: readonly (string | Address | SeedProvider)[];
+export type GivenNodeOptions = Optional<Omit<NodeOptions, "seeds" | keyof typeof REPLICA_OPTIONS>> & {
+  readonly seeds?: readonly (string | Address | SeedProvider)[] | undefined;
 };
 
 /** The default value of every node option. */

@@ -290,7 +290,7 @@ export class CacheApi {
       stepOf(operation, this.defaultTtlMs, (key) => this.#shardOf(key)),
     );
     const guards = removesGuards(this.#shardApi) ? guardRemovals(steps) : [];
-    const conditions = conditionsOf(options.ifVersions ?? {}, (key) => this.#shardOf(key));
+    const conditions = conditionsOf(options.ifVersions ?? {}, operations, (key) => this.#shardOf(key));
     const reply = await promisedReply(
       (sink) => this.#shardApi.transact([...steps, ...further, ...guards], conditions, timeoutMs, sink),
       options.signal,

@@ -36,6 +36,7 @@ import { NearCaches } from "./near/near-caches.ts";
 import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
 import type { Operation, ResultsOf } from "./transaction-operations.ts";
 import { decodeText } from "./typed-watch.ts";
+import type { StandardSchema } from "./value-schema.ts";
 
 /** What answers the calls. */
 export interface CacheSource extends DataSource {
@@ -141,7 +142,7 @@ export abstract class CremaCache {
     key: string,
     expectedVersion: number,
     value: CacheValue,
-    options?: CallOptions & { readonly ttlMs?: number },
+    options?: CallOptions & { readonly ttlMs?: number | undefined },
   ): Promise<{ version: number } | null> {
     return this.#source().cache.cas(key, expectedVersion, value, options);
   }
@@ -236,7 +237,13 @@ export abstract class CremaCache {
     );
   }
 
+  /** Returns a view of the keys that begin with `name:`, whose values are validated and typed by `schema`. */
+  namespace<Value, Input>(
+    name: string,
+    options: NamespaceOptions<Value> & { readonly schema: StandardSchema<Value, Input> },
+  ): Namespace<Value, Input>;
   /** Returns a view of the keys that begin with `name:`, with values of one type. */
+  namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value>;
   namespace<Value>(name: string, options?: NamespaceOptions<Value>): Namespace<Value> {
     return new Namespace(name, this.#source, this.#computed, this.#near, options);
   }
@@ -272,20 +279,29 @@ export abstract class CremaCache {
    * or invalidation of the key wins over a load in flight. Rejects with the error of `load`, CREMA_TIMEOUT or
    * CREMA_ABORTED, and with `TypeError` inside the loader of the same key.
    */
-  getOrSet<Value>(key: string, load: Load<Value>, options?: GetOrSetOptions): Promise<Value> {
-    return this.#computed.getOrSet(this.#placeOf<Value>(key), load, options);
+  getOrSet<Value, Stale = Value>(
+    key: string,
+    load: Load<Value, Stale>,
+    options?: GetOrSetOptions,
+  ): Promise<Value> {
+    return this.#computed.getOrSet(this.#placeOf<Value>(key), load as Load<Value>, options);
   }
 
   /**
    * Like `getOrSet` for several keys, with one call of `load` for those that have no value and that no other caller is
    * loading. Returns the values in the order of `keys`, with null for missing ones.
    */
-  getOrSetMany<Value>(
+  getOrSetMany<Value, Stale = Value>(
     keys: readonly string[],
-    load: LoadMany<Value>,
+    load: LoadMany<Value, Stale>,
     options?: GetOrSetOptions,
   ): Promise<(Value | null)[]> {
-    return this.#computed.getOrSetMany(keys, (key) => this.#placeOf<Value>(key), load, options);
+    return this.#computed.getOrSetMany(
+      keys,
+      (key) => this.#placeOf<Value>(key),
+      load as LoadMany<Value>,
+      options,
+    );
   }
 
   #placeOf<Value>(key: string): Place<Value> {

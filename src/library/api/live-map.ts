@@ -29,9 +29,9 @@ const RESTART_MS_MAX = 2_000;
 /** Options of {@link Namespace.liveMap} and {@link CremaCache.liveMap}. */
 export interface LiveMapOptions {
   /** Maximum wait for the first values, in milliseconds. Default 30,000. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Closes the map. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The events of a {@link LiveMap}, by type. */

@@ -13,7 +13,7 @@ import {
 } from "../../requests/contracts/call-options.ts";
 import { bytesFromBinary } from "../../storage/shard-codec/binary-text.ts";
 import type { Watch, WatchOptions } from "../../streams/changes/watch-reader.ts";
-import { binaryOf, type StoredValue } from "./cache-values.ts";
+import { binaryOf, type CacheValue, type StoredValue } from "./cache-values.ts";
 import type { GetOrSetOptions, LoadMany } from "./computed/computed-options.ts";
 import type { ComputedValues, Load, Place } from "./computed/computed-values.ts";
 import { type DataSource, openWatch } from "./data-source.ts";
@@ -21,21 +21,30 @@ import { guardedKeysUnder, keysUnder } from "./key-walk.ts";
 import { LiveMap, type LiveMapOptions } from "./live-map.ts";
 import type { NearCache, NearOptions, NearStats } from "./near/near-cache.ts";
 import type { NearCaches } from "./near/near-caches.ts";
-import type { Operation, TypedRead } from "./transaction-operations.ts";
+import type { Operation, TypedRead, VersionGuard } from "./transaction-operations.ts";
 import { type Decode, type TypedChange, typedWatch } from "./typed-watch.ts";
 import { type CodecChoice, ValueCodec } from "./value-codec.ts";
+import type { StandardSchema } from "./value-schema.ts";
+
+/** A key of a namespace, without its prefix. A number stands for its decimal text. */
+export type NamespaceKey = string | number | bigint;
 
 /** Options of {@link CremaCache.namespace}. */
 export interface NamespaceOptions<Value> {
   /** Default time to live, in milliseconds. Default: that of the node or client. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** How values are encoded. Default `packed`. */
-  readonly codec?: CodecChoice<Value>;
+  readonly codec?: CodecChoice<Value> | undefined;
+  /**
+   * A synchronous validator that implements Standard Schema, such as a schema of Zod or Valibot. Writing a value that fails it throws
+   * `TypeError`, and reading one fails with CREMA_WRONG_TYPE. Default: values are not validated.
+   */
+  readonly schema?: StandardSchema<Value> | undefined;
   /**
    * Caches values in this process until they change. All readers of a key then share one value, so plain objects and
    * arrays are frozen. Default: no near cache.
    */
-  readonly near?: NearOptions;
+  readonly near?: NearOptions | undefined;
 }
 
 /** A value of a namespace, with its version. */
@@ -48,28 +57,31 @@ export interface TypedValue<Value> {
 }
 
 /** The operations of a transaction on the keys of a namespace. Each has the result of the method of the same name. */
-export interface NamespaceOperations<Value> {
-  get(key: string): TypedRead<"get", Value>;
-  getVersioned(key: string): TypedRead<"getVersioned", Value>;
+export interface NamespaceOperations<Value, Input = Value> {
+  get(key: NamespaceKey): TypedRead<"get", Value>;
+  getVersioned(key: NamespaceKey): TypedRead<"getVersioned", Value>;
   put(
-    key: string,
-    value: Value,
+    key: NamespaceKey,
+    value: Input,
     options?: Omit<PutOptions, "timeoutMs" | "signal">,
   ): Extract<Operation, { readonly type: "put" }>;
-  delete(key: string): { readonly type: "delete"; readonly key: string };
+  delete(key: NamespaceKey): { readonly type: "delete"; readonly key: string };
+  /** Makes the transaction return null and change nothing unless the key has `version` (0: the key does not exist). */
+  ifVersion(key: NamespaceKey, version: number): VersionGuard;
 }
 
 const PUT_OPERATION_OPTIONS = Object.freeze({ ttlMs: true, keepTtl: true, ifAbsent: true, ifPresent: true });
 const OPTIONS: Readonly<Record<keyof NamespaceOptions<unknown>, true>> = Object.freeze({
   ttlMs: true,
   codec: true,
+  schema: true,
   near: true,
 });
 /** Keys that `getMany` and `setMany` have on their way at a time. */
 const AT_ONCE = 1_000;
 
-/** Keys with a common prefix and values of one type, returned by {@link CremaCache.namespace}. */
-export class Namespace<Value> {
+/** Keys with a common prefix and values of one type, returned by {@link CremaCache.namespace}. `Input` is the type of written values, which differs only if a schema transforms them. */
+export class Namespace<Value, Input = Value> {
   /** The key prefix, without the colon. */
   readonly name: string;
   readonly #source: () => DataSource;
@@ -77,6 +89,9 @@ export class Namespace<Value> {
   readonly #ttl: { readonly ttlMs?: number };
   readonly #codec: ValueCodec<Value>;
   readonly #decode: Decode<Value> = (key, bytes) => this.#codec.decode(key, bytes);
+  /** A codec stores the input of a schema, and the schema turns it into a value when it is read. */
+  readonly #encode = (value: Input | Value): CacheValue => this.#codec.encode(value as Value);
+  readonly #hasSchema: boolean;
   readonly #near: NearCache<Value> | null;
 
   constructor(
@@ -86,7 +101,7 @@ export class Namespace<Value> {
     nearCaches: NearCaches,
     options: NamespaceOptions<Value> = {},
   ) {
-    const { ttlMs, codec = "packed", near } = checkOptions(options, OPTIONS);
+    const { ttlMs, codec = "packed", schema, near } = checkOptions(options, OPTIONS);
     if (typeof name !== "string" || name === "")
       throw new TypeError("a namespace name must be a non-empty string");
     if (ttlMs !== undefined && !(ttlMs > 0)) throw new RangeError(`ttlMs must be > 0, got ${ttlMs}`);
@@ -94,8 +109,10 @@ export class Namespace<Value> {
     this.#source = source;
     this.#computed = computed;
     this.#ttl = ttlMs === undefined ? {} : { ttlMs };
-    this.#codec = new ValueCodec(source, codec);
-    this.#near = near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode);
+    this.#codec = new ValueCodec(source, codec, schema);
+    this.#hasSchema = schema !== undefined;
+    this.#near =
+      near === undefined ? null : nearCaches.cacheOf(this.keyOf(""), codec, near, this.#decode, schema);
   }
 
   /** Statistics of the near cache, or null without `near`. */
@@ -104,12 +121,12 @@ export class Namespace<Value> {
   }
 
   /** Returns the full key, as other clients see it. */
-  keyOf(key: string): string {
+  keyOf(key: NamespaceKey): string {
     return `${this.name}:${nameArgument("a key", key)}`;
   }
 
   /** Returns the value, or null. It may be stale, but is never older than a write through the same node or client. */
-  get(key: string, options?: CallOptions): Promise<Value | null> {
+  get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
     const kept = options === undefined && typeof key === "string" ? this.#near?.look(key) : undefined;
     return kept === undefined ? this.#get(key, options) : Promise.resolve(kept.value);
   }
@@ -118,7 +135,7 @@ export class Namespace<Value> {
    * Reads synchronously from the near cache or the local replica. Returns null if the key does not exist, and undefined
    * if `get` is needed.
    */
-  peek(key: string): Value | null | undefined {
+  peek(key: NamespaceKey): Value | null | undefined {
     const name = nameArgument("a key", key);
     const kept = this.#near?.look(name) ?? this.#near?.lookHere(name);
     if (kept !== undefined) return kept.value;
@@ -127,7 +144,7 @@ export class Namespace<Value> {
     return bytes === null || bytes === undefined ? bytes : this.#codec.decode(at, bytes);
   }
 
-  async #get(key: string, options?: CallOptions): Promise<Value | null> {
+  async #get(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
     if (this.#near !== null) return (await this.#near.read(nameArgument("a key", key), options)).value;
     const at = this.keyOf(key);
     const bytes = await this.#source().cache.getBytes(at, options);
@@ -135,14 +152,14 @@ export class Namespace<Value> {
   }
 
   /** Reads linearizably. Returns null if the key does not exist. */
-  async consistentGet(key: string, options?: CallOptions): Promise<Value | null> {
+  async consistentGet(key: NamespaceKey, options?: CallOptions): Promise<Value | null> {
     const at = this.keyOf(key);
     const bytes = await this.#source().cache.consistentGetBytes(at, options);
     return bytes === null ? null : this.#codec.decode(at, bytes);
   }
 
   /** Reads linearizably, with the version that `cas` compares. */
-  async getVersioned(key: string, options?: CallOptions): Promise<TypedValue<Value> | null> {
+  async getVersioned(key: NamespaceKey, options?: CallOptions): Promise<TypedValue<Value> | null> {
     const at = this.keyOf(key);
     const stored: StoredValue | null = await this.#source().cache.lookUp(at, "linearizable", options);
     if (stored === null) return null;
@@ -151,8 +168,8 @@ export class Namespace<Value> {
   }
 
   /** Stores a value. Returns the new version, or null if a condition failed. */
-  async put(key: string, value: Value, options: PutOptions = {}): Promise<{ version: number } | null> {
-    return this.#source().cache.put(this.keyOf(key), this.#codec.encode(value), this.#withTtl(options));
+  async put(key: NamespaceKey, value: Input, options: PutOptions = {}): Promise<{ version: number } | null> {
+    return this.#source().cache.put(this.keyOf(key), this.#encode(value), this.#withTtl(options));
   }
 
   /**
@@ -160,22 +177,22 @@ export class Namespace<Value> {
    * expiry unless `ttlMs` is given.
    */
   async cas(
-    key: string,
+    key: NamespaceKey,
     expectedVersion: number,
-    value: Value,
-    options?: CallOptions & { readonly ttlMs?: number },
+    value: Input,
+    options?: CallOptions & { readonly ttlMs?: number | undefined },
   ): Promise<{ version: number } | null> {
     const given = expectedVersion === 0 ? this.#withTtl(options ?? {}) : options;
-    return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#codec.encode(value), given);
+    return this.#source().cache.cas(this.keyOf(key), expectedVersion, this.#encode(value), given);
   }
 
   /** Deletes a key. Returns whether it existed. */
-  async delete(key: string, options?: CallOptions): Promise<boolean> {
+  async delete(key: NamespaceKey, options?: CallOptions): Promise<boolean> {
     return this.#source().cache.delete(this.keyOf(key), options);
   }
 
   /** Reads each key separately, like `get`. Returns the values in the order of `keys`. */
-  async getMany(keys: readonly string[], options?: CallOptions): Promise<(Value | null)[]> {
+  async getMany(keys: readonly NamespaceKey[], options?: CallOptions): Promise<(Value | null)[]> {
     if (!Array.isArray(keys)) throw new TypeError("keys must be an array");
     const values: (Value | null)[] = [];
     for (let at = 0; at < keys.length; at += AT_ONCE)
@@ -184,10 +201,11 @@ export class Namespace<Value> {
   }
 
   /** Stores all entries; of duplicate keys the last wins. Not atomic: use `transaction` for that. */
-  async setMany(entries: Iterable<readonly [string, Value]>, options: PutOptions = {}): Promise<void> {
-    // A wrong key is refused before anything is written.
+  async setMany(entries: Iterable<readonly [NamespaceKey, Input]>, options: PutOptions = {}): Promise<void> {
+    // A wrong key, or a value that fails the schema, is refused before anything is written.
     const all = [...entries];
     for (const entry of all) nameArgument("a key", objectArgument("an entry", entry)[0]);
+    if (this.#hasSchema) for (const [, value] of all) this.#encode(value);
     for (let at = 0; at < all.length; at += AT_ONCE)
       await allWrites(
         all.slice(at, at + AT_ONCE).map(([key, value]) => this.put(key, value, options)),
@@ -227,27 +245,31 @@ export class Namespace<Value> {
   }
 
   /** Like {@link CremaCache.getOrSet}, within this namespace. */
-  getOrSet(key: string, load: Load<Value, Value>, options?: GetOrSetOptions): Promise<Value>;
+  getOrSet(key: NamespaceKey, load: Load<Input, Value>, options?: GetOrSetOptions): Promise<Value>;
   /** Like {@link CremaCache.getOrSet}, for a loader that returns null or undefined for a missing row. */
   getOrSet<Missing extends null | undefined>(
-    key: string,
-    load: Load<Value | Missing, Value>,
+    key: NamespaceKey,
+    load: Load<Input | Missing, Value>,
     options?: GetOrSetOptions,
   ): Promise<Value | Missing | null>;
-  async getOrSet(key: string, load: Load<Value, Value>, options: GetOrSetOptions = {}): Promise<Value> {
-    return await this.#computed.getOrSet(this.#placeOf(key), load as Load<Value>, this.#withTtl(options));
+  async getOrSet(key: NamespaceKey, load: Load<Input, Value>, options: GetOrSetOptions = {}): Promise<Value> {
+    return await this.#computed.getOrSet(
+      this.#placeOf(key),
+      load as Load<unknown> as Load<Value>,
+      this.#withTtl(options),
+    );
   }
 
   /** Like {@link CremaCache.getOrSetMany}, within this namespace. */
   async getOrSetMany(
     keys: readonly string[],
-    load: LoadMany<Value, Value>,
+    load: LoadMany<Input, Value>,
     options: GetOrSetOptions = {},
   ): Promise<(Value | null)[]> {
     return await this.#computed.getOrSetMany(
       keys,
       (key) => this.#placeOf(key),
-      load as LoadMany<Value>,
+      load as LoadMany<unknown> as LoadMany<Value>,
       this.#withTtl(options),
     );
   }
@@ -267,7 +289,7 @@ export class Namespace<Value> {
   }
 
   /** Creates operations for {@link CremaCache.transaction}. One transaction may use several namespaces. */
-  get operations(): NamespaceOperations<Value> {
+  get operations(): NamespaceOperations<Value, Input> {
     const decode = this.#decode;
     return {
       get: (key) => ({ type: "get", key: this.keyOf(key), decode }),
@@ -277,9 +299,10 @@ export class Namespace<Value> {
         type: "put",
         key: this.keyOf(key),
         // The bytes are copied, because a codec may reuse its buffer for the next operation.
-        value: bytesFromBinary(binaryOf(this.#codec.encode(value))),
+        value: bytesFromBinary(binaryOf(this.#encode(value))),
       }),
       delete: (key) => ({ type: "delete", key: this.keyOf(key) }),
+      ifVersion: (key, version) => ({ type: "ifVersion", key: this.keyOf(key), version }),
     };
   }
 
@@ -289,11 +312,12 @@ export class Namespace<Value> {
     return options.keepTtl ? options : { ...this.#ttl, ...options };
   }
 
-  #placeOf(key: string): Place<Value> {
+  #placeOf(key: NamespaceKey): Place<Value> {
     return {
       name: nameArgument("a key", key),
       key: this.keyOf(key),
-      encode: (value) => this.#codec.encode(value),
+      encode: this.#encode,
+      validate: (value) => this.#codec.validate(value),
       decode: this.#decode,
       near: this.#near,
     };

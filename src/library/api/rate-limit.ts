@@ -24,9 +24,9 @@ export interface RateLimitOptions {
    * `bucket` is a token bucket that refills evenly and allows `burst` calls at once. `window` is a sliding window,
    * which assumes that the calls of the previous window were evenly spread. Default `bucket`.
    */
-  readonly algorithm?: "bucket" | "window";
+  readonly algorithm?: "bucket" | "window" | undefined;
   /** The capacity of the bucket. Default: `limit`. */
-  readonly burst?: number;
+  readonly burst?: number | undefined;
 }
 
 /** The result of {@link RateLimit.take}. */
@@ -51,7 +51,7 @@ export class RateLimit {
   /** The name of the limit. */
   readonly name: string;
   readonly #source: () => DataSource;
-  readonly #limit: Required<RateLimitOptions>;
+  readonly #limit: { readonly [Name in keyof RateLimitOptions]-?: NonNullable<RateLimitOptions[Name]> };
 
   constructor(name: string, source: () => DataSource, options: RateLimitOptions) {
     checkOptions(options, OPTIONS);

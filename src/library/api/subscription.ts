@@ -41,7 +41,7 @@ export class ReceivedMessage {
 
 /** Options of {@link CremaNode.subscribe}. `signal` ends the subscription. */
 export interface SubscribeOptions {
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The messages of a subscription, for `for await`. */

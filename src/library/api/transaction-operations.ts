@@ -33,8 +33,17 @@ export type Operation =
       PutOptions,
       "timeoutMs" | "signal"
     >)
-  | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint }
-  | { readonly type: "expire"; readonly key: string; readonly ttlMs: number };
+  | { readonly type: "increment"; readonly key: string; readonly by?: number | bigint | undefined }
+  | { readonly type: "expire"; readonly key: string; readonly ttlMs: number }
+  | VersionGuard;
+
+/** Makes a transaction return null and change nothing unless `key` has `version`, as an entry of `ifVersions` does. */
+export interface VersionGuard {
+  readonly type: "ifVersion";
+  readonly key: string;
+  /** 0 means that the key must not exist. */
+  readonly version: number;
+}
 
 /** A read of a transaction that returns a decoded value. {@link Namespace.operations} creates it. */
 export interface TypedRead<Type extends "get" | "getVersioned", Value> {
@@ -53,6 +62,7 @@ interface Results {
   readonly put: { readonly version: number } | null;
   readonly increment: number | bigint;
   readonly expire: boolean;
+  readonly ifVersion: true;
 }
 
 /** The result of one operation of a transaction. */
@@ -75,6 +85,7 @@ const RESULTS: { readonly [Type in Operation["type"]]: (reply: Reply) => Results
   put: versionOrNull,
   increment: asSum,
   expire: isOne,
+  ifVersion: () => true,
 };
 
 /** Throws for what is no operation. */
@@ -93,6 +104,8 @@ export function stepOf(
       return asked({ type: "get", key });
     case "getVersioned":
       return asked({ type: "get-versioned", key });
+    // A guard is a condition of the transaction. Its step only keeps the results in the order of the operations.
+    case "ifVersion":
     case "contains":
       return asked({ type: "exists", keys: [key] });
     case "put":
@@ -114,9 +127,13 @@ export function stepOf(
 
 export function conditionsOf(
   versions: Readonly<Record<string, number>>,
+  operations: readonly Operation[],
   shardOf: (key: string) => ShardId,
 ): readonly TransactionCondition[] {
-  return recordEntries("ifVersions", versions).map(([text, version]) => {
+  const guards = operations.flatMap((each) =>
+    each.type === "ifVersion" ? [[each.key, each.version] as const] : [],
+  );
+  return [...recordEntries("ifVersions", versions), ...guards].map(([text, version]) => {
     if (!Number.isSafeInteger(version) || version < 0)
       throw new RangeError(`the version of ${text} must be an integer >= 0, got ${version}`);
     const key = binaryFromText(text);

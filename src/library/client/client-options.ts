@@ -4,9 +4,16 @@
 
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import type { Address } from "../../foundation/base/address.ts";
-import { fixedSeeds, type NodeOptions, resolveNodeOptions } from "../../foundation/config/options.ts";
+import {
+  fixedSeeds,
+  type NodeOptions,
+  type Optional,
+  resolveNodeOptions,
+} from "../../foundation/config/options.ts";
 import type { SeedProvider } from "../../foundation/config/seed-provider.ts";
 import { PASSWORD_BYTES_MAX, USER_BYTES_MAX } from "../../network/transport/format/login-codec.ts";
+import { readOptions } from "../../requests/contracts/call-options.ts";
+import { CLIENT_NAME_LENGTH_MAX, isClientName } from "../../requests/traffic/client-report.ts";
 import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 
 /** The options that clients share with nodes. */
@@ -23,29 +30,31 @@ const SHARED = [
 type SharedOptions = Pick<NodeOptions, (typeof SHARED)[number]>;
 
 /** Options of {@link CremaClient.connect} and {@link CremaClient.create}. The inherited ones work as for nodes. @see docs/reference/options.md */
-export interface GivenClientOptions extends Partial<SharedOptions> {
+export interface GivenClientOptions extends Optional<SharedOptions> {
   /**
    * Cluster addresses (`host:port`) of one or more nodes, or providers of them, as in a node's `seeds`. The other nodes
    * are discovered through them.
    */
   readonly nodes: readonly (string | Address | SeedProvider)[];
+  /** Identifies this program in `crema clients`, `crema locks`, `SLOWLOG` and the nodes' logs. At most 64 characters. Default: none. */
+  readonly name?: string | undefined;
   /** The user to log in as, instead of presenting the cluster secret. The nodes enforce its ACL rules. Default `default`. */
-  readonly user?: string;
+  readonly user?: string | undefined;
   /** The password of `user`. It is sent only over TLS, to a node whose certificate was verified. */
-  readonly password?: string;
+  readonly password?: string | undefined;
   /** Path of a PEM file with the CAs that signed the nodes' `serverCert`, reloaded when it changes. Default: the CAs of Node.js. */
-  readonly serverCa?: string;
+  readonly serverCa?: string | undefined;
   /** The name that the certificate of every node must have. Default: the node's address, or a DNS name in `nodes`. */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
   /**
    * The `zone` of the nodes next to this client. Local reads, watches, messages and eventual keyspaces then use nodes in it. Default: the zone
    * whose nodes respond fastest. The empty string prefers no zone.
    */
   readonly zone?: string | undefined;
   /** How long `connect` tries to reach a node, in milliseconds. Default 10,000. */
-  readonly connectTimeoutMs?: number;
+  readonly connectTimeoutMs?: number | undefined;
   /** Aborts `connect`. After `create`, it closes a client that has not connected yet. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 export interface LoginOptions {
@@ -61,16 +70,26 @@ export interface ClientOptions extends SharedOptions {
   readonly login: LoginOptions | null;
   readonly nodes: readonly Address[];
   readonly connectTimeoutMs: number;
+  readonly name: string | undefined;
   /** undefined: the client finds its zone. */
   readonly zone: string | undefined;
 }
 
+/** These options may be numeric strings, as durations may in all calls. */
+const DURATIONS = Object.freeze({ requestTimeoutMs: true, defaultTtlMs: true, connectTimeoutMs: true });
 const CONNECT_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS_MAX = 24 * 3_600_000;
 
 /** Fills in defaults and validates. Throws `TypeError` or `RangeError` naming the option. */
 export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
-  const { nodes, connectTimeoutMs = CONNECT_TIMEOUT_MS, signal: _signal, zone, ...rest } = given;
+  const {
+    nodes,
+    connectTimeoutMs = CONNECT_TIMEOUT_MS,
+    signal: _signal,
+    zone,
+    name,
+    ...rest
+  } = readOptions(given, DURATIONS);
   const { user: _user, password: _password, serverCa: _ca, serverName: _name, ...shared } = rest;
   if (!Array.isArray(nodes) || nodes.length === 0)
     throw new TypeError("option nodes must be a list of cluster addresses, such as ['10.0.0.5:7946']");
@@ -78,10 +97,15 @@ export function resolveClientOptions(given: GivenClientOptions): ClientOptions {
     if (!SHARED.some((known) => known === name)) throw new TypeError(`unknown client option '${name}'`);
   if (!(connectTimeoutMs >= 1 && connectTimeoutMs <= CONNECT_TIMEOUT_MS_MAX))
     throw new RangeError(`option connectTimeoutMs must be 1 .. ${CONNECT_TIMEOUT_MS_MAX}`);
+  if (name !== undefined && !isClientName(name))
+    throw new TypeError(
+      `option name must be a string of 1 to ${CLIENT_NAME_LENGTH_MAX} characters, without control characters`,
+    );
   const options = resolveNodeOptions({ ...shared, seeds: nodes, zone: zone ?? "" });
   return {
     ...options,
     zone,
+    name,
     nodes: fixedSeeds(options),
     connectTimeoutMs,
     login: resolveLogin(given, options),

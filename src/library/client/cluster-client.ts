@@ -14,7 +14,7 @@ import { inZone, zoneFirst } from "../../fleet/cluster/zone-members.ts";
 import type { AbortSignalLike } from "../../foundation/base/abort-signal.ts";
 import { type Address, isLoopbackHost, sameAddress } from "../../foundation/base/address.ts";
 import { CloseStack } from "../../foundation/base/close-stack.ts";
-import { ClusterVersion } from "../../foundation/base/cluster-version.ts";
+import { ClusterVersion, SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError } from "../../foundation/base/errors.ts";
 import { termInGeneration } from "../../foundation/base/generations.ts";
 import {
@@ -42,6 +42,7 @@ import type { Replicas } from "../../requests/replica/shard-service.ts";
 import { Forwarding } from "../../requests/routing/forwarding.ts";
 import { UploadOrder } from "../../requests/routing/long-strings/upload-order.ts";
 import { Router } from "../../requests/routing/router.ts";
+import { METHOD_NAME } from "../../requests/traffic/client-report.ts";
 import { MeteredRequests } from "../../requests/traffic/metered-requests.ts";
 import { Changes, callChanges } from "../../streams/changes/stream/changes.ts";
 import { Watches } from "../../streams/changes/watches.ts";
@@ -82,6 +83,8 @@ export interface ClientSettings {
   readonly defaultTtlMs: number;
   /** Empty: no zone is preferred. Default: the nearest zone, by measurement. */
   readonly zone?: string | undefined;
+  /** The name that members show for this client. Default: none. */
+  readonly name?: string | undefined;
 }
 
 export class ClusterClient {
@@ -260,7 +263,7 @@ export class ClusterClient {
       }),
     );
     this.messageApi = this.#connections.add(new MessageApi(this.#messages, this.#version, clock));
-    this.#dispatchFrames();
+    this.#dispatchFrames(settings.name);
     this.#resources.defer(() => this.#signOff());
   }
 
@@ -413,7 +416,19 @@ export class ClusterClient {
     if (error !== null) this.#follower.doubt();
   }
 
-  #dispatchFrames(): void {
+  /** Tells a member this client's name. If the call fails, so has the connection, and the next one repeats it. */
+  async #introduce(member: NodeId, name: string): Promise<void> {
+    try {
+      await this.#calls.call(member, METHOD_NAME, name, {
+        timeoutMs: ROUND_TRIP_TIMEOUT_MS,
+        needs: SINCE.clientNames,
+      });
+    } catch (error) {
+      if (!(error instanceof CremaError)) throw error;
+    }
+  }
+
+  #dispatchFrames(name: string | undefined): void {
     const { links } = this;
     links.setRoute(FRAME_RESPONSES, (channel, body) => this.#forwarding.onResponseFrame(channel, body));
     links.setRoute(FRAME_WATCH, (channel, body) => this.watches.onFrame(channel, body));
@@ -434,7 +449,8 @@ export class ClusterClient {
         error.code === "CREMA_NOT_AUTHENTICATED" || error.code === "CREMA_CERTIFICATE_INVALID";
       if (isRejected && this.map?.members.every(({ nodeId }) => !links.isUp(nodeId))) this.#lockOut(error);
     };
-    links.onUp = (node) => {
+    links.onUp = (node, { terms }) => {
+      if (name !== undefined && terms.protocol >= SINCE.clientNames) void this.#introduce(node, name);
       if (this.#isLockedOut) this.#lockOut(null);
       for (const [group, { leader }] of this.#leaders.entries())
         if (leader === node) this.router.routeChanged(group);

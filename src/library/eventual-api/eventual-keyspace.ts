@@ -14,7 +14,7 @@ import type { EventualOptions, KeyspaceApi } from "./keyspace-api.ts";
 /** Options of writes to an eventual keyspace. */
 export interface EventualPutOptions extends EventualOptions {
   /** Time to live in milliseconds. Default 0: the keyspace's setting applies. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** A change in an eventual keyspace. `value` is null if the key was deleted or has expired. */

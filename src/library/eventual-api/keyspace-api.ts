@@ -67,7 +67,7 @@ export interface KeyspaceApi {
 /** Options of every call on an eventual keyspace. */
 export interface EventualOptions {
   /** The members that must respond before the call resolves. Default: the keyspace's setting, which defaults to `none`. */
-  readonly consistency?: Consistency;
+  readonly consistency?: Consistency | undefined;
   /** Maximum wait for those members, in milliseconds. Default: `requestTimeoutMs`. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }

@@ -66,7 +66,7 @@ export interface SharedStoreOptions extends StoreOptions {
 /** Options of writes that can set an expiry. */
 export interface TtlOptions {
   /** Time to live in milliseconds, or 0 for none. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** Options of {@link EmbeddedStore.set}. Without `ttlMs` or `keepTtl`, the store's `defaultTtlMs` applies. */

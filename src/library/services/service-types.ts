@@ -22,9 +22,9 @@ export type UnknownHandlers = Readonly<Record<string, (given: unknown, call: Ser
 /** Options of a call to a service. */
 export interface ServiceOptions {
   /** Maximum wait for the response, or for each value of a stream, in milliseconds. Default: `requestTimeoutMs`. */
-  readonly timeoutMs?: number;
-  readonly headers?: Readonly<Record<string, string>>;
-  readonly signal?: NonNullable<RpcOptions["signal"]>;
+  readonly timeoutMs?: number | undefined;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+  readonly signal?: NonNullable<RpcOptions["signal"]> | undefined;
 }
 
 /** The member to call: by id, or the leader of a key's shard. */

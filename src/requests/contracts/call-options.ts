@@ -9,30 +9,30 @@ import { flagArgument, numberArgument } from "../../foundation/base/arguments.ts
 /** Options that most calls accept. */
 export interface CallOptions {
   /** Maximum wait for the response in milliseconds, including all hops and retries. Default: `requestTimeoutMs`. */
-  readonly timeoutMs?: number;
-  readonly signal?: AbortSignalLike;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** Options of {@link CremaCache.put}. */
 export interface PutOptions extends CallOptions {
   /** Time to live in milliseconds, or 0 for none. Default: `defaultTtlMs`. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** Keeps the key's current expiry. */
-  readonly keepTtl?: boolean;
+  readonly keepTtl?: boolean | undefined;
   /** Writes only if the key does not exist. */
-  readonly ifAbsent?: boolean;
+  readonly ifAbsent?: boolean | undefined;
   /** Writes only if the key exists. */
-  readonly ifPresent?: boolean;
+  readonly ifPresent?: boolean | undefined;
 }
 
 export interface CasOptions extends CallOptions {
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** Options of {@link CremaCache.transaction}. */
 export interface TransactionOptions extends CallOptions {
   /** The version that each key must have, as returned by `getVersioned` or a write. 0 means that the key must not exist. */
-  readonly ifVersions?: Readonly<Record<string, number>>;
+  readonly ifVersions?: Readonly<Record<string, number>> | undefined;
 }
 
 type Known<Options> = Readonly<Record<keyof Options, true>>;

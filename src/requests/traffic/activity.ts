@@ -22,7 +22,10 @@ export interface HotName {
   readonly writesPerSecond: number;
 }
 
-export type LockOwner = Omit<ActiveClient, "perSecond">;
+export type LockOwner = Omit<ActiveClient, "perSecond"> & {
+  /** Present for a named client that has lost its connections, or has ended. Its lease may still be running. */
+  readonly isDisconnected?: true;
+};
 
 /** A holder or waiter of a lock. */
 export interface LockClaim<Owner = LockOwner | null> {

@@ -10,6 +10,9 @@ import { SUMMARY_KEYS_MAX } from "./metered-requests.ts";
 import type { RequestSummary } from "./request-meter.ts";
 
 export const METHOD_REPORT = "client.report";
+/** The call by which a client tells a member its name, once for each connection. Needs `SINCE.clientNames` on the connection. */
+export const METHOD_NAME = "client.name";
+export const CLIENT_NAME_LENGTH_MAX = 64;
 export const REPORTED_SLOW_MAX = 16;
 export const REPORTED_ERRORS_MAX = 5;
 export const REPORTED_MESSAGE_CHARACTERS_MAX = 500;
@@ -59,6 +62,13 @@ export function isClientReport(value: unknown): value is ClientReport {
     isList(errors, REPORTED_ERRORS_MAX, isError) &&
     isList(slowest, REPORTED_SLOW_MAX, isSlow) &&
     isList(keys, REPORTED_KEYS_MAX, isKeyUse)
+  );
+}
+
+/** Whether `value` may name a client. Control characters are refused, because they could forge a log line. */
+export function isClientName(value: unknown): value is string {
+  return (
+    typeof value === "string" && value.length <= CLIENT_NAME_LENGTH_MAX && /^[^\p{Cc}\p{Cs}]+$/u.test(value)
   );
 }
 

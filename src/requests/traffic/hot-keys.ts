@@ -3,6 +3,7 @@
  * Neither depends on the eviction policy or on the replicas, and neither draws from the node's random source, which would change the
  * history of every simulator seed. Keys are binary strings that carry the mark of their database.
  */
+import { GUARD_PREFIX } from "../../foundation/base/computed-keys.ts";
 import { keyStart } from "../../foundation/base/databases.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import { detached } from "../../storage/store/flat-string.ts";
@@ -154,6 +155,8 @@ export class HotKeys implements KeyUseSink {
   }
 
   add(name: string, reads: number, writes: number): void {
+    // The guard of a load only repeats the key that it guards, which is counted itself.
+    if (name.startsWith(GUARD_PREFIX)) return;
     this.#advance(this.#clock.nowMs());
     const { keys, prefixes } = this.#current;
     keys.add(name, reads, writes);

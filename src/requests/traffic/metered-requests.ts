@@ -188,6 +188,10 @@ class TimedRequest implements ReplySink {
     this.#startedMs = clock.nowMs();
   }
 
+  get isAuxiliary(): boolean {
+    return this.#sink.isAuxiliary === true;
+  }
+
   reply(value: Reply): void {
     this.#record(value instanceof ErrorReply ? faultError(value) : null);
     this.#sink.reply(value);

@@ -187,16 +187,17 @@ export function isFailure({ code }: CremaError): boolean {
   return code !== "CREMA_WRONG_TYPE";
 }
 
-/** Records a request that has ended, with `error` or with a result (null). A request that its user may not make is not counted. */
+/** Records a request that has ended, with `error` or with a result (null). A request that its user may not make is not counted, and the keys of an auxiliary one are not sampled. */
 export function recordOutcome(
   recorder: RequestRecorder,
-  request: { readonly isWrite: boolean; summary(): RequestSummary },
+  request: { readonly isWrite: boolean; readonly isAuxiliary?: boolean; summary(): RequestSummary },
   tookMs: number,
   error: CremaError | null,
 ): void {
   if (error?.code === "CREMA_NOT_ALLOWED") return;
   recorder.record(request.isWrite, tookMs);
-  if (recorder.sampler.isDue()) recorder.sampler.sample(request.summary().keys, request.isWrite);
+  if (request.isAuxiliary !== true && recorder.sampler.isDue())
+    recorder.sampler.sample(request.summary().keys, request.isWrite);
   if (tookMs >= recorder.slowMs) recorder.recordSlow(request.summary(), tookMs);
   if (error !== null && isFailure(error)) recorder.recordFailure(request.summary().name, error, tookMs);
 }

@@ -7,7 +7,7 @@ import { PRESET } from "../../fleet/cluster/settings/preset.ts";
 import { READ_LEASES } from "../../fleet/cluster/settings/read-leases.ts";
 import { keyspaceFlags } from "../../foundation/config/keyspace-flags.ts";
 import { NODE_OPTIONS } from "../../foundation/config/option-table.ts";
-import type { NodeOptions } from "../../foundation/config/options.ts";
+import type { GivenNodeOptions } from "../../foundation/config/options.ts";
 import type { ConfigValue } from "../../requests/contracts/settings-api.ts";
 import { POLICY_NAMES } from "../../servers/redis/server-settings.ts";
 
@@ -23,7 +23,7 @@ export interface GivenFlag {
  * Returns the flags in `given`, by the name of the parameter that can override each. Options that were left at their defaults are
  * not included.
  */
-export function givenFlags(given: Partial<Omit<NodeOptions, "seeds">>): ReadonlyMap<string, GivenFlag> {
+export function givenFlags(given: GivenNodeOptions): ReadonlyMap<string, GivenFlag> {
   const flags = new Map<string, GivenFlag>();
   const add = <Name extends keyof typeof given>(
     parameter: string,

@@ -10,7 +10,12 @@ import { groupOfKey } from "../../keyspaces/crdt/group-key.ts";
 import { KINDS, SETTINGS_ID } from "../../keyspaces/eventual/collection.ts";
 import { METHOD_KEYSPACES, METHOD_WATCH, type Method } from "../../library/eventual-api/keyspace-calls.ts";
 import type { UserRights } from "../../network/transport/logins.ts";
-import { isClientReport, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import {
+  isClientName,
+  isClientReport,
+  METHOD_NAME,
+  METHOD_REPORT,
+} from "../../requests/traffic/client-report.ts";
 import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
 import { denialOfChanges } from "./change-rights.ts";
 import {
@@ -28,6 +33,7 @@ type Rule<Params> = (user: UserRights, params: Params) => Denial;
 export const USER_METHODS: ReadonlyMap<string, Rule<unknown>> = new Map<string, Rule<unknown>>([
   [METHOD_FETCH, (_user, known) => (typeof known === "number" ? null : MALFORMED)],
   [METHOD_REPORT, (_user, report) => (isClientReport(report) ? null : MALFORMED)],
+  [METHOD_NAME, (_user, name) => (isClientName(name) ? null : MALFORMED)],
   [METHOD_CHANGES, denialOfChanges],
   [METHOD_KEYSPACES, denialOfKeyspaceCall],
   [

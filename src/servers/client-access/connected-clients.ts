@@ -1,20 +1,29 @@
 /** Tracks the `CremaClient` programs that are connected to this node, and adds their requests to the node's request meter. */
 import { SINCE } from "../../foundation/base/cluster-version.ts";
 import { CremaError, type CremaErrorCode } from "../../foundation/base/errors.ts";
-import type { NodeId } from "../../foundation/base/ids.ts";
+import type { BootNonce, NodeId } from "../../foundation/base/ids.ts";
 import { someRules } from "../../foundation/base/selectors.ts";
 import type { Clock } from "../../foundation/ports/clock.ts";
 import type { Channel } from "../../network/transport/channel.ts";
 import type { Rpc } from "../../network/transport/rpc.ts";
 import type { RequestTarget } from "../../requests/routing/forwarding.ts";
-import { type ClientReport, isClientReport, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import type { LockOwner } from "../../requests/traffic/activity.ts";
+import {
+  type ClientReport,
+  isClientName,
+  isClientReport,
+  METHOD_NAME,
+  METHOD_REPORT,
+} from "../../requests/traffic/client-report.ts";
 import { RecentRate } from "../../requests/traffic/recent-rate.ts";
 import type { RequestMeter, RequestOrigin } from "../../requests/traffic/request-meter.ts";
+import { binaryFromText } from "../../storage/shard-codec/binary-text.ts";
 import { ServedRequestMeter } from "./legacy/served-request-meter.ts";
 
 /** A client that has blocked its event loop is reported for this long, even if it disconnects. */
 const STALL_REPORTED_MS = 60_000;
 const STALLS_REPORTED_MAX = 5;
+const DEPARTED_MAX = 256;
 
 export interface ConnectedClient {
   /** The client's newest connection. */
@@ -23,6 +32,13 @@ export interface ConnectedClient {
   /** The rate of the client's requests that this node has counted. */
   readonly rate: RecentRate;
   readonly origin: RequestOrigin;
+  /** The name that the client has given itself, as a binary string; empty if it has none. */
+  readonly name: string;
+}
+
+/** Describes `client` for the lists of clients and locks. */
+export function ownerOf({ channel: { remote, remoteHost, terms }, name }: ConnectedClient): LockOwner {
+  return { kind: "client", id: remote.node, name, user: terms.login?.user.name ?? null, address: remoteHost };
 }
 
 /**
@@ -35,6 +51,8 @@ export class ConnectedClients {
   readonly #meter: RequestMeter;
   readonly #clock: Clock;
   readonly #clients = new Map<NodeId, ConnectedClient>();
+  /** The named clients that have most recently disconnected, oldest first. A holder that hangs or dies keeps its lock for a while. */
+  readonly #departed = new Map<BootNonce, LockOwner>();
   /** The clients that have most recently blocked their event loops, latest first. */
   #stalls: readonly { readonly client: string; readonly atMs: number }[] = [];
 
@@ -48,10 +66,29 @@ export class ConnectedClients {
       this.#record(client, report);
       return null;
     });
+    calls.handle(METHOD_NAME, (name, from) => {
+      const client = this.#clients.get(from.node);
+      if (client === undefined || !isClientName(name))
+        throw new CremaError("CREMA_PROTOCOL", "malformed name of a client");
+      const { address } = client.origin;
+      const origin = {
+        description: `client ${name} (${from.node}) at ${address}`,
+        address,
+        name: binaryFromText(name),
+      };
+      this.#clients.set(from.node, { ...client, origin, name: origin.name });
+      return null;
+    });
   }
 
   all(): IterableIterator<ConnectedClient> {
     return this.#clients.values();
+  }
+
+  /** The connected and recently disconnected clients, by the boot nonces that lock tables name them with. */
+  owners(): readonly (readonly [BootNonce, LockOwner])[] {
+    const connected = [...this.all()].map((client) => [client.channel.remote.boot, ownerOf(client)] as const);
+    return [...this.#departed, ...connected];
   }
 
   /** Returns a sentence for each client whose requests have recently timed out because its event loop was blocked. */
@@ -70,15 +107,22 @@ export class ConnectedClients {
       name: `CremaClient-${remote.node}`,
     };
     const rate = new RecentRate(connectedAtMs);
-    this.#clients.set(remote.node, { channel, connectedAtMs, rate, origin });
+    this.#clients.set(remote.node, { channel, connectedAtMs, rate, origin, name: "" });
     if (terms.protocol >= SINCE.clientReports) return (target) => target;
     const deps = { recorder: this.#meter.recorder("client", origin), rate, clock: this.#clock };
     return (target) => new ServedRequestMeter(target, deps);
   }
 
   closed(channel: Channel): void {
-    const { node } = channel.remote;
-    if (this.#clients.get(node)?.channel === channel) this.#clients.delete(node);
+    const { node, boot } = channel.remote;
+    const client = this.#clients.get(node);
+    if (client?.channel !== channel) return;
+    this.#clients.delete(node);
+    if (client.name === "") return;
+    this.#departed.delete(boot);
+    this.#departed.set(boot, { ...ownerOf(client), isDisconnected: true });
+    const [oldest = boot] = this.#departed.keys();
+    if (this.#departed.size > DEPARTED_MAX) this.#departed.delete(oldest);
   }
 
   #record({ channel, rate, origin }: ConnectedClient, report: ClientReport): void {

@@ -17,7 +17,7 @@ import {
 import type { PeerLinks } from "../../network/transport/peer-links.ts";
 import type { PubSub } from "../../requests/pubsub/pubsub.ts";
 import type { Router } from "../../requests/routing/router.ts";
-import { METHOD_REPORT } from "../../requests/traffic/client-report.ts";
+import { METHOD_NAME, METHOD_REPORT } from "../../requests/traffic/client-report.ts";
 import { METHOD_CHANGES } from "../../streams/changes/stream/protocol.ts";
 import { ClientMessages } from "./client-messages.ts";
 import type { ConnectedClients, MeterTarget } from "./connected-clients.ts";
@@ -31,6 +31,7 @@ const OPEN_METHODS: ReadonlySet<string> = new Set([
   METHOD_WATCH,
   METHOD_CHANGES,
   METHOD_REPORT,
+  METHOD_NAME,
 ]);
 
 export interface ServingNode extends OldClientDeps, UserServingNode {

@@ -19,6 +19,8 @@ export type { CommandInvocation, CommandNumber, LocalStringSink };
 
 /** Where one answer goes. Exactly one of the two is called, exactly once, possibly before the request call returns. */
 export interface ReplySink {
+  /** Marks a request for Crema's own bookkeeping, whose keys are left out of the hot keys. */
+  readonly isAuxiliary?: boolean;
   /** Whether the parts of a read across shards may use {@link ShardApi.readLeased}. */
   readonly mayOvertake?: boolean;
   reply(value: Reply): void;

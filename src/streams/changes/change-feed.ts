@@ -7,26 +7,26 @@ export interface ChangeOptions {
    * Where to start. `"snapshot"` (default): all keys, then their changes. `"now"`: only changes. Otherwise the `position` of a batch,
    * which must have been read with the same `prefix`.
    */
-  readonly from?: string;
+  readonly from?: string | undefined;
   /** Only keys that begin with this, or with one of up to 256 prefixes, in any database. Default: all keys. */
-  readonly prefix?: string | readonly string[];
+  readonly prefix?: string | readonly string[] | undefined;
   /**
    * What happens when a shard's changes are no longer in the backlog. `"snapshot"` (default): its keys are sent again. `"skip"`: a `gap`
    * is reported. `"fail"`: the feed fails with CREMA_WATCH_LAGGED.
    */
-  readonly onGap?: "snapshot" | "skip" | "fail";
+  readonly onGap?: "snapshot" | "skip" | "fail" | undefined;
   /** Makes writes wait while this consumer is about to fall out of the backlog. Default false. */
-  readonly slowWriters?: boolean;
+  readonly slowWriters?: boolean | undefined;
   /** A batch ends once it has this many records; a transaction is never split. Default 1,000. */
-  readonly batchRecords?: number;
+  readonly batchRecords?: number | undefined;
   /** A batch ends once it has about this many bytes. Default 1 MiB. */
-  readonly batchBytes?: number;
+  readonly batchBytes?: number | undefined;
   /** How long a batch that is not full waits for more, in milliseconds. Default 0: it is delivered at once. */
-  readonly batchDelayMs?: number;
+  readonly batchDelayMs?: number | undefined;
   /** How often an idle feed yields an empty batch, in milliseconds: 10 to 5,000. Default 1,000. */
-  readonly heartbeatMs?: number;
+  readonly heartbeatMs?: number | undefined;
   /** Ends the feed with CREMA_ABORTED. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The fields of every change of data. */

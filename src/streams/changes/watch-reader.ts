@@ -16,8 +16,8 @@ interface Waiting {
 /** Options of {@link CremaCache.watch}. */
 export interface WatchOptions {
   /** The last revision seen, by shard. Other shards start with their next change. */
-  readonly from?: Readonly<Record<number, number>>;
-  readonly signal?: AbortSignalLike;
+  readonly from?: Readonly<Record<number, number>> | undefined;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** The changes of a watch, for `for await`. */

@@ -64,7 +64,9 @@ export function lockTables(list: LockList, labels: Labels): ActivityTables {
       ...claims.map(({ owner, isShared, token, ms }) => [
         title,
         isShared ? `${state} (read)` : state,
-        owner === null ? "not connected" : `${owner.kind} ${owner.name || owner.id}`,
+        owner === null
+          ? "not connected"
+          : `${owner.kind} ${owner.name || owner.id}${owner.isDisconnected === true ? " (not connected)" : ""}`,
         owner?.address || "-",
         owner?.user ?? "-",
         token === 0 ? "-" : String(token),

@@ -68,7 +68,10 @@ export class ClusterActivity implements ActivityApi {
   async locks(prefix: string): Promise<LockList> {
     const { reports, silent } = await this.#gather("locks", prefix);
     const all = [...reports.values()];
-    const owners = new Map<BootNonce | null, LockOwner>(all.flatMap((report) => report.owners));
+    const owners = new Map<BootNonce | null, LockOwner>();
+    // A client counts as connected while any member has a connection to it.
+    for (const [boot, owner] of all.flatMap((report) => report.owners))
+      if (owner.isDisconnected !== true || !owners.has(boot)) owners.set(boot, owner);
     const resolve = (claim: LockClaim<BootNonce | null>): LockClaim => ({
       ...claim,
       owner: owners.get(claim.owner) ?? null,

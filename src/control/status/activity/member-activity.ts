@@ -9,7 +9,7 @@ import type { KeyRates } from "../../../requests/traffic/hot-keys.ts";
 import { RecentRate } from "../../../requests/traffic/recent-rate.ts";
 import type { RequestMeter } from "../../../requests/traffic/request-meter.ts";
 import type { ServedClientsApi } from "../../../servers/admin/member-clients-api.ts";
-import type { ConnectedClient, ConnectedClients } from "../../../servers/client-access/connected-clients.ts";
+import { type ConnectedClients, ownerOf } from "../../../servers/client-access/connected-clients.ts";
 import { parseTableName } from "../../../storage/shard/locks/key-leases.ts";
 import type { LockQueue, Ticket } from "../../../storage/shard/locks/lock-queue.ts";
 import { SHARED } from "../../../storage/shard/locks/lock-records.ts";
@@ -111,13 +111,10 @@ export class MemberActivity {
         waiters: firstClaims(lock.waiters, nowMs),
       });
     }
-    const clients = [...connectedClients.all()].map(
-      (client) => [client.channel.remote.boot, ownerOf(client)] as const,
-    );
     return {
       groups,
       locks,
-      owners: [[boot, this.#ownProgram()], ...clients],
+      owners: [[boot, this.#ownProgram()], ...connectedClients.owners()],
       isTruncated: locks.length < found.length,
     };
   }
@@ -137,16 +134,6 @@ export class MemberActivity {
 
 export function busiestFirst(left: ActiveClient, right: ActiveClient): number {
   return right.perSecond - left.perSecond;
-}
-
-function ownerOf({ channel: { remote, remoteHost, terms } }: ConnectedClient): LockOwner {
-  return {
-    kind: "client",
-    id: remote.node,
-    name: "",
-    user: terms.login?.user.name ?? null,
-    address: remoteHost,
-  };
 }
 
 function firstClaims(tickets: Iterable<Ticket>, nowMs: number): readonly LockClaim<BootNonce | null>[] {

@@ -13,13 +13,13 @@ import type { Reply } from "./collection-commands.ts";
 /** Options of a hash, list, set, sorted set or stream. */
 export interface CollectionOptions<Value> {
   /** How values are encoded. Default `packed`. */
-  readonly codec?: CodecChoice<Value>;
+  readonly codec?: CodecChoice<Value> | undefined;
 }
 
 /** Options of calls that remove an element and can wait for one. */
 export interface TakeOptions extends CallOptions {
   /** Maximum wait for an element, in milliseconds, or `Infinity`. Default 0. An element taken by an aborted call is put back. */
-  readonly waitMs?: number;
+  readonly waitMs?: number | undefined;
 }
 
 const OPTIONS: Readonly<Record<keyof CollectionOptions<unknown>, true>> = Object.freeze({ codec: true });

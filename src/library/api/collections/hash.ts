@@ -7,7 +7,7 @@ import { Collection, type CollectionOptions, listOf, pairsOf, textOf } from "./c
 /** Options of calls that set fields of a hash. */
 export interface FieldOptions extends CallOptions {
   /** Time to live of the fields, in milliseconds. Default 0: they do not expire. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 const FIELD_OPTIONS = Object.freeze({ ...CALL_OPTIONS, ttlMs: true });

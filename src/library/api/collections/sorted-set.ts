@@ -14,16 +14,16 @@ export interface Scored<Value> {
 /** Options of reads from a sorted set. */
 export interface RangeOptions extends CallOptions {
   /** Orders from the highest score to the lowest. */
-  readonly reverse?: boolean;
+  readonly reverse?: boolean | undefined;
 }
 
 /** A range of scores. Both ends are inclusive. */
 export interface ScoreRange extends RangeOptions {
   /** The lowest score; `max` is the highest. Default: unbounded. */
-  readonly min?: number;
-  readonly max?: number;
+  readonly min?: number | undefined;
+  readonly max?: number | undefined;
   /** Maximum number of results. Default: all. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
 }
 
 const RANGE_OPTIONS = Object.freeze({ reverse: true });

@@ -12,11 +12,11 @@ import { entriesFrom, entryOf, type StreamEntry } from "./stream-entry.ts";
 /** Options of {@link Stream.group}. */
 export interface GroupOptions {
   /** The id after which a new group starts: `0` for the first entry, `$` for the next one added. Default `0`. */
-  readonly from?: string;
+  readonly from?: string | undefined;
   /** Claims entries that another consumer has left unacknowledged for this many milliseconds. Default: never. */
-  readonly takeOverMs?: number;
+  readonly takeOverMs?: number | undefined;
   /** Ends the iteration without an error. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** An entry that was delivered to this consumer. */

@@ -14,15 +14,15 @@ import { type GroupOptions, StreamGroup } from "./stream-group.ts";
 /** Options of {@link Stream.add}. */
 export interface AddOptions extends CallOptions {
   /** Trims the oldest entries so that this many remain, or slightly more. */
-  readonly maxLength?: number;
+  readonly maxLength?: number | undefined;
 }
 
 /** Options of {@link Stream.read}. */
 export interface ReadOptions {
   /** The id after which to start, or `0` for the first entry. Default: the next entry added. */
-  readonly after?: string;
+  readonly after?: string | undefined;
   /** Ends the iteration without an error. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** Entries for one answer. */

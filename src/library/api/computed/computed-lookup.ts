@@ -18,6 +18,8 @@ export interface Place<Value> {
   readonly key: string;
   readonly decode: (key: string, bytes: Uint8Array) => Value;
   readonly encode: (value: Value) => string | Uint8Array;
+  /** Validates a loaded value that cannot be encoded, and so does not pass through `decode`. */
+  readonly validate?: (value: Value) => Value;
   /** Where it is kept in this program, by its name. */
   readonly near?: NearCache<Value> | null;
 }

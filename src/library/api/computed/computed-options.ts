@@ -42,38 +42,38 @@ export type LoadMany<Value, Stale = unknown> = (
 /** Options of {@link CremaCache.getOrSet} and {@link CremaCache.getOrSetMany}. */
 export interface GetOrSetOptions {
   /** How long the value is fresh, in milliseconds, > 0. Default: no expiry. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /**
    * How long after `ttlMs` the stale value is still returned while it is refreshed, in milliseconds. Requires `ttlMs`.
    * Default 0.
    */
-  readonly staleMs?: number;
+  readonly staleMs?: number | undefined;
   /** A read within this many milliseconds before the end of `ttlMs` starts a refresh. Must be less than `ttlMs`. Default 0. */
-  readonly earlyMs?: number;
+  readonly earlyMs?: number | undefined;
   /** The largest fraction, 0 to 1, by which `ttlMs` is randomly shortened, so that values do not expire together. Default 0. */
-  readonly jitter?: number;
+  readonly jitter?: number | undefined;
   /** How long a null or undefined result of `load` is cached, in milliseconds. Above 0, the call returns null for both. Default 0. */
-  readonly nullTtlMs?: number;
+  readonly nullTtlMs?: number | undefined;
   /** Tags by which `invalidateTag` removes the value. */
-  readonly tags?: readonly string[];
+  readonly tags?: readonly string[] | undefined;
   /** Maximum duration of the loader, in milliseconds. Default 30,000. */
-  readonly loadTimeoutMs?: number;
+  readonly loadTimeoutMs?: number | undefined;
   /** Stops this caller's wait. The loader continues while other callers wait. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
   /** Stops this caller's wait after this many milliseconds. Default: no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** `local` reads as `get` does: faster on a node, but it may return a value that another program has just invalidated. Default `linearizable`. */
-  readonly consistency?: Consistency;
+  readonly consistency?: Consistency | undefined;
   /** Runs the loader and returns its result without storing it, if the cluster is unreachable. Default false: the call rejects. */
-  readonly loadIfUnreachable?: boolean;
+  readonly loadIfUnreachable?: boolean | undefined;
   /** With `loadIfUnreachable`: how long each request may take, in milliseconds. Default 1,000, or half of `timeoutMs` if that is less. */
-  readonly unreachableAfterMs?: number;
+  readonly unreachableAfterMs?: number | undefined;
   /** With `loadIfUnreachable`: receives the error that the call would have rejected with, for each key. */
-  readonly onUnreachable?: (error: CremaError) => void;
+  readonly onUnreachable?: ((error: CremaError) => void) | undefined;
   /** Returns the loader's result without storing it, if memory or disk is full. Default false: the call rejects. */
-  readonly loadIfFull?: boolean;
+  readonly loadIfFull?: boolean | undefined;
   /** Called when the refresh of a stale value fails. The next read tries again. Default: the error is ignored. */
-  readonly onRefreshError?: (error: unknown) => void;
+  readonly onRefreshError?: ((error: unknown) => void) | undefined;
 }
 
 /** How one value is kept. */

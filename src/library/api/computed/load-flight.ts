@@ -153,8 +153,9 @@ export class LoadFlight<Value> {
       return { content: { bytes: bytesFromBinary(binaryOf(this.#place.encode(value))) } };
     } catch (error) {
       // A loader may call `setTtl(0)` precisely because its result cannot be stored.
-      if (ttlMs === 0) return { content: { value }, isOwnersOnly: true };
-      throw error;
+      if (ttlMs !== 0) throw error;
+      const { validate } = this.#place;
+      return { content: { value: validate === undefined ? value : validate(value) }, isOwnersOnly: true };
     }
   }
 

@@ -66,9 +66,16 @@ export class LoadRequests {
     return new KeyLocation(this.source, key, routingKey);
   }
 
-  read(at: Located, query: StepQuery, consistency: Consistency = "linearizable"): Promise<Reply> {
-    return this.#send((sink) =>
-      readUnordered(this.source.cache.requests, at.shard, query, consistency, this.#timeoutMs, sink),
+  read(
+    at: Located,
+    query: StepQuery,
+    consistency: Consistency = "linearizable",
+    isAuxiliary = false,
+  ): Promise<Reply> {
+    return this.#send(
+      (sink) =>
+        readUnordered(this.source.cache.requests, at.shard, query, consistency, this.#timeoutMs, sink),
+      isAuxiliary,
     );
   }
 
@@ -80,11 +87,15 @@ export class LoadRequests {
   /** As {@link lookUp} for a key of Crema's own, which is no cache hit or miss. */
   async inspect(at: Located, consistency?: Consistency): Promise<StoredValue | null> {
     const query = uncounted(this.source.router, { type: "get-versioned", key: at.key });
-    return storedOrNull(await this.read(at, query, consistency));
+    return storedOrNull(await this.read(at, query, consistency, true));
   }
 
+  /** Writes a key of Crema's own, such as a lease. */
   write(at: Pick<Located, "shard">, command: StepCommand): Promise<Reply> {
-    return this.#send((sink) => this.source.cache.requests.write(at.shard, command, this.#timeoutMs, sink));
+    return this.#send(
+      (sink) => this.source.cache.requests.write(at.shard, command, this.#timeoutMs, sink),
+      true,
+    );
   }
 
   /** The replies to `steps`; null if a condition does not hold. Rejects if a step is refused. */
@@ -93,8 +104,11 @@ export class LoadRequests {
     conditions: readonly TransactionCondition[] = [],
   ): Promise<readonly Reply[] | null> {
     const { requests } = this.source.cache;
-    const reply = await this.#send((sink) =>
-      requests.transact(steps.map(withFixedShard), conditions.map(withFixedShard), this.#timeoutMs, sink),
+    const isRenewal = steps.every(({ command }) => command?.type === "expire");
+    const reply = await this.#send(
+      (sink) =>
+        requests.transact(steps.map(withFixedShard), conditions.map(withFixedShard), this.#timeoutMs, sink),
+      isRenewal,
     );
     return reply === null ? null : throwFaults(reply as readonly Reply[]);
   }
@@ -108,11 +122,11 @@ export class LoadRequests {
     return writeSequentially(this, steps, conditions);
   }
 
-  async #send(start: (sink: ReplySink) => void): Promise<Reply> {
+  async #send(start: (sink: ReplySink) => void, isAuxiliary: boolean): Promise<Reply> {
     if (this.#outstanding < AT_ONCE) this.#outstanding++;
     else await new Promise<void>((resolve) => this.#queued.push(resolve));
     try {
-      return await promisedReply(start);
+      return await promisedReply(isAuxiliary ? (sink) => start(Object.assign(sink, { isAuxiliary })) : start);
     } finally {
       this.#sendNext();
     }

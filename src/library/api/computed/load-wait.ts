@@ -15,15 +15,15 @@ import type { Clock } from "../../../foundation/ports/clock.ts";
 /** The options of every `getOrSet`, in a cluster and in an embedded store. */
 export interface LoadOptions {
   /** How long a null or undefined result of `load` is remembered, in milliseconds. Above 0, the call returns null for both. */
-  readonly nullTtlMs?: number;
+  readonly nullTtlMs?: number | undefined;
   /** Maximum duration of the loader, in milliseconds. Its callers then get `CREMA_TIMEOUT`, and the next call loads again. */
-  readonly loadTimeoutMs?: number;
+  readonly loadTimeoutMs?: number | undefined;
   /** Stops this caller's wait. The loader continues while other callers wait. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
   /** Stops this caller's wait after this many milliseconds. Default: no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
   /** Returns the loader's result without storing it, if memory or disk is full. Default false: the call rejects. */
-  readonly loadIfFull?: boolean;
+  readonly loadIfFull?: boolean | undefined;
 }
 
 /** {@link LoadOptions} with their defaults. */

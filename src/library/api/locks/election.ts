@@ -11,7 +11,7 @@ import { checkedLockTtl, Lock, termsOf } from "./lock.ts";
 /** Options of {@link CremaCache.elect}. */
 export interface ElectionOptions {
   /** How long a dead leader keeps the leadership, in milliseconds. Default 10,000; at least 100. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** One term as leader. */

@@ -24,15 +24,15 @@ import { Renewal } from "./renewal.ts";
 /** Options of calls that acquire a lock without waiting. */
 export interface TryLockOptions {
   /** How long the lock outlives a dead or partitioned holder, in milliseconds. Default 30,000; at least 100. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
   /** Ends the call. It has no effect on a lock that was granted. */
-  readonly signal?: AbortSignalLike;
+  readonly signal?: AbortSignalLike | undefined;
 }
 
 /** Options of calls that wait for a lock. */
 export interface LockOptions extends TryLockOptions {
   /** Maximum wait for the lock, in milliseconds; 0 does not wait. Default: no limit. */
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 const TRY_OPTIONS: Readonly<Record<keyof TryLockOptions, true>> = Object.freeze({

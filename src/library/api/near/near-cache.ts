@@ -17,11 +17,11 @@ import { NearFeed, type NearShard } from "./near-feed.ts";
 /** Limits of a near cache. */
 export interface NearOptions {
   /** Maximum number of values. Default 10,000. */
-  readonly maxEntries?: number;
+  readonly maxEntries?: number | undefined;
   /** Maximum size of keys and encoded values. Default 32 MiB. */
-  readonly maxBytes?: number;
+  readonly maxBytes?: number | undefined;
   /** Maximum time for which a value is cached, in milliseconds, > 0. Default: until it changes, expires or is evicted. */
-  readonly ttlMs?: number;
+  readonly ttlMs?: number | undefined;
 }
 
 /** Statistics of a near cache. */

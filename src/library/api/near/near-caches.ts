@@ -8,6 +8,7 @@ import { NearCache, type NearOptions } from "./near-cache.ts";
 
 interface Known<Value> {
   readonly codec: string | Codec<Value>;
+  readonly schema: object | undefined;
   readonly options: string;
   readonly cache: NearCache<Value>;
 }
@@ -27,13 +28,16 @@ export class NearCaches {
     codec: string | Codec<Value>,
     options: NearOptions,
     decode: (key: string, bytes: Uint8Array) => Value,
+    schema?: object,
   ): NearCache<Value> {
     const known = (this.#known.get(prefix) ?? []) as Known<Value>[];
     const shape = JSON.stringify([options?.maxEntries, options?.maxBytes, options?.ttlMs]);
-    const same = known.find((each) => each.codec === codec && each.options === shape);
+    const same = known.find(
+      (each) => each.codec === codec && each.schema === schema && each.options === shape,
+    );
     if (same !== undefined) return same.cache;
     const cache = new NearCache(this.#source, prefix, decode, options);
-    this.#known.set(prefix, [...known, { codec, options: shape, cache }] as Known<unknown>[]);
+    this.#known.set(prefix, [...known, { codec, schema, options: shape, cache }] as Known<unknown>[]);
     return cache;
   }
 }

@@ -11,6 +11,8 @@ import type { HostOptions } from "./options.ts";
 const MACHINE_SHARE = 16;
 /** So many entries stay, however large: who leads next must have what somebody is one or two values behind with, or that one can acknowledge nothing before a snapshot. */
 const ENTRIES_MIN = 16;
+/** While the logs of all replicas of a node take more than this, no entry stays for a member that may lack it. */
+export const CROWDED_BYTES = 48 * 1024 * 1024;
 /** What a snapshot under way will need after it may grow to so many times the limits. */
 const SNAPSHOT_FACTOR = 4;
 /** Cutting copies what stays: one part in so many must go. */
@@ -54,4 +56,18 @@ export function cutOfLog(
     for (const index of snapshots.values()) to = Math.min(to, index);
   }
   return to >= firstIndex ? to : null;
+}
+
+/**
+ * As {@link cutOfLog}, while the logs of a node exceed {@link CROWDED_BYTES}. Large values cause that: the last entries of many shards
+ * would together take more than their data. Only a log whose last entries are large is cut, and only by what no member is known to lack.
+ */
+export function cutOfCrowdedLog(
+  { applied, firstIndex, logBytes, heldByAll }: TailedLog,
+  snapshots: ReadonlyMap<unknown, number>,
+  { logBytesMin }: TailLimits,
+): number | null {
+  const hasLargeEntries = logBytes / (applied - firstIndex + 1) > logBytesMin / ENTRIES_MIN;
+  const to = Math.min(applied, heldByAll, ...snapshots.values());
+  return logBytes > logBytesMin && hasLargeEntries && to >= firstIndex ? to : null;
 }

@@ -54,6 +54,7 @@ import { GroupSplits } from "./group-splits.ts";
 import { type FrameFlush, GroupTurns } from "./group-turns.ts";
 import { KeepAlive } from "./keep-alive.ts";
 import { LeasePolicy } from "./lease-policy.ts";
+import { CROWDED_BYTES } from "./log-tail.ts";
 import type { HostProbe, MultiRaftEvents } from "./multi-raft-events.ts";
 import type { HostOptions } from "./options.ts";
 import { countedOn, type PeerEar, PeerWatch } from "./peer-watch.ts";
@@ -526,7 +527,9 @@ export class MultiRaft {
     this.#updateLeases();
     this.splits.tick();
     const busyPeers = this.keepAlive.tick();
+    let logBytes = 0;
     for (const group of this.#groups.values()) {
+      logBytes += group.raft.logBytes;
       if (this.#store.durable) group.lookAtCheckpoint();
       if (this.#standing !== "leads") group.handOver();
       group.acks.tick();
@@ -535,6 +538,7 @@ export class MultiRaft {
       this.#guarded(group, () => group.raft.tick());
       if (group.raft.hasReady() || group.holdsCommands) this.markDirty(group.id);
     }
+    if (logBytes > CROWDED_BYTES) for (const group of this.#groups.values()) group.cutCrowdedLog();
     this.#peerWatch.tick(busyPeers);
   }
 

@@ -24,7 +24,7 @@ import { EntryBatches } from "./entry-batches.ts";
 import { EntryWaiters } from "./entry-waiters.ts";
 import type { GroupCheckpoints } from "./group-checkpoints.ts";
 import { GroupReads } from "./group-reads.ts";
-import { cutOfLog } from "./log-tail.ts";
+import { cutOfCrowdedLog, cutOfLog } from "./log-tail.ts";
 import { MachineClock } from "./machine-clock.ts";
 import type { GroupObserver as Observer } from "./observers.ts";
 import type { HostOptions } from "./options.ts";
@@ -549,6 +549,12 @@ export class RaftGroup<Result> {
     this.#observer.probe?.applied(this, seen);
     this.#waiters.applied(entry, results);
     if (results !== null) this.machine.onApplied?.(entry.term);
+  }
+
+  /** @see cutOfCrowdedLog */
+  cutCrowdedLog(): void {
+    const to = this.isHalted ? null : cutOfCrowdedLog(this.raft, this.snapshotsInFlight, this.#options);
+    if (to !== null) this.raft.compact(logIndex(to));
   }
 
   #advanceTo(index: LogIndex): void {

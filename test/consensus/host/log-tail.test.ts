@@ -1,6 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { cutOfLog, type TailedLog, type TailLimits } from "../../../src/consensus/host/log-tail.ts";
+import {
+  cutOfCrowdedLog,
+  cutOfLog,
+  type TailedLog,
+  type TailLimits,
+} from "../../../src/consensus/host/log-tail.ts";
 
 const LIMITS: TailLimits = { logEntriesMax: 1_000, logBytesMax: 16_000, logBytesMin: 2_000 };
 const NOBODY = new Map<string, number>();
@@ -100,4 +105,11 @@ test("whatever is asked: only what is applied is cut, and what is left is within
       },
     ),
   );
+});
+
+test("a crowded node drops large entries, except those that a member or a snapshot needs", () => {
+  expect(cutOfCrowdedLog(logOf(3, ALL, 4_000), NOBODY, LIMITS)).toBe(103);
+  expect(cutOfCrowdedLog(logOf(3, 101, 4_000), NOBODY, LIMITS)).toBe(101);
+  expect(cutOfCrowdedLog(logOf(3, ALL, 4_000), new Map([["receiver", 100]]), LIMITS)).toBeNull();
+  expect(cutOfCrowdedLog(logOf(400), NOBODY, LIMITS)).toBeNull();
 });

@@ -140,11 +140,14 @@ export class NodeSweep {
     if (successor !== null && !lifecycle.leavesForGood) hooks.onGiveUp(successor);
   }
 
-  /** Overwritten strings that are kept for their readers count as replies in transit. */
+  /** Overwritten strings that are kept for their readers count as replies in transit. They may also use memory that the data leaves free. */
   #sweepPins(): void {
+    const { groups, transit, capacity } = this.#node;
     let freeBytes: number | undefined;
-    for (const { machine } of this.#node.groups.groups())
-      if (machine instanceof ShardMachine && machine.cache.pinned.size > 0)
-        freeBytes = machine.cache.pinned.sweep(freeBytes ?? this.#node.transit.freeReplyBytes);
+    for (const { machine } of groups.groups()) {
+      if (!(machine instanceof ShardMachine) || machine.cache.pinned.size === 0) continue;
+      freeBytes ??= Math.max(transit.freeReplyBytes, capacity.gate.freeBytes);
+      freeBytes = machine.cache.pinned.sweep(freeBytes);
+    }
   }
 }

@@ -209,6 +209,13 @@ export class GrowthGate {
     return Math.max(TRIAL_BYTES_MIN, Math.min(this.limits.ceiling.bytes, this.#processMemory.freeBytes / 2));
   }
 
+  /** The bytes that neither the data nor the long strings that are being staged take. */
+  get freeBytes(): number {
+    let bytes = Math.min(this.limits.ceiling.bytes - this.#held.bytes, this.#processMemory.freeBytes);
+    for (const { transactions } of this.replicas()) bytes -= transactions.stagedBeside(null).arrived;
+    return bytes;
+  }
+
   get #countsPending(): boolean {
     return (this.limits.refuses && this.limits.isLimited) || this.#memory.isNearlyFull || this.isPaced;
   }

@@ -67,7 +67,7 @@ export class PinnedStrings {
   /**
    * Drops the pins whose readers have gone, or have read from another replica. Runs ten times a second.
    *
-   * The pins of strings that have been overwritten take memory. The most recently used of them stay until they exceed `freeBytes`, and
+   * The pins of strings that have been overwritten take memory. The most recently used of them stay if they fit into `freeBytes`, and
    * the others are dropped, so that their readers begin again. Returns what is left of `freeBytes`.
    */
   sweep(freeBytes = Number.POSITIVE_INFINITY): number {
@@ -75,7 +75,8 @@ export class PinnedStrings {
     let leftBytes = freeBytes;
     for (const [name, pin] of [...this.#pins].reverse()) {
       const isOutdated = this.#shard.keyspace.get(pin.key)?.version !== pin.version;
-      if (++pin.idleSweeps > IDLE_SWEEPS_MAX || (isOutdated && leftBytes < 0)) this.#pins.delete(name);
+      if (++pin.idleSweeps > IDLE_SWEEPS_MAX || (isOutdated && pin.value.length > leftBytes))
+        this.#pins.delete(name);
       else if (isOutdated) leftBytes -= pin.value.length;
     }
     return leftBytes;

@@ -38,7 +38,7 @@ export class StagedParts {
   }
 
   /** Returns the bytes of long strings that have arrived for all parts but `id`, and those that their first pieces have announced. */
-  valueBytesBeside(id: number): { readonly arrived: number; readonly announced: number } {
+  valueBytesBeside(id: number | null): { readonly arrived: number; readonly announced: number } {
     let [arrived, announced] = [0, 0];
     for (const [other, { pieces, values, valueBytes }] of this.#parts) {
       if (other === id || values.size === 0) continue;

@@ -176,7 +176,7 @@ export class TwoPhaseParticipant implements WaitingCalls {
   }
 
   /** @see StagedParts.valueBytesBeside */
-  stagedBeside(id: number): ReturnType<StagedParts["valueBytesBeside"]> {
+  stagedBeside(id: number | null): ReturnType<StagedParts["valueBytesBeside"]> {
     return this.#staged.valueBytesBeside(id);
   }
 

@@ -19,6 +19,15 @@ const USAGE = `npm run bench -- transit [options]
   --only LIST    of redis, http and client; default all`;
 const MAX_MEMORY_MIB = 256;
 const CONTAINER_MIB = 1.5 * MAX_MEMORY_MIB + 512;
+/** These metrics are printed for the moment at which the first node was seen with the most memory. */
+const PARTS = [
+  "crema_process_resident_memory_bytes",
+  "crema_nodejs_heap_size_total_bytes",
+  "crema_nodejs_external_memory_bytes",
+  "crema_cache_accounted_bytes",
+  "crema_raft_log_bytes",
+  "crema_transit_bytes",
+];
 
 expectBuilt();
 exitInOrder();
@@ -62,6 +71,7 @@ try {
   const reports = Promise.all(workers.map((worker) => once(worker, "message")));
   const latencies: number[] = [];
   const failures: string[] = [];
+  let fullest = await cluster.nodes[0].metrics();
   for (const endMs = performance.now() + 1_000 * given.seconds; performance.now() < endMs; await sleep(20)) {
     const beganMs = performance.now();
     const key = `small:${latencies.length % 100}`;
@@ -72,6 +82,10 @@ try {
       await small.ask(...command).catch((error) => failures.push(String(error)));
     latencies.push(performance.now() - beganMs);
     cluster.expectRunning();
+    if (latencies.length % 4 !== 0) continue;
+    const metric = await cluster.nodes[0].metrics();
+    if (metric("crema_process_resident_memory_bytes") > fullest("crema_process_resident_memory_bytes"))
+      fullest = metric;
   }
   for (const [at, [outcomes]] of (await reports).entries())
     console.log(`${groups[at].name}, ${groups[at].isSlow ? "slow" : "quick"}: ${JSON.stringify(outcomes)}`);
@@ -81,6 +95,7 @@ try {
   console.log(
     `small requests: ${latencies.length} pairs, median ${median} ms, longest ${longest} ms, ${failures.length} failed ${failures[0] ?? ""}`,
   );
+  for (const name of PARTS) console.log(`${name}: ${Math.round(fullest(name) / 2 ** 20)} MiB`);
   const peaks = cluster.pids.map(peakMib);
   console.log(`peak memory: ${peaks.join(", ")} MiB of ${CONTAINER_MIB}`);
   if (failures.length > 0 || Math.max(...peaks) > CONTAINER_MIB) process.exitCode = 1;

@@ -54,7 +54,7 @@ const ENTRIES: Readonly<Record<Exclude<Project, "unit">, readonly string[]>> = {
     ...entries(`
       streams/backup/automatic-backups streams/backup/partial-restore bench/bare/ bench/load/resp-load support/ cli/ library/client/
       conformance/package-export network/discovery/local-providers consensus/disk/block-size docs/ servers/http/
-      requests/contract library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/ execution/commands/bitmap/
+      requests/contracts/guarantees library/local/persistence network/net/ library/read-replica/ runtime/run/ servers/redis/ execution/commands/bitmap/
       execution/commands/hash/expiry execution/commands/hash/hgetdel execution/commands/keys/ execution/commands/permission-check execution/commands/server/
       execution/commands/stream/xread execution/commands/string/
     `),

@@ -1,14 +1,14 @@
 /**
- * One contract on all paths: every promise of `contract-promises.ts`, with one shard and several, small and large requests, leases on
+ * One contract on all paths: every promise of `promises.ts`, with one shard and several, small and large requests, leases on
  * and off, through each interface, and under each fault. All cells of one cluster and fault run at the same time.
  */
 import { readFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { sleep } from "../../src/foundation/ports/clock.ts";
-import { VirtualCluster } from "../support/virtual-cluster.ts";
-import { client, embedded, http, redis } from "./contract-interfaces.ts";
-import { PROMISES } from "./contract-promises.ts";
+import { sleep } from "../../../src/foundation/ports/clock.ts";
+import { VirtualCluster } from "../../support/virtual-cluster.ts";
+import { client, embedded, http, redis } from "./interfaces.ts";
+import { PROMISES } from "./promises.ts";
 
 const CLIENT_MACHINE = 9;
 /** A large request does not fit the byte path or a batch. */

@@ -3,15 +3,15 @@
  * `lacks` names the calls that an interface does not have, each with the reason.
  */
 import { Agent, request } from "node:http";
-import { keyspacesOf } from "../../src/control/node/node-keyspaces.ts";
-import { loadKeyHash } from "../../src/foundation/sharding/key-hash.ts";
-import { CremaCache } from "../../src/library/api/crema-cache.ts";
-import { RejoiningClient } from "../../src/library/client/rejoining-client.ts";
-import { EventualKeyspace } from "../../src/library/eventual-api/eventual-keyspace.ts";
-import { openHttpServer } from "../../src/servers/http/http-server.ts";
-import { ReplyError } from "../../src/streams/import/resp/reply-parser.ts";
-import { FakeAdmin } from "../servers/redis/fake-door.ts";
-import { connectTo } from "../support/simulated-redis.ts";
+import { keyspacesOf } from "../../../src/control/node/node-keyspaces.ts";
+import { loadKeyHash } from "../../../src/foundation/sharding/key-hash.ts";
+import { CremaCache } from "../../../src/library/api/crema-cache.ts";
+import { RejoiningClient } from "../../../src/library/client/rejoining-client.ts";
+import { EventualKeyspace } from "../../../src/library/eventual-api/eventual-keyspace.ts";
+import { openHttpServer } from "../../../src/servers/http/http-server.ts";
+import { ReplyError } from "../../../src/streams/import/resp/reply-parser.ts";
+import { FakeAdmin } from "../../servers/redis/fake-door.ts";
+import { connectTo } from "../../support/simulated-redis.ts";
 
 export const TIMEOUT_MS = 2_000;
 const QUEUES = ["", ":default", ":mailers", ":low"];

@@ -92,6 +92,7 @@ export const USER_QUERIES: Rules<Query> = {
   "string-piece": (user, { key }) => needsKey(user, "get", key, "read"),
   "tag-age": (user, { key }) => needsKey(user, "get", key, "read"),
   scan: (user, { pattern }) => needsPrefix(user, "scan", literalPrefix(pattern ?? "*"), "read"),
+  "keys-under": (user, { prefix }) => needsPrefix(user, "get", prefix, "read"),
   count: (user) => needsCommand(user, "dbsize"),
   stats: (user) => needsCommand(user, "dbsize"),
   "wait-news": ownState,

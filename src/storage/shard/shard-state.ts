@@ -44,6 +44,8 @@ interface LockedKeys {
   /** A script is running that has not locked the whole shard. */
   readonly isGuarding: boolean;
   has(key: string): boolean;
+  /** Returns the keys that some claim names. */
+  keys(): Iterable<string>;
   /** Whether that script may use `keys` now; null: all of the shard. If not, it must be rolled back, and runs again later. */
   admits(keys: readonly string[] | null): boolean;
 }
@@ -53,6 +55,7 @@ const NOTHING_LOCKED: LockedKeys = Object.freeze({
   holdsAll: false,
   isGuarding: false,
   has: () => false,
+  keys: () => [],
   admits: () => true,
 });
 

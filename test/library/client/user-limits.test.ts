@@ -420,6 +420,7 @@ test("fuzz: damaged requests neither read nor change what belongs to another use
   const queries = [
     () => ({ type: pick(["get", "get-versioned", "tag-age"]), key: key() }),
     () => ({ type: pick(["get-many", "exists"]), keys: [key(), key()] }),
+    () => ({ type: "keys-under", position: 0, end: 0, prefix: pick(["app:", "", "o"]) }),
     () => ({ type: "scan", position: 0, count: 100, pattern: pick(["app:*", "*", "[ao]*"]) }),
     () => ({ type: "call", args: args() }),
     () => ({ type: "lock-news", ...ticket(), afterToken: 0, probe: 1 }),

@@ -11,6 +11,12 @@ const integer = fc.maxSafeInteger().map((number) => number + 0 || 0);
 
 export const query: fc.Arbitrary<Query> = fc.oneof(
   fc.constant({ type: "expiry-counts" as const }),
+  fc.record({
+    type: fc.constant("keys-under" as const),
+    prefix: key,
+    position: fc.maxSafeNat(),
+    end: fc.maxSafeNat(),
+  }),
   fc.record({ type: fc.constant("foreign-key" as const), placement, after: fc.maxSafeNat() }),
   fc.record({
     type: fc.constantFrom("get", "get-versioned", "length", "tag-age", "ttl", "type-of" as const),

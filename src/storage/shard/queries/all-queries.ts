@@ -6,6 +6,7 @@ export { foreignKeyQuery } from "./foreign-key.ts";
 export { copyKeysQuery, copySmallKeysQuery, heldListingQuery, tryCallsQuery } from "./key-copies.ts";
 export { existsQuery, expiryQuery, ttlQuery, typeOfQuery } from "./key-info.ts";
 export { keySampleQuery } from "./key-sample.ts";
+export { keysUnderQuery } from "./keys-under.ts";
 export { countQuery, keyCountsQuery, keysQuery, randomKeyQuery, scanQuery, statsQuery } from "./keyspace.ts";
 export { lockNewsQuery, waitNewsQuery } from "./long-polls.ts";
 export { markedExistsQuery, markedGetManyQuery } from "./marked.ts";

@@ -7,6 +7,7 @@
  */
 import type { Keyspace } from "../../store/keyspace.ts";
 import type { Reply } from "../reply.ts";
+import { type ListedShard, PrefixListings } from "./prefix-listings.ts";
 
 /** Positions for which the end of the scan is remembered. */
 const ENDS_MAX = 4_096;
@@ -21,6 +22,7 @@ export interface RandomPosition {
 
 export class ScanCursors {
   random: RandomPosition | null = null;
+  readonly prefixes = new PrefixListings();
   /** Collections that are being read in pieces. `usedAtMs` is machine time. @see copy-piece.ts */
   readonly transfers = new Map<string, { readonly pieces: Iterator<Reply>; readonly usedAtMs: number }>();
   /** By position: the last revision that a scan at this position returns. The most recently used one is last. */
@@ -47,7 +49,9 @@ export class ScanCursors {
   }
 
   /** Drops the reference to a keyspace that has been replaced, and abandoned transfers, so that their memory is freed. Called after every applied entry. */
-  sweep({ keyspace, machineTimeMs }: { readonly keyspace: Keyspace; readonly machineTimeMs: number }): void {
+  sweep(shard: ListedShard): void {
+    const { keyspace, machineTimeMs } = shard;
+    this.prefixes.sweep(shard);
     if (this.random?.keyspace !== keyspace) this.random = null;
     if (this.transfers.size === 0) return;
     for (const [name, { usedAtMs }] of this.transfers)

@@ -111,6 +111,10 @@ export class KeyLocks {
     return this.#queues.has(key);
   }
 
+  keys(): Iterable<string> {
+    return this.#queues.keys();
+  }
+
   /** Whether a command or query on `keys` that came now would have to wait. */
   blocks(keys: readonly string[] | null): boolean {
     if (this.count === 0) return false;
